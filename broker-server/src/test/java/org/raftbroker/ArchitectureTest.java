@@ -22,7 +22,11 @@ import java.time.Instant;
 import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
 
-/** Enforces the direction of dependencies. One rule per package lists the packages that it may depend on, and rejects all others. A new package needs a new rule. docs/design/internals.md has the same list; {@link ArchitectureRulesTest} shows that each rule can fail. */
+/**
+ * Enforces the direction of dependencies. One rule per package lists the packages that it may
+ * depend on, and rejects all others. A new package needs a new rule. docs/design/internals.md has
+ * the same list; {@link ArchitectureRulesTest} shows that each rule can fail.
+ */
 @AnalyzeClasses(packages = "org.raftbroker", importOptions = ArchitectureTest.WithoutTests.class)
 final class ArchitectureTest {
   private static final String ROOT = "org.raftbroker.";
@@ -42,24 +46,25 @@ final class ArchitectureTest {
 
   @ArchTest
   static final ArchRule message =
-      mayKnow("message", PROTOBUF, PUBLIC_CONTRACT, "org.raftbroker.proto.peer");
+      mayDependOn("message", PROTOBUF, PUBLIC_CONTRACT, "org.raftbroker.proto.peer");
 
-  @ArchTest static final ArchRule group = mayKnow("group", PROTOBUF, LOG_FORMAT);
+  @ArchTest static final ArchRule group = mayDependOn("group", PROTOBUF, LOG_FORMAT);
 
-  @ArchTest static final ArchRule retention = mayKnow("retention", PROTOBUF, LOG_FORMAT);
+  @ArchTest static final ArchRule retention = mayDependOn("retention", PROTOBUF, LOG_FORMAT);
 
-  @ArchTest static final ArchRule config = mayKnow("config");
+  @ArchTest static final ArchRule config = mayDependOn("config");
 
-  @ArchTest static final ArchRule time = mayKnow("time", LOGGING);
+  @ArchTest static final ArchRule time = mayDependOn("time", LOGGING);
 
-  @ArchTest static final ArchRule tls = mayKnow("tls", "javax.net.ssl..");
+  @ArchTest static final ArchRule tls = mayDependOn("tls", "javax.net.ssl..");
 
   @ArchTest
-  static final ArchRule storage = mayKnow("storage", ours("group"), ours("retention"), LOG_FORMAT);
+  static final ArchRule storage =
+      mayDependOn("storage", ours("group"), ours("retention"), LOG_FORMAT);
 
   @ArchTest
   static final ArchRule rocksdb =
-      mayKnow(
+      mayDependOn(
           "storage.rocksdb",
           ours("storage"),
           ours("group"),
@@ -74,7 +79,7 @@ final class ArchitectureTest {
 
   @ArchTest
   static final ArchRule cassandra =
-      mayKnow(
+      mayDependOn(
           "storage.cassandra",
           ours("storage"),
           LOGGING,
@@ -87,7 +92,7 @@ final class ArchitectureTest {
 
   @ArchTest
   static final ArchRule postgres =
-      mayKnow(
+      mayDependOn(
           "storage.postgres",
           ours("storage"),
           LOGGING,
@@ -101,29 +106,31 @@ final class ArchitectureTest {
 
   @ArchTest
   static final ArchRule backup =
-      mayKnow("backup", "org.raftbroker.proto.backup", PROTOBUF, "software.amazon.awssdk..");
+      mayDependOn("backup", "org.raftbroker.proto.backup", PROTOBUF, "software.amazon.awssdk..");
 
   // --- broker-raft
 
-  /** This package uses only value types from storage: deduplication results and adopted subjects. */
+  /**
+   * This package uses only value types from storage: deduplication results and adopted subjects.
+   */
   @ArchTest
   static final ArchRule command =
-      mayKnow(
+      mayDependOn(
           "raft.command", ours("storage"), ours("group"), ours("retention"), PROTOBUF, LOG_FORMAT);
 
   @ArchTest
   static final ArchRule placement =
-      mayKnow("raft.placement", ours("message"), PROTOBUF, "org.raftbroker.proto.cluster");
+      mayDependOn("raft.placement", ours("message"), PROTOBUF, "org.raftbroker.proto.cluster");
 
   @ArchTest
   static final ArchRule health =
-      mayKnow("raft.health", PROTOBUF, LOGGING, "org.raftbroker.proto.cluster");
+      mayDependOn("raft.health", PROTOBUF, LOGGING, "org.raftbroker.proto.cluster");
 
-  @ArchTest static final ArchRule rpc = mayKnow("raft.rpc", LOGGING, "javax.net.ssl..");
+  @ArchTest static final ArchRule rpc = mayDependOn("raft.rpc", LOGGING, "javax.net.ssl..");
 
   @ArchTest
   static final ArchRule apply =
-      mayKnow(
+      mayDependOn(
           "raft.apply",
           ours("raft.command"),
           ours("storage"),
@@ -132,7 +139,10 @@ final class ArchitectureTest {
           LOG_FORMAT,
           PROTOBUF);
 
-  /** The same view and entry must produce the same result: no disk, clock, threads, logging or randomness. */
+  /**
+   * The same view and entry must produce the same result: no disk, clock, threads, logging or
+   * randomness.
+   */
   @ArchTest
   static final ArchRule applyIsPure =
       noClasses()
@@ -222,7 +232,7 @@ final class ArchitectureTest {
 
   @ArchTest
   static final ArchRule raft =
-      mayKnow(
+      mayDependOn(
           "raft",
           ours("raft.command"),
           ours("raft.apply"),
@@ -233,7 +243,7 @@ final class ArchitectureTest {
 
   @ArchTest
   static final ArchRule ratis =
-      mayKnow(
+      mayDependOn(
           "raft.ratis",
           ours("raft.health"),
           "org.raftbroker.proto.cluster",
@@ -253,7 +263,7 @@ final class ArchitectureTest {
 
   @ArchTest
   static final ArchRule archive =
-      mayKnow(
+      mayDependOn(
           "raft.archive",
           ours("retention"),
           ours("raft"),
@@ -266,11 +276,11 @@ final class ArchitectureTest {
 
   // --- broker-engine and broker-server
 
-  @ArchTest static final ArchRule membership = mayKnow("server.membership", LOGGING);
+  @ArchTest static final ArchRule membership = mayDependOn("server.membership", LOGGING);
 
   @ArchTest
   static final ArchRule jgroupsMembership =
-      mayKnow(
+      mayDependOn(
           "server.membership.jgroups",
           ours("server.membership"),
           ours("raft.rpc"),
@@ -283,12 +293,12 @@ final class ArchitectureTest {
 
   @ArchTest
   static final ArchRule serfMembership =
-      mayKnow("server.membership.serf", ours("server.membership"), LOGGING, "org.msgpack..");
+      mayDependOn("server.membership.serf", ours("server.membership"), LOGGING, "org.msgpack..");
 
   /** Works with any provider, so it must not depend on a specific provider. */
   @ArchTest
   static final ArchRule kubernetesMembership =
-      mayKnow(
+      mayDependOn(
           "server.membership.kubernetes",
           ours("server.membership"),
           LOGGING,
@@ -297,7 +307,7 @@ final class ArchitectureTest {
 
   @ArchTest
   static final ArchRule delivery =
-      mayKnow("engine.subscription", ours("raft"), ours("storage"), PROTOBUF, LOGGING);
+      mayDependOn("engine.subscription", ours("raft"), ours("storage"), PROTOBUF, LOGGING);
 
   /** The transport is behind {@code Outbound}. */
   @ArchTest
@@ -311,7 +321,7 @@ final class ArchitectureTest {
 
   @ArchTest
   static final ArchRule wildcard =
-      mayKnow(
+      mayDependOn(
           "engine.subscription.pattern",
           ours("engine.subscription"),
           ours("raft"),
@@ -323,7 +333,7 @@ final class ArchitectureTest {
   /** Uses the frames that nodes exchange, but must not depend on a transport. */
   @ArchTest
   static final ArchRule dispatch =
-      mayKnow(
+      mayDependOn(
           "engine.queue.dispatch",
           ours("engine.retention"),
           ours("group"),
@@ -337,7 +347,7 @@ final class ArchitectureTest {
 
   @ArchTest
   static final ArchRule sweepers =
-      mayKnow(
+      mayDependOn(
           "engine.retention",
           ours("retention"),
           ours("group"),
@@ -350,7 +360,7 @@ final class ArchitectureTest {
 
   @ArchTest
   static final ArchRule groups =
-      mayKnow(
+      mayDependOn(
           "engine.queue",
           ours("engine.queue.dispatch"),
           ours("group"),
@@ -362,7 +372,7 @@ final class ArchitectureTest {
 
   @ArchTest
   static final ArchRule transport =
-      mayKnow(
+      mayDependOn(
           "server.transport",
           GRPC,
           NETTY,
@@ -373,7 +383,7 @@ final class ArchitectureTest {
 
   @ArchTest
   static final ArchRule peer =
-      mayKnow(
+      mayDependOn(
           "server.peer",
           ours("server.transport"),
           ours("engine.queue.dispatch"),
@@ -391,7 +401,7 @@ final class ArchitectureTest {
 
   @ArchTest
   static final ArchRule cluster =
-      mayKnow(
+      mayDependOn(
           "server.cluster",
           ours("server.peer"),
           ours("server.membership"),
@@ -406,7 +416,7 @@ final class ArchitectureTest {
 
   @ArchTest
   static final ArchRule restore =
-      mayKnow(
+      mayDependOn(
           "server.restore",
           ours("backup"),
           "org.raftbroker.proto..",
@@ -425,11 +435,12 @@ final class ArchitectureTest {
           LOGGING);
 
   @ArchTest
-  static final ArchRule policy = mayKnow("engine.policy", "org.raftbroker.proto.admin", PROTOBUF);
+  static final ArchRule policy =
+      mayDependOn("engine.policy", "org.raftbroker.proto.admin", PROTOBUF);
 
   @ArchTest
   static final ArchRule access =
-      mayKnow(
+      mayDependOn(
           "server.access",
           ours("engine.policy"),
           ours("server.cluster"),
@@ -443,7 +454,7 @@ final class ArchitectureTest {
 
   @ArchTest
   static final ArchRule quota =
-      mayKnow(
+      mayDependOn(
           "engine.quota",
           ours("engine.policy"),
           ours("raft"),
@@ -453,7 +464,7 @@ final class ArchitectureTest {
 
   @ArchTest
   static final ArchRule grpc =
-      mayKnow(
+      mayDependOn(
           "server.grpc",
           ours("raft.archive"),
           ours("server.access"),
@@ -486,7 +497,7 @@ final class ArchitectureTest {
 
   @ArchTest
   static final ArchRule http =
-      mayKnow(
+      mayDependOn(
           "server.http",
           ours("server.access"),
           "org.raftbroker.proto.admin",
@@ -499,10 +510,13 @@ final class ArchitectureTest {
           JSON,
           "com.sun.net.httpserver..");
 
-  /** The console is a normal client of its node. It must not depend on anything behind the gRPC port. */
+  /**
+   * The console is a normal client of its node. It must not depend on anything behind the gRPC
+   * port.
+   */
   @ArchTest
   static final ArchRule console =
-      mayKnow(
+      mayDependOn(
           "server.console",
           ours("server.http"),
           ours("server.membership"),
@@ -516,10 +530,13 @@ final class ArchitectureTest {
           JSON,
           "com.sun.net.httpserver..");
 
-  /** Depends on the gRPC package's tracer interface, which it implements, and on the outbound interface of delivery. */
+  /**
+   * Depends on the gRPC package's tracer interface, which it implements, and on the outbound
+   * interface of delivery.
+   */
   @ArchTest
   static final ArchRule tracing =
-      mayKnow(
+      mayDependOn(
           "server.tracing",
           ours("server.grpc"),
           ours("engine.subscription"),
@@ -535,7 +552,7 @@ final class ArchitectureTest {
   /** Depends on other packages for the observer interfaces that it implements. */
   @ArchTest
   static final ArchRule metrics =
-      mayKnow(
+      mayDependOn(
           "server.metrics",
           ours("engine.subscription"),
           ours("engine.queue.dispatch"),
@@ -556,7 +573,7 @@ final class ArchitectureTest {
   /** Collects all configuration records, so it depends on every package that defines one. */
   @ArchTest
   static final ArchRule serverConfig =
-      mayKnow(
+      mayDependOn(
           "server.config",
           ours("server.restore"),
           ours("server.access"),
@@ -582,7 +599,8 @@ final class ArchitectureTest {
           JSON,
           "org.snakeyaml.engine..");
 
-  @ArchTest static final ArchRule logging = mayKnow("server.logging", LOGGING, "ch.qos.logback..");
+  @ArchTest
+  static final ArchRule logging = mayDependOn("server.logging", LOGGING, "ch.qos.logback..");
 
   /** The composition root depends on every package, so no package may depend on it. */
   @ArchTest
@@ -680,8 +698,11 @@ final class ArchitectureTest {
     return ROOT + name;
   }
 
-  /** Every package may depend on the JDK, the domain types, the configuration reader, certificates, the scheduler and the nullness annotations. */
-  private static ArchRule mayKnow(String name, String... known) {
+  /**
+   * Every package may depend on the JDK, the domain types, the configuration reader, certificates,
+   * the scheduler and the nullness annotations.
+   */
+  private static ArchRule mayDependOn(String name, String... known) {
     String[] all =
         Stream.concat(
                 Stream.of(

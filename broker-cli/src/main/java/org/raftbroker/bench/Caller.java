@@ -52,7 +52,9 @@ final class Caller {
     free.release();
   }
 
-  /** Stops the callers and waits for their in-flight calls, which time out after {@code timeout}. */
+  /**
+   * Stops the callers and waits for their in-flight calls, which time out after {@code timeout}.
+   */
   static void stop(List<Caller> callers, Duration timeout, String what) {
     callers.forEach(Caller::stop);
     Waiting.forAll(callers.stream().map(Caller::finished).toList(), timeout.multipliedBy(2), what);

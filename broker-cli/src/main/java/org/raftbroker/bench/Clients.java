@@ -11,7 +11,10 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.client.BrokerClientException;
 
-/** The clients of a measurement. Each client first connects to its assigned node and fails over to the others. */
+/**
+ * The clients of a measurement. Each client first connects to its assigned node and fails over to
+ * the others.
+ */
 final class Clients implements AutoCloseable {
   private final List<Client> all = new ArrayList<>();
 

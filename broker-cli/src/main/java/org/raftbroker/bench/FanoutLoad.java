@@ -9,7 +9,11 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicIntegerArray;
 import org.raftbroker.client.Publisher;
 
-/** Publishers and many subscribers on one subject, spread over the nodes. A message is settled when every subscriber has received it, so the measured rate is one that all subscribers keep up with. Messages carry their scheduled send time, so the latency is end to end. */
+/**
+ * Publishers and many subscribers on one subject, spread over the nodes. A message is settled when
+ * every subscriber has received it, so the measured rate is one that all subscribers keep up with.
+ * Messages carry their scheduled send time, so the latency is end to end.
+ */
 final class FanoutLoad implements Load {
   private final List<Caller> callers = new ArrayList<>();
   private final List<Publisher> publishers = new ArrayList<>();
@@ -19,7 +23,9 @@ final class FanoutLoad implements Load {
   private final Duration timeout;
   private final byte[] noise;
 
-  /** The delivery count per ID. Large enough that IDs sharing a slot are never in flight together. */
+  /**
+   * The delivery count per ID. Large enough that IDs sharing a slot are never in flight together.
+   */
   private final AtomicIntegerArray deliveriesById;
 
   /** Over all publishers, at most {@code outstanding} messages wait for their last subscriber. */

@@ -18,7 +18,10 @@ final class IdLedger {
     return true;
   }
 
-  /** Returns how many IDs below the highest were never acknowledged. Failed publishes may explain them. */
+  /**
+   * Returns how many IDs below the highest were never acknowledged. Failed publishes may explain
+   * them.
+   */
   synchronized long gaps() {
     return highest() - seen.cardinality();
   }

@@ -11,7 +11,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import org.HdrHistogram.Histogram;
 
-/** Runs a load through the warm-up and measurement phases, and prints a progress line every second. */
+/**
+ * Runs a load through the warm-up and measurement phases, and prints a progress line every second.
+ */
 record Measurement(BenchSettings settings, PrintStream progress) {
   private static final long TICK_NANOS = TimeUnit.SECONDS.toNanos(1);
 

@@ -12,7 +12,10 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.SubscribeRequest;
 
-/** One subscription. It resumes after a disconnect and checks that no message is missing, duplicated or out of order. Thread-safe. */
+/**
+ * One subscription. It resumes after a disconnect and checks that no message is missing, duplicated
+ * or out of order. Thread-safe.
+ */
 final class Reader {
   private static final long RESUME_AFTER_MILLIS = 100;
 
@@ -59,7 +62,8 @@ final class Reader {
         channel.newCall(method, CallOptions.DEFAULT);
     call = opened;
     opened.start(new Deliveries(opened), new Metadata());
-    // Messages are processed immediately on the transport's thread, so the flow-control window is the
+    // Messages are processed immediately on the transport's thread, so the flow-control window is
+    // the
     // only limit.
     opened.request(Integer.MAX_VALUE);
     opened.sendMessage(

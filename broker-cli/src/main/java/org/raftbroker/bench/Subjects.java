@@ -39,7 +39,8 @@ final class Subjects {
   }
 
   /**
-   * Checks that each ID belongs to an acknowledged or a failed message. Call it when no message is in flight.
+   * Checks that each ID belongs to an acknowledged or a failed message. Call it when no message is
+   * in flight.
    */
   void checkDense(long failed, Meter meter) {
     long gaps = ledgers.stream().mapToLong(IdLedger::gaps).sum();

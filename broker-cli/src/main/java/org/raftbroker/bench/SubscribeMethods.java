@@ -13,7 +13,11 @@ import org.raftbroker.proto.MessageBatch;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.SubscribeRequest;
 
-/** The API's subscribe methods, with a decoder that reads only the needed fields. A hundred subscribers share the CPU with the nodes that they measure, so their own cost must be small. {@code SubscribeMethodsTest} compares the decoder with the generated classes. */
+/**
+ * The API's subscribe methods, with a decoder that reads only the needed fields. A hundred
+ * subscribers share the CPU with the nodes that they measure, so their own cost must be small.
+ * {@code SubscribeMethodsTest} compares the decoder with the generated classes.
+ */
 final class SubscribeMethods {
   static final MethodDescriptor<SubscribeRequest, List<Delivered>> SINGLE =
       reading(BrokerGrpc.getSubscribeMethod(), in -> List.of(delivered(in)));

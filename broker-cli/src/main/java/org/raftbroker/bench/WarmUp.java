@@ -3,7 +3,10 @@ package org.raftbroker.bench;
 import java.time.Duration;
 import java.util.List;
 
-/**  How long a load runs before the measurement. A JVM that has just started is several times slower. On two cores, three nodes and the load need a minute or more for JIT compilation.
+/**
+ * How long a load runs before the measurement. A JVM that has just started is several times slower.
+ * On two cores, three nodes and the load need a minute or more for JIT compilation.
+ *
  * @param atLeast minimum duration
  * @param atMost maximum duration, used while the rate is still rising
  */
@@ -28,7 +31,10 @@ public record WarmUp(Duration atLeast, Duration atMost) {
     return new WarmUp(length, length);
   }
 
-  /** Returns whether the measurement can start, given the number of messages completed in each second. */
+  /**
+   * Returns whether the measurement can start, given the number of messages completed in each
+   * second.
+   */
   boolean isEnough(List<Long> doneEachSecond) {
     int seconds = doneEachSecond.size();
     if (seconds < Math.max(atLeast.toSeconds(), 2 * WINDOW_SECONDS)) {

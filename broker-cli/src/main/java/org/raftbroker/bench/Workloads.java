@@ -14,7 +14,10 @@ import java.util.Map;
  * @param progress receives a line each second
  */
 public record Workloads(BenchSettings settings, PrintStream progress) {
-  /** Maximum number of in-flight messages while a workload publishes the messages that it later reads. */
+  /**
+   * Maximum number of in-flight messages while a workload publishes the messages that it later
+   * reads.
+   */
   private static final int FILL_OUTSTANDING = 4096;
 
   /** The timeout for publishing these messages; a healthy node needs much less. */
@@ -99,7 +102,10 @@ public record Workloads(BenchSettings settings, PrintStream progress) {
     return subjects;
   }
 
-  /** Returns the common parameters followed by the workload's parameters, which are given as alternating names and values. */
+  /**
+   * Returns the common parameters followed by the workload's parameters, which are given as
+   * alternating names and values.
+   */
   private Map<String, String> parameters(Object... namesAndValues) {
     Map<String, String> parameters = new LinkedHashMap<>();
     parameters.put("nodes", Integer.toString(settings.servers().size()));

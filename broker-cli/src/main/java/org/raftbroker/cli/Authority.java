@@ -34,14 +34,19 @@ import org.bouncycastle.cert.jcajce.JcaX509v3CertificateBuilder;
 import org.bouncycastle.operator.OperatorCreationException;
 import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
 
-/** A certificate authority whose certificate and key are stored in files. All keys use the P-256 curve. */
+/**
+ * A certificate authority whose certificate and key are stored in files. All keys use the P-256
+ * curve.
+ */
 record Authority(String certificatePem, X509CertificateHolder certificate, PrivateKey key) {
   private static final Duration LIFETIME = Duration.ofDays(3650);
 
   /** Certificates are backdated, for machines whose clocks are behind. */
   private static final Duration BACKDATING = Duration.ofHours(1);
 
-  /** Reads {@code NAME.crt} and {@code NAME.key}, or creates them if the certificate does not exist. */
+  /**
+   * Reads {@code NAME.crt} and {@code NAME.key}, or creates them if the certificate does not exist.
+   */
   static Authority open(Path directory, String name) throws IOException, GeneralSecurityException {
     Path certificate = directory.resolve(name + ".crt");
     Path key = directory.resolve(name + ".key");
@@ -65,7 +70,9 @@ record Authority(String certificatePem, X509CertificateHolder certificate, Priva
             .generatePrivate(new PKCS8EncodedKeySpec(firstBlock(Files.readString(key)))));
   }
 
-  /** Writes a new {@code tls.key}, and its {@code tls.crt} with the given subject alternative names. */
+  /**
+   * Writes a new {@code tls.key}, and its {@code tls.crt} with the given subject alternative names.
+   */
   void issue(Path directory, List<GeneralName> names, Duration lifetime, KeyPurposeId... purposes)
       throws IOException, GeneralSecurityException {
     KeyPair keys = newKeys();
@@ -141,7 +148,10 @@ record Authority(String certificatePem, X509CertificateHolder certificate, Priva
         .decode(pem.replaceAll("(?s)-----BEGIN[ A-Z]+-----|-----END.*", ""));
   }
 
-  /** Replaces a file atomically, because a node may be reading it. The new file is readable only by its owner. */
+  /**
+   * Replaces a file atomically, because a node may be reading it. The new file is readable only by
+   * its owner.
+   */
   private static void write(Path file, String text) throws IOException {
     Path next =
         Files.createTempFile(

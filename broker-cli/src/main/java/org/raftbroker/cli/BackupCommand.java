@@ -145,7 +145,10 @@ final class BackupCommand {
         parent.servers().change(AdminGrpc.getRecordBackupMethod(), request, RetryPolicy.ALWAYS);
   }
 
-  /** Runs continuous backups, and retries after any failure. Each backup's log continues until the next backup is complete. */
+  /**
+   * Runs continuous backups, and retries after any failure. Each backup's log continues until the
+   * next backup is complete.
+   */
   private void follow(Repository repository, Plan plan, BackupRun.Result first)
       throws InterruptedException {
     Duration every = plan.every == null ? Duration.ofHours(1) : plan.every;

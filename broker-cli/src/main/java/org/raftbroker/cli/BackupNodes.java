@@ -15,7 +15,10 @@ import org.raftbroker.proto.admin.DescribeNodeRequest;
 import org.raftbroker.proto.admin.NodeDescription;
 import org.raftbroker.proto.admin.Replica;
 
-/** A snapshot of the nodes that a backup can read from. Thread-safe; calls block, and throw a {@link Failure}. */
+/**
+ * A snapshot of the nodes that a backup can read from. Thread-safe; calls block, and throw a {@link
+ * Failure}.
+ */
 record BackupNodes(Servers servers, String cluster, int shards, List<Node> nodes) {
   /** A checkpoint waits until the store has flushed its memtables to disk. */
   private static final Duration MIN_TIMEOUT = Duration.ofSeconds(30);
@@ -63,7 +66,10 @@ record BackupNodes(Servers servers, String cluster, int shards, List<Node> nodes
     return found;
   }
 
-  /** Waits a few seconds for a shard created by a split to become available, and then discovers the nodes. */
+  /**
+   * Waits a few seconds for a shard created by a split to become available, and then discovers the
+   * nodes.
+   */
   static BackupNodes awaitShard(Servers servers, int shard) throws InterruptedException {
     BackupNodes found = find(servers);
     for (int left = NEW_SHARD_POLLS;

@@ -28,7 +28,10 @@ import org.raftbroker.proto.backup.Manifest;
 import org.raftbroker.proto.backup.ShardFiles;
 import org.raftbroker.proto.backup.StoredFile;
 
-/** Creates one backup. The shards' checkpoints are taken sequentially, and the log brings them to the same point in time, so no publish has to wait. Not thread-safe. */
+/**
+ * Creates one backup. The shards' checkpoints are taken sequentially, and the log brings them to
+ * the same point in time, so no publish has to wait. Not thread-safe.
+ */
 final class BackupRun {
   private final BackupNodes nodes;
   private final Repository repository;
@@ -36,10 +39,12 @@ final class BackupRun {
   private final Terminal terminal;
   private final List<Answer<Checkpoint>> checkpoints = new ArrayList<>();
 
-  /**  A finished backup.
- * @param sentBytes the part of the checkpoints' {@code bytes} that had to be uploaded
- * @param log the log copy, which the caller must close
- */
+  /**
+   * A finished backup.
+   *
+   * @param sentBytes the part of the checkpoints' {@code bytes} that had to be uploaded
+   * @param log the log copy, which the caller must close
+   */
   record Result(Instant time, long bytes, long sentBytes, LogCopy log) {}
 
   private record Missing(Answer<Checkpoint> from, String file, Part part) {}
@@ -51,10 +56,12 @@ final class BackupRun {
     this.terminal = terminal;
   }
 
-  /**  Creates the backup.
- * @param follow whether to keep copying the log afterwards
- * @param keep backups older than this are pruned if the repository fails, because it may be full
- */
+  /**
+   * Creates the backup.
+   *
+   * @param follow whether to keep copying the log afterwards
+   * @param keep backups older than this are pruned if the repository fails, because it may be full
+   */
   Result create(boolean follow, @Nullable Duration keep) throws IOException, InterruptedException {
     Manifest previous = previous();
     try {

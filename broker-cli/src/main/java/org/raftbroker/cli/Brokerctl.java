@@ -85,7 +85,10 @@ public final class Brokerctl {
 
   private static final Duration FLUSH_ON_INTERRUPT = Duration.ofMillis(500);
 
-  /** Holds a strong reference, because an unreferenced JDK logger can be garbage collected and lose its level. */
+  /**
+   * Holds a strong reference, because an unreferenced JDK logger can be garbage collected and lose
+   * its level.
+   */
   private static final Logger ROOT_LOGGER = Logger.getLogger("");
 
   @Option(
@@ -164,7 +167,10 @@ public final class Brokerctl {
     return loss.isPresent() && exitCode == ExitCode.OK ? ExitCode.REFUSED : exitCode;
   }
 
-  /** Turns {@code help subjects list} into {@code subjects list --help}, and an empty command line into a help request. */
+  /**
+   * Turns {@code help subjects list} into {@code subjects list --help}, and an empty command line
+   * into a help request.
+   */
   private static String[] withHelpAsOption(String... args) {
     return args.length == 0 || args[0].equals("help")
         ? Stream.concat(Stream.of(args).skip(1), Stream.of("--help")).toArray(String[]::new)
@@ -231,7 +237,10 @@ public final class Brokerctl {
     terminal.line(json() ? Json.line(json) : text);
   }
 
-  /** Prints the items as a table or as JSON. Output is incremental, so the list need not fit in memory. */
+  /**
+   * Prints the items as a table or as JSON. Output is incremental, so the list need not fit in
+   * memory.
+   */
   <T extends Message> void print(Stream<T> items, String titles, Function<T, List<?>> cells) {
     TextTable table = new TextTable(titles);
     Iterator<T> left = items.iterator();
@@ -249,7 +258,10 @@ public final class Brokerctl {
     } while (terminal.flush() && left.hasNext());
   }
 
-  /** Prints a message. In text format, {@code raw} omits the newline. The subject and ID precede the body, separated by tabs. */
+  /**
+   * Prints a message. In text format, {@code raw} omits the newline. The subject and ID precede the
+   * body, separated by tabs.
+   */
   void print(MessageResponse message, boolean raw, boolean withSubject, boolean withId) {
     if (json()) {
       terminal.line(Json.line(message));

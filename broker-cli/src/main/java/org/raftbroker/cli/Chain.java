@@ -10,7 +10,11 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.MessageResponse;
 
-/** Verifies that none of a subject's messages is missing or altered. Each message refers to its predecessor, and its checksum covers all earlier messages. Verification restarts after expired or removed messages, whose bodies are gone, and these gaps are counted. Not thread-safe. */
+/**
+ * Verifies that none of a subject's messages is missing or altered. Each message refers to its
+ * predecessor, and its checksum covers all earlier messages. Verification restarts after expired or
+ * removed messages, whose bodies are gone, and these gaps are counted. Not thread-safe.
+ */
 final class Chain {
   private long messages;
 
@@ -24,9 +28,11 @@ final class Chain {
   private long lastId;
   private int lastChecksum;
 
-  /**  Adds the next message. Returns a description of the problem, or null if the message is valid.
- * @param gone asks a node whether a message that was not delivered has expired or was removed
- */
+  /**
+   * Adds the next message. Returns a description of the problem, or null if the message is valid.
+   *
+   * @param gone asks a node whether a message that was not delivered has expired or was removed
+   */
   @Nullable String add(MessageResponse message, LongPredicate gone) {
     long id = message.getId();
     long previousId = message.getPreviousId();

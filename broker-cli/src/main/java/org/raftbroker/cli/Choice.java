@@ -6,7 +6,9 @@ import java.util.Locale;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
-/** The lowercase values of an enum option, used for parsing, error messages and shell completion. */
+/**
+ * The lowercase values of an enum option, used for parsing, error messages and shell completion.
+ */
 abstract class Choice<E extends Enum<E>> implements ITypeConverter<E>, Iterable<String> {
   private final List<E> values;
 

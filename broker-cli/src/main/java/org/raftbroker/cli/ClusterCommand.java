@@ -38,7 +38,7 @@ final class ClusterCommand implements Callable<Integer> {
   private static final String MEMBER = "The member, as 'cluster' shows it.";
   private static final String SHARD = "The shard's number, as 'cluster' shows it.";
 
-  private static final Duration FINALIZE_PATIENCE = Duration.ofMinutes(1);
+  private static final Duration FINALIZE_TIMEOUT = Duration.ofMinutes(1);
   private static final long FINALIZE_POLL_MILLIS = 250;
 
   @ParentCommand Brokerctl parent;
@@ -309,7 +309,7 @@ final class ClusterCommand implements Callable<Integer> {
   }
 
   private void awaitLevel(int level) throws InterruptedException {
-    long deadline = System.nanoTime() + FINALIZE_PATIENCE.toNanos();
+    long deadline = System.nanoTime() + FINALIZE_TIMEOUT.toNanos();
     DescribeClusterRequest request = DescribeClusterRequest.getDefaultInstance();
     while (parent
             .servers()

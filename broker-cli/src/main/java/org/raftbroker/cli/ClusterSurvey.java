@@ -20,7 +20,10 @@ import org.raftbroker.proto.admin.DescribeNodeRequest;
 import org.raftbroker.proto.admin.Member;
 import org.raftbroker.proto.admin.NodeDescription;
 
-/** Reads the state of a cluster once. It learns the members and the cluster map from the first server that responds, then queries all members in parallel. Not thread-safe. */
+/**
+ * Reads the state of a cluster once. It learns the members and the cluster map from the first
+ * server that responds, then queries all members in parallel. Not thread-safe.
+ */
 final class ClusterSurvey {
   /** A member that is down must not delay the others. */
   private static final Duration MEMBER_TIMEOUT = Duration.ofSeconds(3);
@@ -106,7 +109,7 @@ final class ClusterSurvey {
       ClusterDescription own = map(asked);
       return new MemberView(member, asked.node.get(), "", own == null ? "" : own.getClusterId());
     } catch (ExecutionException e) {
-      return new MemberView(member, null, Failure.of(requireRefusal(member, e)).text(), "");
+      return new MemberView(member, null, Failure.of(requireRejection(member, e)).text(), "");
     }
   }
 
@@ -114,12 +117,12 @@ final class ClusterSurvey {
     try {
       return asked.map.get();
     } catch (ExecutionException e) {
-      requireRefusal(asked.member, e);
+      requireRejection(asked.member, e);
       return null; // one map is enough, and the member's view reports the error
     }
   }
 
-  private static BrokerClientException requireRefusal(Member member, ExecutionException e) {
+  private static BrokerClientException requireRejection(Member member, ExecutionException e) {
     if (e.getCause() instanceof StatusRuntimeException refused) {
       return BrokerClientException.of(refused, member.getGrpcAddress());
     }

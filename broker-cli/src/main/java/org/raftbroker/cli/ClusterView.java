@@ -19,13 +19,19 @@ import org.raftbroker.proto.admin.NodeDescription;
 import org.raftbroker.proto.admin.Replica;
 import org.raftbroker.proto.admin.ShardPlacement;
 
-/**  The cluster state, as reported by all members at about the same time.
+/**
+ * The cluster state, as reported by all members at about the same time.
+ *
  * @param members ordered by ID
- * @param map the newest cluster map that a member knows; null if their version does not support cluster maps
+ * @param map the newest cluster map that a member knows; null if their version does not support
+ *     cluster maps
  */
 record ClusterView(String cluster, List<MemberView> members, @Nullable ClusterDescription map) {
 
-  /** A member with its own description, or the reason why it did not respond. The cluster ID is empty if it is unknown. */
+  /**
+   * A member with its own description, or the reason why it did not respond. The cluster ID is
+   * empty if it is unknown.
+   */
   record MemberView(
       Member member, @Nullable NodeDescription description, String problem, String clusterId) {
     boolean up() {
@@ -72,7 +78,9 @@ record ClusterView(String cluster, List<MemberView> members, @Nullable ClusterDe
     return shards().stream().filter(shard -> shard.number() == number).findFirst();
   }
 
-  /** Returns whether the cluster has an archive, judging by archived messages or an archive backlog. */
+  /**
+   * Returns whether the cluster has an archive, judging by archived messages or an archive backlog.
+   */
   boolean archived() {
     return shards().stream()
         .flatMap(shard -> shard.replicas().stream())

@@ -10,7 +10,9 @@ final class Confirmation {
       description = "Do not ask for confirmation. Required without a terminal, as in a script.")
   boolean yes;
 
-  /** Returns whether {@link #ask} must be called first. Fails if there is no terminal to prompt on. */
+  /**
+   * Returns whether {@link #ask} must be called first. Fails if there is no terminal to prompt on.
+   */
   boolean needed(Terminal terminal) {
     if (!yes && !terminal.interactive()) {
       throw Failure.usage(

@@ -149,7 +149,9 @@ final class DeadLettersCommand {
         });
   }
 
-  /** Reads the whole list first. Otherwise, resent messages that fail again would extend the list. */
+  /**
+   * Reads the whole list first. Otherwise, resent messages that fail again would extend the list.
+   */
   private List<Key> letters(Selection selection) {
     boolean many = selection.all || selection.filter.isSet();
     if (many && selection.subject == null) {

@@ -224,7 +224,9 @@ final class DevCommand {
     }
   }
 
-  /** Runs another command against a node, using that node's certificate if the cluster is secured. */
+  /**
+   * Runs another command against a node, using that node's certificate if the cluster is secured.
+   */
   private String runAt(LocalCluster cluster, LocalNode node, String... command) {
     List<String> arguments = new ArrayList<>(List.of(command));
     arguments.add("--server=" + node.grpc());

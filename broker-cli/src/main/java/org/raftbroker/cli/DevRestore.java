@@ -13,7 +13,9 @@ import org.raftbroker.backup.Repository;
 import org.raftbroker.backup.RestorePoint;
 import org.raftbroker.backup.Verifier;
 
-/**  The settings for restoring a local cluster from a backup.
+/**
+ * The settings for restoring a local cluster from a backup.
+ *
  * @param section the section to add to the node configuration, in YAML
  * @param time how long the restore may take
  */

@@ -7,7 +7,10 @@ import picocli.CommandLine.TypeConversionException;
 
 /** Parses a duration in the same syntax as the node configuration. */
 final class DurationConverter implements ITypeConverter<Duration> {
-  /** The maximum duration. In nanoseconds it still fits in a {@code long}, with headroom for additions. */
+  /**
+   * The maximum duration. In nanoseconds it still fits in a {@code long}, with headroom for
+   * additions.
+   */
   private static final Duration LONGEST = Duration.ofDays(36_500);
 
   @Override

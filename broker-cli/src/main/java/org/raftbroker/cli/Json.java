@@ -12,7 +12,11 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** Writes JSON for scripts, one value per line. API messages use protobuf's standard mapping, as in the console: names in lowerCamelCase, 64-bit numbers and bytes (base64) as strings. Objects defined by brokerctl also encode 64-bit numbers as strings. */
+/**
+ * Writes JSON for scripts, one value per line. API messages use protobuf's standard mapping, as in
+ * the console: names in lowerCamelCase, 64-bit numbers and bytes (base64) as strings. Objects
+ * defined by brokerctl also encode 64-bit numbers as strings.
+ */
 final class Json {
   private Json() {}
 

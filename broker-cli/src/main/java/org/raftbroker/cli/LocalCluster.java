@@ -94,9 +94,12 @@ final class LocalCluster {
     }
   }
 
-  /**  Starts the nodes that are not running, and waits until all are ready. Returns those that it has started; after a failure or an interrupt, it asks them to stop.
- * @param extraTime how much longer than usual the start may take
- */
+  /**
+   * Starts the nodes that are not running, and waits until all are ready. Returns those that it has
+   * started; after a failure or an interrupt, it asks them to stop.
+   *
+   * @param extraTime how much longer than usual the start may take
+   */
   List<LocalNode> start(Path launcher, List<String> options, Duration extraTime)
       throws IOException, InterruptedException {
     try (FileChannel config = FileChannel.open(nodes.get(0).config(), StandardOpenOption.WRITE)) {

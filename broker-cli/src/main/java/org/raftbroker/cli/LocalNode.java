@@ -84,7 +84,10 @@ record LocalNode(Path cluster, int number) {
     }
   }
 
-  /** Rejects an existing configuration that this program could not use, or that would use the data of another directory, as happens when a cluster is moved or copied. */
+  /**
+   * Rejects an existing configuration that this program could not use, or that would use the data
+   * of another directory, as happens when a cluster is moved or copied.
+   */
   void requireUsable(String sections) throws IOException {
     if (!Files.exists(config())) {
       requireEmptyDirectory();

@@ -21,7 +21,10 @@ import org.raftbroker.proto.admin.ReadLogRequest;
 import org.raftbroker.proto.admin.ReadLogResponse;
 import org.raftbroker.proto.backup.LogSegment;
 
-/** Copies the logs of all shards, starting at a backup's checkpoints. Only one thread copies at a time; any thread may query the progress. */
+/**
+ * Copies the logs of all shards, starting at a backup's checkpoints. Only one thread copies at a
+ * time; any thread may query the progress.
+ */
 final class LogCopy implements AutoCloseable {
   /** Each segment is an object, and object stores charge for requests. */
   private static final Duration PERIOD = Duration.ofSeconds(1);
@@ -51,9 +54,11 @@ final class LogCopy implements AutoCloseable {
   private volatile Instant neededUntil = Instant.MAX;
   private volatile boolean hasGap;
 
-  /**  The read position of a shard, which may be ahead of the stored position.
- * @param shards the shard count, including shards split off by these entries
- */
+  /**
+   * The read position of a shard, which may be ahead of the stored position.
+   *
+   * @param shards the shard count, including shards split off by these entries
+   */
   private record Progress(int shards, long lastIndex, long untilMillis, String lastNode) {}
 
   LogCopy(
@@ -125,7 +130,9 @@ final class LogCopy implements AutoCloseable {
     }
   }
 
-  /** Copies the log, and returns a description of the outage that prevented it, or null on success. */
+  /**
+   * Copies the log, and returns a description of the outage that prevented it, or null on success.
+   */
   private @Nullable String copyDespiteOutage(boolean hasFailed) throws InterruptedException {
     try {
       if (hasFailed) {

@@ -6,7 +6,10 @@ import org.raftbroker.proto.admin.ClusterMember;
 
 /** The placement of replicas that a command waits for. Has no side effects. */
 interface MoveGoal {
-  /** Describes the remaining work; empty if the goal is reached. Fails if another change made the goal unreachable. */
+  /**
+   * Describes the remaining work; empty if the goal is reached. Fails if another change made the
+   * goal unreachable.
+   */
   String left(ClusterView view);
 
   record Drained(String memberId) implements MoveGoal {

@@ -7,7 +7,10 @@ import java.util.regex.Pattern;
 import org.raftbroker.proto.admin.ClusterDescription;
 import org.raftbroker.proto.admin.ClusterMember;
 
-/** Polls the cluster until a goal is reached, and shows the progress. The cluster does not depend on this command: if the command is stopped, the replicas still move. Not thread-safe. */
+/**
+ * Polls the cluster until a goal is reached, and shows the progress. The cluster does not depend on
+ * this command: if the command is stopped, the replicas still move. Not thread-safe.
+ */
 final class MoveWait {
   private static final Duration PERIOD = Duration.ofMillis(500);
 

@@ -2,7 +2,9 @@ package org.raftbroker.cli;
 
 import java.time.Duration;
 
-/** Shows copy progress on standard error, as a bar on a terminal and as periodic lines otherwise. */
+/**
+ * Shows copy progress on standard error, as a bar on a terminal and as periodic lines otherwise.
+ */
 final class ProgressBar implements AutoCloseable {
   private static final int WIDTH = 30;
 

@@ -62,7 +62,9 @@ final class Servers implements AutoCloseable {
     return client.withRetryFor(timeout);
   }
 
-  /** Returns a retrying client that fails over from an unresponsive node long before the timeout. */
+  /**
+   * Returns a retrying client that fails over from an unresponsive node long before the timeout.
+   */
   BrokerClient publishing() {
     return retrying().withAttemptTimeout(PUBLISH_ATTEMPT);
   }
@@ -90,7 +92,10 @@ final class Servers implements AutoCloseable {
         last -> nextToken.apply(last).isEmpty() ? null : page.apply(nextToken.apply(last)));
   }
 
-  /** Makes a change. An idempotent change is retried until the timeout, so that it succeeds despite an election. Any other change is sent at most once. */
+  /**
+   * Makes a change. An idempotent change is retried until the timeout, so that it succeeds despite
+   * an election. Any other change is sent at most once.
+   */
   <Q, A> A change(MethodDescriptor<Q, A> method, Q change, RetryPolicy retryPolicy)
       throws InterruptedException {
     BrokerClient suited = retryPolicy == RetryPolicy.ALWAYS ? retrying() : client;

@@ -9,7 +9,10 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.admin.Replica;
 
-/**  The replicas of one shard: where they are, where they should be, and which ones are moving. Has no side effects.
+/**
+ * The replicas of one shard: where they are, where they should be, and which ones are moving. Has
+ * no side effects.
+ *
  * @param wanted IDs of the members that should have a replica; empty if unknown
  * @param replicas all described replicas, in the order of members
  * @param answering IDs of the members that responded
@@ -21,7 +24,10 @@ record ShardReplicas(
 
   record Placed(String memberId, Replica replica) {}
 
-  /** A replica that is being added, and its lag in log entries, which is null if the replica does not exist yet. */
+  /**
+   * A replica that is being added, and its lag in log entries, which is null if the replica does
+   * not exist yet.
+   */
   record Arrival(String memberId, @Nullable Long behind) {
     private String text() {
       return "%s (%s)"
@@ -87,7 +93,11 @@ record ShardReplicas(
     return !arriving().isEmpty() || !leaving().isEmpty();
   }
 
-  /** Returns whether a replica is being added or removed; false if a replica is merely missing. A new replica starts as a learner, and the old replica is removed only after the new replica has caught up. */
+  /**
+   * Returns whether a replica is being added or removed; false if a replica is merely missing. A
+   * new replica starts as a learner, and the old replica is removed only after the new replica has
+   * caught up.
+   */
   boolean hasBegunToMove() {
     return !leaving().isEmpty()
         || arriving().stream().anyMatch(arrival -> arrival.behind() != null);

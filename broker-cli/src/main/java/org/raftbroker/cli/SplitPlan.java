@@ -9,13 +9,19 @@ import org.raftbroker.proto.admin.ClusterDescription;
 import org.raftbroker.proto.admin.NodeDescription;
 import org.raftbroker.proto.admin.Replica;
 
-/**  Checks the preconditions and tracks the progress of doubling the shard count. Has no side effects.
+/**
+ * Checks the preconditions and tracks the progress of doubling the shard count. Has no side
+ * effects.
+ *
  * @param shards the target shard count
  */
 record SplitPlan(int shards) implements MoveGoal {
-  /**  Returns the split in progress, or else plans the next split. Fails if its preconditions are not met.
- * @param wanted the target shard count, or null for twice the current count
- */
+  /**
+   * Returns the split in progress, or else plans the next split. Fails if its preconditions are not
+   * met.
+   *
+   * @param wanted the target shard count, or null for twice the current count
+   */
   static SplitPlan of(ClusterView view, @Nullable Integer wanted) {
     ClusterDescription map = view.map();
     if (map == null || !view.isPlaced()) {

@@ -23,12 +23,18 @@ final class StandardOutput extends PrintStream {
     this.firstFailure = firstFailure;
   }
 
-  /** Returns the error that caused output to be lost. A pipe closed by its reader, such as {@code head}, does not count. */
+  /**
+   * Returns the error that caused output to be lost. A pipe closed by its reader, such as {@code
+   * head}, does not count.
+   */
   Optional<IOException> loss() {
     return Optional.ofNullable(firstFailure.get()).filter(failure -> !isBrokenPipe(failure));
   }
 
-  /** Compares the error with a real broken pipe error, because Java exposes only a localized message. */
+  /**
+   * Compares the error with a real broken pipe error, because Java exposes only a localized
+   * message.
+   */
   private static boolean isBrokenPipe(IOException failure) {
     try {
       Pipe pipe = Pipe.open();

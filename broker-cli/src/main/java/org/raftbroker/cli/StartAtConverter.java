@@ -14,7 +14,10 @@ import picocli.CommandLine.TypeConversionException;
 
 /** Parses the value of {@code --from}: where a subscription starts. */
 final class StartAtConverter implements ITypeConverter<StartAt> {
-  /** A number with this many digits is a timestamp in milliseconds. IDs after a restore have more digits. */
+  /**
+   * A number with this many digits is a timestamp in milliseconds. IDs after a restore have more
+   * digits.
+   */
   private static final int TIME_DIGITS = 13;
 
   static final String TIMES =

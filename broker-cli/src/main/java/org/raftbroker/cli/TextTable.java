@@ -5,7 +5,11 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** A table whose columns are as wide as their widest cell so far. A table that is too large for memory can be printed in parts: later parts align with earlier ones, unless they have a wider cell. */
+/**
+ * A table whose columns are as wide as their widest cell so far. A table that is too large for
+ * memory can be printed in parts: later parts align with earlier ones, unless they have a wider
+ * cell.
+ */
 final class TextTable {
   private static final String GAP = "  ";
 

@@ -151,7 +151,7 @@ class BrokerctlTest {
 
   @Test
   void publishIsRetriedWhileThereIsNoQuorum() {
-    broker.refuseNext(3);
+    broker.rejectNext(3);
 
     Ctl run = ctl("publish", "orders", "hello");
 
@@ -161,7 +161,7 @@ class BrokerctlTest {
 
   @Test
   void publishGivesUpAfterTheTimeout() {
-    broker.refuseNext(Integer.MAX_VALUE);
+    broker.rejectNext(Integer.MAX_VALUE);
 
     Ctl run = ctl("publish", "orders", "hello", "--timeout", "300ms");
 
@@ -202,7 +202,7 @@ class BrokerctlTest {
 
   @Test
   void doesNotRetryNonIdempotentCalls() {
-    broker.refuseNext(1);
+    broker.rejectNext(1);
 
     Ctl run = both("reserve", "orders");
 

@@ -75,7 +75,7 @@ class ClusterMoveTest {
 
   @Test
   void drainIsRetriedUntilAServerAcceptsIt() {
-    nodes.node("n1").refuseNext(1);
+    nodes.node("n1").rejectNext(1);
 
     assertThat(ctl("cluster", "drain", "n5").exitCode()).isZero();
   }

@@ -114,11 +114,14 @@ final class MemoryBroker implements AutoCloseable {
   }
 
   /** Rejects the next unary calls with NO_QUORUM. */
-  void refuseNext(int count) {
+  void rejectNext(int count) {
     refusals.set(count);
   }
 
-  /** Breaks the publish stream after this many acknowledged messages. The next message is stored, but not acknowledged. */
+  /**
+   * Breaks the publish stream after this many acknowledged messages. The next message is stored,
+   * but not acknowledged.
+   */
   void breakPublishStreamAfter(int answers) {
     answersUntilBreak.set(answers);
   }
@@ -133,7 +136,10 @@ final class MemoryBroker implements AutoCloseable {
     cluster = joined;
   }
 
-  /** Drops the response to the next cluster change. The change is applied, followed by {@code meanwhile}. */
+  /**
+   * Drops the response to the next cluster change. The change is applied, followed by {@code
+   * meanwhile}.
+   */
   void loseNextChange(Runnable meanwhile) {
     untilAnswerIsLost = meanwhile;
   }

@@ -19,7 +19,9 @@ import org.raftbroker.proto.admin.Replica;
 import org.raftbroker.proto.admin.Replica.Role;
 import org.raftbroker.proto.admin.ShardPlacement;
 
-/** A cluster map, and replicas that follow it step by step under the test's control. Thread-safe. */
+/**
+ * A cluster map, and replicas that follow it step by step under the test's control. Thread-safe.
+ */
 final class MemoryCluster {
   static final int REPLICAS = 3;
   static final long COMMITTED = 100;

@@ -15,7 +15,10 @@ import org.raftbroker.proto.admin.SubjectDescription;
 import org.raftbroker.proto.admin.SubjectSettings;
 import org.raftbroker.proto.admin.UpdateSubjectRequest;
 
-/** The admin operations on the subjects of a {@link MemoryStore}, under its lock. Settings are stored, but have no effect. */
+/**
+ * The admin operations on the subjects of a {@link MemoryStore}, under its lock. Settings are
+ * stored, but have no effect.
+ */
 final class MemorySubjects {
   static final SubjectSettings NO_SETTINGS =
       SubjectSettings.newBuilder()

@@ -7,7 +7,8 @@ import io.grpc.StatusRuntimeException;
 import io.grpc.protobuf.StatusProto;
 
 /**
- * The error that a node returns instead of a result, with the details that the API contract requires.
+ * The error that a node returns instead of a result, with the details that the API contract
+ * requires.
  */
 final class Refusal extends RuntimeException {
   private static final long serialVersionUID = 1L;

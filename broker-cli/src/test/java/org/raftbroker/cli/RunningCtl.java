@@ -11,7 +11,7 @@ import java.util.concurrent.TimeUnit;
 
 /** A run of brokerctl in its own thread. Tests can wait for its output. */
 final class RunningCtl implements AutoCloseable {
-  private static final Duration PATIENCE = Duration.ofSeconds(20);
+  private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
   private final Written out = new Written();
   private final Written err = new Written();
@@ -45,7 +45,7 @@ final class RunningCtl implements AutoCloseable {
   }
 
   Ctl await() throws Exception {
-    int code = exitCode.get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
+    int code = exitCode.get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
     return new Ctl(code, ByteString.copyFrom(out.toByteArray()), err.toString(UTF_8));
   }
 
@@ -76,7 +76,7 @@ final class RunningCtl implements AutoCloseable {
 
     synchronized void await(String text, CompletableFuture<Integer> exitCode)
         throws InterruptedException {
-      long deadline = System.nanoTime() + PATIENCE.toNanos();
+      long deadline = System.nanoTime() + TIMEOUT.toNanos();
       while (!toString(UTF_8).contains(text)) {
         long left = deadline - System.nanoTime();
         if (left <= 0) {

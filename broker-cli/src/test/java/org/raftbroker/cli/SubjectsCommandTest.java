@@ -119,7 +119,7 @@ class SubjectsCommandTest {
 
   @Test
   void createFailsOverOnlyIfTheRequestWasNotSent() {
-    broker.refuseNext(1);
+    broker.rejectNext(1);
 
     Ctl refused = both("subjects", "create", "orders");
     broker.close();
@@ -244,7 +244,7 @@ class SubjectsCommandTest {
   @Test
   void updateIsRetriedWhileThereIsNoQuorum() {
     publish("orders", 1);
-    broker.refuseNext(3);
+    broker.rejectNext(3);
 
     assertThat(ctl("subjects", "update", "orders", "--max-messages", "5").exitCode()).isZero();
     assertThat(settings("orders").getMaxMessages()).isEqualTo(5);
@@ -394,13 +394,13 @@ class SubjectsCommandTest {
   @Test
   void purgeIsRetriedOnlyWithAnId() {
     publish("orders", 3);
-    broker.refuseNext(1);
+    broker.rejectNext(1);
 
     Ctl all = both("subjects", "purge", "orders", "--yes");
     assertThat(all.exitCode()).isEqualTo(ExitCode.UNAVAILABLE);
     assertThat(other.calls()).isZero();
 
-    broker.refuseNext(1);
+    broker.rejectNext(1);
     Ctl some = both("subjects", "purge", "orders", "--up-to", "2", "--yes");
     assertThat(some.exitCode()).isZero();
     assertThat(describe("orders").getFirstId()).isEqualTo(3);
@@ -445,7 +445,7 @@ class SubjectsCommandTest {
   @Test
   void deleteIsNotRetried() {
     publish("orders", 3);
-    broker.refuseNext(1);
+    broker.rejectNext(1);
 
     assertThat(both("subjects", "delete", "orders", "--yes").exitCode())
         .isEqualTo(ExitCode.UNAVAILABLE);

@@ -53,7 +53,10 @@ import org.raftbroker.storage.rocksdb.StoreConfig;
 import org.raftbroker.time.Scheduler;
 import org.raftbroker.time.SystemScheduler;
 
-/**  A {@link ReplicatedShard} that this node leads alone: the real store, rules and group commit, with one thread instead of the Raft log. A test sets its clock, delays its commits and triggers elections.
+/**
+ * A {@link ReplicatedShard} that this node leads alone: the real store, rules and group commit,
+ * with one thread instead of the Raft log. A test sets its clock, delays its commits and triggers
+ * elections.
  */
 @NullMarked
 public final class LeaderOfOne
@@ -81,8 +84,7 @@ public final class LeaderOfOne
     this(directory, journalBytes, 0);
   }
 
-  /**  Creates the shard. A non-zero {@code number} requires different {@link #shards}.
- */
+  /** Creates the shard. A non-zero {@code number} requires different {@link #shards}. */
   public LeaderOfOne(Path directory, long journalBytes, int number) {
     stores = new RocksStores(StoreConfig.DEFAULT, 1, journalBytes, Long.MAX_VALUE);
     store = stores.open(directory);
@@ -106,8 +108,7 @@ public final class LeaderOfOne
     shards = new ReplicatedShards(Layout.of(1), any -> shard);
   }
 
-  /**  Registers a listener for the changes of each applied entry.
- */
+  /** Registers a listener for the changes of each applied entry. */
   public void listen(Consumer<Changes> applied) {
     listener = applied;
   }
@@ -145,8 +146,7 @@ public final class LeaderOfOne
     hasMajority = false;
   }
 
-  /**  Holds back commits until the returned callback is run.
- */
+  /** Holds back commits until the returned callback is run. */
   public Runnable delayCommits() {
     CompletableFuture<Boolean> over = new CompletableFuture<>();
     applyThread.execute(over::join);

@@ -47,7 +47,9 @@ import org.raftbroker.raft.command.Command.ReplaceRetention;
 import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.retention.RetentionPolicy;
 
-/**  Tests the limits on one tenant's impact on a shard, with the real store, rules, dispatcher and sweeper.
+/**
+ * Tests the limits on one tenant's impact on a shard, with the real store, rules, dispatcher and
+ * sweeper.
  */
 @Tag("integration")
 final class TenantIsolationTest {
@@ -82,8 +84,10 @@ final class TenantIsolationTest {
     leader.close();
   }
 
-  /**  Regression test: an entry retained objects for each group and subject pair, including on every replay.
- */
+  /**
+   * Regression test: an entry retained objects for each group and subject pair, including on every
+   * replay.
+   */
   @Test
   void publishesPurgesAndSweepsUpdateFewGroupsPerEntry() {
     createGroups(100);
@@ -126,8 +130,7 @@ final class TenantIsolationTest {
     assertThat(backlog()).isEqualTo(leader.shard.reader().subjects("", "", 200).size());
   }
 
-  /**  Regression test: one tenant could use up the cluster's group limit.
- */
+  /** Regression test: one tenant could use up the cluster's group limit. */
   @Test
   void concurrentRequestsCreateNoMoreGroupsThanTheShare() {
     GroupSettings fair =
@@ -144,8 +147,7 @@ final class TenantIsolationTest {
         .succeedsWithin(BOUND);
   }
 
-  /**  Regression test: one tenant could use up the cluster's retention policy limit.
- */
+  /** Regression test: one tenant could use up the cluster's retention policy limit. */
   @Test
   void aTenantGetsAQuarterOfTheRetentionPolicies() {
     IntStream.range(0, 64).forEach(i -> policies.set(forgetting("acme." + i), ACME).join());
@@ -156,8 +158,9 @@ final class TenantIsolationTest {
     assertThat(policies.set(forgetting("other.>"), OTHER)).succeedsWithin(BOUND);
   }
 
-  /**  Regression test: a forgotten subject raised the first ID of every new subject of its policy.
- */
+  /**
+   * Regression test: a forgotten subject raised the first ID of every new subject of its policy.
+   */
   @Test
   void aSharedPolicyKeepsOneIdFloorPerTenant() {
     Tenants tenants = new Tenants(Map.of("t.acme.", "acme"));
@@ -174,8 +177,7 @@ final class TenantIsolationTest {
     assertThat(leader.shard.reserve(own, 1).join()).isEqualTo(1_001);
   }
 
-  /**  Regression test: more than 512 ID floors were merged into one for all subjects.
- */
+  /** Regression test: more than 512 ID floors were merged into one for all subjects. */
   @Test
   void mergedIdFloorsStayWithinTheirFirstToken() {
     for (int i = 1; i <= 520; i++) {

@@ -5,13 +5,14 @@ import java.net.URISyntaxException;
 import java.util.Optional;
 import java.util.Set;
 
-/**  A socket address. An IPv6 host is stored without brackets.
- */
+/** A socket address. An IPv6 host is stored without brackets. */
 public record Address(String host, int port) {
   private static final Set<String> WILDCARDS = Set.of("0.0.0.0", "::", "0:0:0:0:0:0:0:0", "*");
 
-  /**  Parses {@code host:port} or {@code [v6]:port}. Throws a descriptive {@link IllegalArgumentException} for any other input.
- */
+  /**
+   * Parses {@code host:port} or {@code [v6]:port}. Throws a descriptive {@link
+   * IllegalArgumentException} for any other input.
+   */
   public static Address parse(String text) {
     int colon = text.lastIndexOf(':');
     if (colon <= 0 || text.startsWith("[]") || text.chars().anyMatch(Character::isWhitespace)) {
@@ -36,8 +37,10 @@ public record Address(String host, int port) {
     return new Address(host, port);
   }
 
-  /**  Reads an address from the configuration. Returns empty if the address is absent or invalid. An invalid address is reported as a problem, stating that the value must be {@code form}.
- */
+  /**
+   * Reads an address from the configuration. Returns empty if the address is absent or invalid. An
+   * invalid address is reported as a problem, stating that the value must be {@code form}.
+   */
   public static Optional<Address> read(
       ConfigSection yaml, String key, String ifAbsent, String form) {
     String text = yaml.text(key, ifAbsent);
@@ -52,20 +55,17 @@ public record Address(String host, int port) {
     }
   }
 
-  /**  Returns whether this is a wildcard address, which can only be used for listening.
- */
+  /** Returns whether this is a wildcard address, which can only be used for listening. */
   public boolean isWildcard() {
     return WILDCARDS.contains(host);
   }
 
-  /**  Returns the address that a local client uses to reach a server bound to this address.
- */
+  /** Returns the address that a local client uses to reach a server bound to this address. */
   public Address fromThisMachine() {
     return isWildcard() ? new Address(host.indexOf(':') < 0 ? "127.0.0.1" : "::1", port) : this;
   }
 
-  /**  Returns whether this is a loopback address. Performs no DNS lookup.
- */
+  /** Returns whether this is a loopback address. Performs no DNS lookup. */
   public boolean isLoopback() {
     return isLoopback(host);
   }
@@ -74,8 +74,10 @@ public record Address(String host, int port) {
     return host.equals("localhost") || host.equals("::1") || host.matches("127(\\.[0-9]{1,3}){3}");
   }
 
-  /**  Returns whether a string is a URL that is safe from tampering in transit: HTTPS, or HTTP on loopback.
- */
+  /**
+   * Returns whether a string is a URL that is safe from tampering in transit: HTTPS, or HTTP on
+   * loopback.
+   */
   public static boolean isProtectedUrl(String text) {
     try {
       URI url = new URI(text);

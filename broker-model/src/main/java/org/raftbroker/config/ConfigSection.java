@@ -6,7 +6,11 @@ import java.time.Duration;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/**  A configuration section, from which a config record reads its values. For an invalid value, every method records a problem and returns the default, so that a failed startup reports all problems at once. Unknown keys are rejected with a suggestion of the closest known key. 
+/**
+ * A configuration section, from which a config record reads its values. For an invalid value, every
+ * method records a problem and returns the default, so that a failed startup reports all problems
+ * at once. Unknown keys are rejected with a suggestion of the closest known key.
+ *
  * <p>Not thread-safe: the configuration is read on one thread at startup.
  */
 public interface ConfigSection {
@@ -14,18 +18,15 @@ public interface ConfigSection {
   int MIB = 1024 * 1024;
   long GIB = 1024L * MIB;
 
-  /**  Returns the subsection {@code key}, or an empty section if it is absent.
- */
+  /** Returns the subsection {@code key}, or an empty section if it is absent. */
   ConfigSection section(String key);
 
-  /**  Returns the list of sections {@code key}, or empty if it is absent.
- */
+  /** Returns the list of sections {@code key}, or empty if it is absent. */
   List<ConfigSection> sections(String key);
 
   String text(String key, String ifAbsent);
 
-  /**  Returns the path of a file or a directory, or null if it is absent.
- */
+  /** Returns the path of a file or a directory, or null if it is absent. */
   default @Nullable Path path(String key) {
     String text = text(key, "");
     try {
@@ -38,19 +39,15 @@ public interface ConfigSection {
 
   boolean flag(String key, boolean ifAbsent);
 
-  /**  Returns an integer from {@code min} to {@code max}.
- */
+  /** Returns an integer from {@code min} to {@code max}. */
   int count(String key, int ifAbsent, int min, int max);
 
-  /**  Returns a size in bytes, written as {@code 65536}, {@code 64KiB} or {@code 4MiB}.
- */
+  /** Returns a size in bytes, written as {@code 65536}, {@code 64KiB} or {@code 4MiB}. */
   long bytes(String key, long ifAbsent, long min, long max);
 
-  /**  Returns a duration, written as {@code 250ms}, {@code 10s}, {@code 5m} or {@code 1h}.
- */
+  /** Returns a duration, written as {@code 250ms}, {@code 10s}, {@code 5m} or {@code 1h}. */
   Duration duration(String key, Duration ifAbsent, Duration min, Duration max);
 
-  /**  Records a validation error that the caller found in the value of {@code key}.
- */
+  /** Records a validation error that the caller found in the value of {@code key}. */
   void problem(String key, String what);
 }

@@ -1,12 +1,10 @@
 package org.raftbroker.config;
 
-/**  Computes the edit distance between user input and a known word.
- */
+/** Computes the edit distance between user input and a known word. */
 public final class EditDistance {
   private EditDistance() {}
 
-  /**  Returns the Levenshtein distance, counting a transposition as one edit.
- */
+  /** Returns the Levenshtein distance, counting a transposition as one edit. */
   public static int between(String from, String to) {
     int[][] changes = new int[from.length() + 1][to.length() + 1];
     for (int i = 0; i <= from.length(); i++) {

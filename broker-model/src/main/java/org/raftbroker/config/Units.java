@@ -6,15 +6,18 @@ import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/**  Parses and formats the sizes and durations used by the node configuration and brokerctl. A value is an integer followed by a unit.
+/**
+ * Parses and formats the sizes and durations used by the node configuration and brokerctl. A value
+ * is an integer followed by a unit.
  */
 public final class Units {
   private record Unit(String name, long factor) {}
 
   private static final Pattern SIZE = Pattern.compile("([0-9]{1,18}) ?([A-Za-z]*)");
 
-  /**  Limited to nine digits, so that adding a duration to a millisecond timestamp cannot overflow.
- */
+  /**
+   * Limited to nine digits, so that adding a duration to a millisecond timestamp cannot overflow.
+   */
   private static final Pattern DURATION = Pattern.compile("([0-9]{1,9}) ?([a-z]+)");
 
   // The largest unit comes first.
@@ -57,14 +60,14 @@ public final class Units {
         : parse(DURATION.matcher(text), MILLIS).map(Duration::ofMillis);
   }
 
-  /**  Formats a size in the largest unit that represents it exactly.
- */
+  /** Formats a size in the largest unit that represents it exactly. */
   public static String format(long bytes) {
     return format(bytes, BYTES);
   }
 
-  /**  Formats a duration, at millisecond precision, in the largest unit that represents it exactly.
- */
+  /**
+   * Formats a duration, at millisecond precision, in the largest unit that represents it exactly.
+   */
   public static String format(Duration duration) {
     return format(duration.toMillis(), MILLIS);
   }

@@ -9,27 +9,40 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/**  A group's position in one subject: every ID up to {@link #passedId} is settled, except for the IDs recorded as open. In an ordered group, only {@code passedId} itself can be open, so the state reduces to a floor, an attempt counter and the time of the next attempt. 
- * <p>The cursor tracks unsettled IDs rather than acknowledgements above a floor. A failing message in an unordered group therefore takes one slot, no matter how many messages overtake it. 
- * <p>An open ID takes 32 bytes of heap and about 6 bytes on disk. Failure reasons can be a hundred times larger, so they are stored in separate rows. 
- * <p>Confined to the thread that read it. Every replica and the leader's dispatcher apply the same steps to their own copies.
+/**
+ * A group's position in one subject: every ID up to {@link #passedId} is settled, except for the
+ * IDs recorded as open. In an ordered group, only {@code passedId} itself can be open, so the state
+ * reduces to a floor, an attempt counter and the time of the next attempt.
+ *
+ * <p>The cursor tracks unsettled IDs rather than acknowledgements above a floor. A failing message
+ * in an unordered group therefore takes one slot, no matter how many messages overtake it.
+ *
+ * <p>An open ID takes 32 bytes of heap and about 6 bytes on disk. Failure reasons can be a hundred
+ * times larger, so they are stored in separate rows.
+ *
+ * <p>Confined to the thread that read it. Every replica and the leader's dispatcher apply the same
+ * steps to their own copies.
  */
 public final class Cursor {
-  /**  Maximum number of open IDs in an unordered group. Must be identical on all replicas, so that they reject the same steps.
- */
+  /**
+   * Maximum number of open IDs in an unordered group. Must be identical on all replicas, so that
+   * they reject the same steps.
+   */
   public static final int MAX_OPEN = 1024;
 
   private static final int MAX_NUMBER_BYTES = 10;
 
-  /**  The delivery state of an unsettled message.
- * @param failures the number of attempts that counted as failed
- * @param suspicions the number of leases that ended without a settlement since a handler last reported a result
- * @param dueMillis the earliest time of the next attempt, since the Unix epoch
- * @param token the token of the durable lease that expires at that time, or 0 if there is none
- */
+  /**
+   * The delivery state of an unsettled message.
+   *
+   * @param failures the number of attempts that counted as failed
+   * @param suspicions the number of leases that ended without a settlement since a handler last
+   *     reported a result
+   * @param dueMillis the earliest time of the next attempt, since the Unix epoch
+   * @param token the token of the durable lease that expires at that time, or 0 if there is none
+   */
   public record Open(long id, int failures, int suspicions, long dueMillis, long token) {
-    /**  Returns the state of a message for which no worker has reported a result.
- */
+    /** Returns the state of a message for which no worker has reported a result. */
     public static Open untried(long id) {
       return new Open(id, 0, 0, 0, 0);
     }
@@ -52,21 +65,21 @@ public final class Cursor {
   private long replayId;
   private boolean started;
 
-  /**  Returns whether any step has been applied. Until then, the group's start time determines the position.
- */
+  /**
+   * Returns whether any step has been applied. Until then, the group's start time determines the
+   * position.
+   */
   public boolean isStarted() {
     return started;
   }
 
-  /**  Positions an unstarted cursor after the given ID.
- */
+  /** Positions an unstarted cursor after the given ID. */
   public void startAfter(long id) {
     started = true;
     passedId = id;
   }
 
-  /**  Returns whether the cursor has no state to store.
- */
+  /** Returns whether the cursor has no state to store. */
   public boolean isEmpty() {
     return !started && resentId == 0;
   }
@@ -76,33 +89,31 @@ public final class Cursor {
     return id <= suspectId;
   }
 
-  /**  Returns whether an ID may belong to a resent dead letter.
- */
+  /** Returns whether an ID may belong to a resent dead letter. */
   public boolean mayBeResent(long id) {
     return id <= resentId || id == replayId;
   }
 
-  /**  Returns whether an ID precedes the subject's first ID and has no separately stored copy.
- */
+  /** Returns whether an ID precedes the subject's first ID and has no separately stored copy. */
   public boolean isRemoved(long id, long firstKeptId) {
     return id < firstKeptId && id != replayId;
   }
 
-  /**  Returns the highest ID that may have a message for the group.
- */
+  /** Returns the highest ID that may have a message for the group. */
   public long head(long lastMessageId) {
     return Math.max(lastMessageId, Math.max(resentId, replayId));
   }
 
-  /**  Returns how many IDs of a subject are neither settled nor removed.
- */
+  /** Returns how many IDs of a subject are neither settled nor removed. */
   public long backlog(long firstKeptId, long lastMessageId) {
     return unsettled(firstKeptId, head(lastMessageId))
         + (replayId != 0 && replayId < firstKeptId ? 1 : 0);
   }
 
-  /**  Records that a dead letter was resent under the given ID. A dead letter that stopped the subject must keep its original ID, and delivery resumes from there.
- */
+  /**
+   * Records that a dead letter was resent under the given ID. A dead letter that stopped the
+   * subject must keep its original ID, and delivery resumes from there.
+   */
   public void resend(long id) {
     if (id == stoppedId) {
       stoppedId = 0;
@@ -113,8 +124,7 @@ public final class Cursor {
     }
   }
 
-  /**  Clears the record of resent dead letters after they have been dead-lettered again.
- */
+  /** Clears the record of resent dead letters after they have been dead-lettered again. */
   public void clearResent() {
     resentId = 0;
     replayId = 0;
@@ -132,8 +142,7 @@ public final class Cursor {
     return passedId;
   }
 
-  /**  Returns the unsettled IDs from {@code fromId} to {@link #passedId}, in ascending order.
- */
+  /** Returns the unsettled IDs from {@code fromId} to {@link #passedId}, in ascending order. */
   public Stream<Open> open(long fromId) {
     return IntStream.range(open.indexFrom(fromId), open.size()).mapToObj(this::openAt);
   }
@@ -147,20 +156,17 @@ public final class Cursor {
         open.token(index));
   }
 
-  /**  Returns the heap usage of the open IDs, in bytes.
- */
+  /** Returns the heap usage of the open IDs, in bytes. */
   public int openBytes() {
     return open.heapBytes();
   }
 
-  /**  Returns the lowest ID that is not settled.
- */
+  /** Returns the lowest ID that is not settled. */
   public long firstId() {
     return open.size() == 0 ? passedId + 1 : open.id(0);
   }
 
-  /**  Returns the delivery state of an ID, or null if it is settled.
- */
+  /** Returns the delivery state of an ID, or null if it is settled. */
   public @Nullable Open unsettled(long id) {
     if (id > passedId) {
       return Open.untried(id);
@@ -169,8 +175,7 @@ public final class Cursor {
     return index < open.size() && open.id(index) == id ? openAt(index) : null;
   }
 
-  /**  Returns how many IDs of a range are not settled.
- */
+  /** Returns how many IDs of a range are not settled. */
   public long unsettled(long fromId, long toId) {
     return fromId > toId
         ? 0
@@ -179,21 +184,21 @@ public final class Cursor {
             + Math.max(0, toId - Math.max(passedId, fromId - 1));
   }
 
-  /**  Returns the highest ID that a step may currently refer to. Only a seek lowers this limit.
- */
+  /** Returns the highest ID that a step may currently refer to. Only a seek lowers this limit. */
   public long reach(Group group) {
     return group.isOrdered() ? firstId() : passedId + MAX_OPEN - open.size();
   }
 
-  /**  Applies a step. Returns false and leaves the cursor unchanged if the step is rejected.
- */
+  /** Applies a step. Returns false and leaves the cursor unchanged if the step is rejected. */
   public boolean apply(Group group, Step step) {
     return apply(group, step, id -> {});
   }
 
-  /**  Applies a step. Returns false and leaves the cursor unchanged if the step is rejected.
- * @param forgiven receives each ID whose failures the step clears
- */
+  /**
+   * Applies a step. Returns false and leaves the cursor unchanged if the step is rejected.
+   *
+   * @param forgiven receives each ID whose failures the step clears
+   */
   public boolean apply(Group group, Step step, LongConsumer forgiven) {
     long id = step.id();
     Open before = unsettled(id);
@@ -273,8 +278,10 @@ public final class Cursor {
         new Open(step.id(), failures, suspicions, step.dueMillis(), step.token()));
   }
 
-  /**  Encodes the cursor as a row value. IDs and times are delta-encoded, because adjacent values are close.
- */
+  /**
+   * Encodes the cursor as a row value. IDs and times are delta-encoded, because adjacent values are
+   * close.
+   */
   public byte[] encode() {
     byte[] row = new byte[MAX_NUMBER_BYTES * (7 + 5 * open.size())];
     CodedOutputStream out = CodedOutputStream.newInstance(row);
@@ -299,8 +306,7 @@ public final class Cursor {
     return Arrays.copyOf(row, out.getTotalBytesWritten());
   }
 
-  /**  Decodes a row value. Returns an unstarted cursor if the row is null.
- */
+  /** Decodes a row value. Returns an unstarted cursor if the row is null. */
   public static Cursor decode(byte @Nullable [] row) {
     Cursor cursor = new Cursor();
     if (row == null) {

@@ -8,12 +8,17 @@ import org.raftbroker.message.Tenants;
 import org.raftbroker.proto.log.LogGroup;
 import org.raftbroker.proto.log.LogGroupSettings;
 
-/**  One shard's view of a consumer group, which is a queue over a set of subjects. Shard 0 holds the authoritative definition, and the other shards hold copies. Identifiers are random, so that no counter has to survive a deletion.
+/**
+ * One shard's view of a consumer group, which is a queue over a set of subjects. Shard 0 holds the
+ * authoritative definition, and the other shards hold copies. Identifiers are random, so that no
+ * counter has to survive a deletion.
+ *
  * @param settings the settings, with all fields set
  * @param id generated when the group is created; scopes the dead letters
  * @param epoch generated on creation and on each seek of all subjects; scopes the cursors
  * @param revision generated on each change; never {@link #NO_REVISION}
- * @param startMillis a subject without a cursor starts with the messages published at or after this log time
+ * @param startMillis a subject without a cursor starts with the messages published at or after this
+ *     log time
  */
 public record Group(
     String name,
@@ -27,12 +32,10 @@ public record Group(
   /** The revision of a group that does not exist. */
   public static final long NO_REVISION = 0;
 
-  /**  Maximum number of groups per cluster. Every replica keeps all groups in memory.
- */
+  /** Maximum number of groups per cluster. Every replica keeps all groups in memory. */
   public static final int MAX_COUNT = 4096;
 
-  /**  The header that carries the original ID of a resent dead letter.
- */
+  /** The header that carries the original ID of a resent dead letter. */
   public static final String RESENT_FROM = "raftbroker-resent-from";
 
   private static final int FAIR_BUCKETS = 256;
@@ -44,8 +47,7 @@ public record Group(
     return group == null ? NO_REVISION : group.revision;
   }
 
-  /**  Returns the group's subjects and patterns as configured.
- */
+  /** Returns the group's subjects and patterns as configured. */
   public List<String> subjects() {
     return settings.getSubjectsList();
   }
@@ -54,8 +56,7 @@ public record Group(
     return subjects().stream().map(SubjectPattern::accepted).toList();
   }
 
-  /**  Returns non-overlapping name prefixes that cover all of the group's subjects.
- */
+  /** Returns non-overlapping name prefixes that cover all of the group's subjects. */
   public List<String> prefixes() {
     return SubjectPattern.separate(patterns().stream().map(SubjectPattern::prefix));
   }
@@ -69,14 +70,17 @@ public record Group(
     return false;
   }
 
-  /**  Returns the number of slots that the group counts against a share. Memory usage and matching time grow with the number of patterns.
- */
+  /**
+   * Returns the number of slots that the group counts against a share. Memory usage and matching
+   * time grow with the number of patterns.
+   */
   public int slots() {
     return buckets() == 1 ? subjects().size() : FAIR_GROUP_SLOTS;
   }
 
-  /**  Returns the name of the tenant that is charged for the group: the owner of its first pattern.
- */
+  /**
+   * Returns the name of the tenant that is charged for the group: the owner of its first pattern.
+   */
   public String tenant(Tenants tenants) {
     return subjects().isEmpty() ? "" : tenants.nameOf(SubjectPattern.accepted(subjects().get(0)));
   }
@@ -85,8 +89,10 @@ public record Group(
     return !settings.getUnordered();
   }
 
-  /**  Returns the prefix of a subject name up to the dot at the fairness depth, or the whole name if it has no such dot.
- */
+  /**
+   * Returns the prefix of a subject name up to the dot at the fairness depth, or the whole name if
+   * it has no such dot.
+   */
   public String share(Subject subject) {
     int end = 0;
     for (int tokens = settings.getFairnessDepth(); tokens > 0; tokens--) {
@@ -98,14 +104,16 @@ public record Group(
     return subject.name().substring(0, end);
   }
 
-  /**  Returns the number of buckets in the group's pending-work index.
- */
+  /** Returns the number of buckets in the group's pending-work index. */
   public int buckets() {
     return settings.getFairnessDepth() == 0 ? 1 : FAIR_BUCKETS;
   }
 
-  /**  Returns the index bucket of a subject. Shares are hashed to buckets, so that the leader can find a small share next to a large backlog without tracking every share (McKenney, Stochastic Fairness Queueing, 1990).
- */
+  /**
+   * Returns the index bucket of a subject. Shares are hashed to buckets, so that the leader can
+   * find a small share next to a large backlog without tracking every share (McKenney, Stochastic
+   * Fairness Queueing, 1990).
+   */
   public int bucket(Subject subject) {
     return Math.floorMod(share(subject).hashCode(), buckets());
   }
@@ -121,15 +129,13 @@ public record Group(
     return new Group(name, changed, id, epoch, newRevision, createdAtMillis, startMillis, progress);
   }
 
-  /**  Returns a copy of the group that discards its cursors and restarts at the given time.
- */
+  /** Returns a copy of the group that discards its cursors and restarts at the given time. */
   public Group soughtTo(long millis, long newRevision) {
     return new Group(
         name, settings, id, newRevision, newRevision, createdAtMillis, millis, progress);
   }
 
-  /**  Returns a copy of the group with the given shard-specific values.
- */
+  /** Returns a copy of the group with the given shard-specific values. */
   public Group inShard(long ownStartMillis, Progress ownProgress) {
     return new Group(
         name, settings, id, epoch, revision, createdAtMillis, ownStartMillis, ownProgress);

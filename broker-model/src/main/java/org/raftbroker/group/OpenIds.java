@@ -2,7 +2,9 @@ package org.raftbroker.group;
 
 import java.util.Arrays;
 
-/**  A cursor's open IDs and their delivery state, in ascending order. They are packed into one array, because every replica decodes them for each entry that touches the cursor.
+/**
+ * A cursor's open IDs and their delivery state, in ascending order. They are packed into one array,
+ * because every replica decodes them for each entry that touches the cursor.
  */
 final class OpenIds {
   private static final int FIELDS = 4;
@@ -11,8 +13,7 @@ final class OpenIds {
   private long[] fields = NONE;
   private int size;
 
-  /**  Preallocates space for {@code capacity} IDs.
- */
+  /** Preallocates space for {@code capacity} IDs. */
   void reserve(int capacity) {
     if (FIELDS * capacity > fields.length) {
       fields = Arrays.copyOf(fields, FIELDS * capacity);
@@ -43,8 +44,7 @@ final class OpenIds {
     return fields[FIELDS * index + 3];
   }
 
-  /**  Returns the index of the first ID at or above {@code id}, or the size if there is none.
- */
+  /** Returns the index of the first ID at or above {@code id}, or the size if there is none. */
   int indexFrom(long id) {
     int low = 0;
     int high = size;
@@ -71,8 +71,7 @@ final class OpenIds {
     fields[at + 3] = open.token();
   }
 
-  /**  Removes the IDs from index {@code from} (inclusive) to index {@code to} (exclusive).
- */
+  /** Removes the IDs from index {@code from} (inclusive) to index {@code to} (exclusive). */
   void remove(int from, int to) {
     System.arraycopy(fields, FIELDS * to, fields, FIELDS * from, FIELDS * (size - to));
     size -= to - from;

@@ -5,14 +5,19 @@ import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogDeadLetter;
 
-/**  A single change to a group's state in one subject.
- * @param attempt the attempt that this step ends; the step is rejected if the message is at a different attempt
- * @param toId the last ID that a {@code SKIP} skips, a {@code SUSPECT} covers, or a {@code SCHEDULE} has taken into account
+/**
+ * A single change to a group's state in one subject.
+ *
+ * @param attempt the attempt that this step ends; the step is rejected if the message is at a
+ *     different attempt
+ * @param toId the last ID that a {@code SKIP} skips, a {@code SUSPECT} covers, or a {@code
+ *     SCHEDULE} has taken into account
  * @param dueMillis the time of the next attempt, since the Unix epoch
  * @param resentBytes for {@code RESEND}, the size of the dead letter
  * @param token for {@code HOLD}, the lease token
  * @param reason the failure reason
- * @param deadLetter for {@code DEAD_LETTER}, the dead letter. It includes the content, because the message may no longer be in the store
+ * @param deadLetter for {@code DEAD_LETTER}, the dead letter. It includes the content, because the
+ *     message may no longer be in the store
  */
 public record Step(
     Kind kind,
@@ -25,37 +30,33 @@ public record Step(
     long token,
     String reason,
     @Nullable LogDeadLetter deadLetter) {
-  /**  The type of a step.
- */
+  /** The type of a step. */
   public enum Kind {
     ACK,
     /** Counts the attempt, and delays the next one. */
     RETRY,
     /** Delays the message without counting the attempt. */
     RELEASE,
-    /**  Delays the message until a durable lease expires. Only that lease may settle the message.
- */
+    /** Delays the message until a durable lease expires. Only that lease may settle the message. */
     HOLD,
-    /**  Delays the first message of a batch whose lease has ended without a settlement. Any message that the worker held could be the cause, so the attempt does not count.
- */
+    /**
+     * Delays the first message of a batch whose lease has ended without a settlement. Any message
+     * that the worker held could be the cause, so the attempt does not count.
+     */
     SUSPECT,
     /** Like {@code SUSPECT}, but counts the attempt: the worker held nothing else. */
     EXPIRE,
     /** Settles the message and stores its dead letter. */
     DEAD_LETTER,
-    /**  Skips IDs that have no stored message or that precede the group's start.
- */
+    /** Skips IDs that have no stored message or that precede the group's start. */
     SKIP,
-    /**  Moves the cursor so that the given ID is next, and clears all other state.
- */
+    /** Moves the cursor so that the given ID is next, and clears all other state. */
     SEEK,
     /** Removes a dead letter. */
     DROP,
-    /**  Removes a dead letter and redelivers its content to this group only.
- */
+    /** Removes a dead letter and redelivers its content to this group only. */
     RESEND,
-    /**  Sets the subject's due time in the pending-work index. Does not change the cursor.
- */
+    /** Sets the subject's due time in the pending-work index. Does not change the cursor. */
     SCHEDULE
   }
 
@@ -106,26 +107,25 @@ public record Step(
     return new Step(Kind.SKIP, subject, fromId, 0, toId, 0, 0, 0, "", null);
   }
 
-  /**  Returns an administrative step: {@code SEEK}, {@code DROP} or {@code RESEND}.
- */
+  /** Returns an administrative step: {@code SEEK}, {@code DROP} or {@code RESEND}. */
   public static Step of(Kind kind, Subject subject, long id) {
     return new Step(kind, subject, id, 0, 0, 0, 0, 0, "", null);
   }
 
-  /**  Returns a {@code RESEND} step whose weight includes the size of the dead letter.
- */
+  /** Returns a {@code RESEND} step whose weight includes the size of the dead letter. */
   public static Step resend(Subject subject, long id, int letterBytes) {
     return new Step(Kind.RESEND, subject, id, 0, 0, 0, letterBytes, 0, "", null);
   }
 
-  /**  Returns whether the step records a failure and its reason.
- */
+  /** Returns whether the step records a failure and its reason. */
   public boolean isFailure() {
     return kind == Kind.RETRY || kind == Kind.SUSPECT || kind == Kind.EXPIRE;
   }
 
-  /**  Returns an upper bound on the step's size in the log, including any dead letter that it resends.
- */
+  /**
+   * Returns an upper bound on the step's size in the log, including any dead letter that it
+   * resends.
+   */
   public int weight() {
     int letter = deadLetter == null ? 0 : deadLetter.getSerializedSize();
     return 56

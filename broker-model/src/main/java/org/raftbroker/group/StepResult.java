@@ -1,14 +1,15 @@
 package org.raftbroker.group;
 
-/**  The result of applying a {@link Step}.
+/**
+ * The result of applying a {@link Step}.
+ *
  * @param resentId the ID that an applied {@code RESEND} assigned to its message; otherwise 0
  */
 public record StepResult(boolean isApplied, long resentId) {
   public static final StepResult REJECTED = new StepResult(false, 0);
   public static final StepResult APPLIED = new StepResult(true, 0);
 
-  /**  Encodes the result for the outcome of a log entry, which holds one number per step.
- */
+  /** Encodes the result for the outcome of a log entry, which holds one number per step. */
   public long encode() {
     return isApplied ? Math.max(1, resentId) : 0;
   }

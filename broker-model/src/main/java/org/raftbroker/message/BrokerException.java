@@ -6,13 +6,15 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.peer.PeerRefusal;
 
-/**  An error that is returned to the client. It carries a machine-readable reason, a human-readable message that states the input, the limit and the fix, and metadata, such as the original ID for {@link Reason#IDEMPOTENCY_KEY_REUSED}. Not used for internal errors.
+/**
+ * An error that is returned to the client. It carries a machine-readable reason, a human-readable
+ * message that states the input, the limit and the fix, and metadata, such as the original ID for
+ * {@link Reason#IDEMPOTENCY_KEY_REUSED}. Not used for internal errors.
  */
 public final class BrokerException extends RuntimeException {
   private static final long serialVersionUID = 1L;
 
-  /**  Metadata key for the retry delay, used when the reason does not imply a delay.
- */
+  /** Metadata key for the retry delay, used when the reason does not imply a delay. */
   public static final String RETRY_MILLIS = "retryMillis";
 
   private final Reason reason;
@@ -32,15 +34,16 @@ public final class BrokerException extends RuntimeException {
     this.metadata = Map.copyOf(metadata);
   }
 
-  /**  Returns the reason for a future's failure, or null if the failure is not a broker error.
- */
+  /** Returns the reason for a future's failure, or null if the failure is not a broker error. */
   public static @Nullable Reason reasonOf(Throwable failure) {
     Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
     return cause instanceof BrokerException refusal ? refusal.reason : null;
   }
 
-  /**  Decodes an error sent by a peer. An unknown reason from a newer version is treated as an outage.
- */
+  /**
+   * Decodes an error sent by a peer. An unknown reason from a newer version is treated as an
+   * outage.
+   */
   public static BrokerException of(PeerRefusal proto) {
     return new BrokerException(
         Stream.of(Reason.values())
@@ -50,8 +53,10 @@ public final class BrokerException extends RuntimeException {
         proto.getText());
   }
 
-  /**  Converts a future's failure to a broker error. Other exception types get the reason {@code otherwise}.
- */
+  /**
+   * Converts a future's failure to a broker error. Other exception types get the reason {@code
+   * otherwise}.
+   */
   public static BrokerException of(Throwable failure, Reason otherwise) {
     Throwable cause =
         failure instanceof CompletionException && failure.getCause() != null
@@ -62,8 +67,7 @@ public final class BrokerException extends RuntimeException {
         : new BrokerException(otherwise, cause.getMessage() + "; retry later");
   }
 
-  /**  Encodes this error for a peer, omitting the metadata.
- */
+  /** Encodes this error for a peer, omitting the metadata. */
   public PeerRefusal toProto() {
     return PeerRefusal.newBuilder()
         .setReason(reason.name())
@@ -71,8 +75,10 @@ public final class BrokerException extends RuntimeException {
         .build();
   }
 
-  /**  Wraps this error for propagation through futures. A future would otherwise create the wrapper with a stack trace, which costs more than the rest of the call.
- */
+  /**
+   * Wraps this error for propagation through futures. A future would otherwise create the wrapper
+   * with a stack trace, which costs more than the rest of the call.
+   */
   public CompletionException wrapped() {
     return new Wrapped(this);
   }

@@ -1,14 +1,18 @@
 package org.raftbroker.message;
 
-/**  The feature level: a number that determines which commands, rows, tables and rules a cluster may use. A binary supports all levels from {@link #FIRST} to {@link #supported}. It writes only what the cluster's level allows, so an older binary can read the data until the level is raised. 
- * <p>Every change to the data that replicas write requires a new level, even a bug fix. See docs/reference/compatibility.md.
+/**
+ * The feature level: a number that determines which commands, rows, tables and rules a cluster may
+ * use. A binary supports all levels from {@link #FIRST} to {@link #supported}. It writes only what
+ * the cluster's level allows, so an older binary can read the data until the level is raised.
+ *
+ * <p>Every change to the data that replicas write requires a new level, even a bug fix. See
+ * docs/reference/compatibility.md.
  */
 public final class FeatureLevel {
   /** The level of release 1.0, and of an empty log. */
   public static final int FIRST = 1;
 
-  /**  The level of release 1.1, which introduces shard splits.
- */
+  /** The level of release 1.1, which introduces shard splits. */
   public static final int SPLITS = 2;
 
   /** The level of release 1.2, which bounds the work per log entry and isolates tenants. */
@@ -16,14 +20,14 @@ public final class FeatureLevel {
 
   private FeatureLevel() {}
 
-  /**  Returns the highest level that this binary can read and write.
- */
+  /** Returns the highest level that this binary can read and write. */
   public static int supported() {
     return ISOLATION;
   }
 
-  /**  Returns the error message for when {@code what} has a higher level than this binary supports.
- */
+  /**
+   * Returns the error message for when {@code what} has a higher level than this binary supports.
+   */
   public static String tooHigh(String what, int level) {
     return String.format(
         "%s has feature level %s, but this version of RaftBroker supports only up to level %s; run"
@@ -31,8 +35,7 @@ public final class FeatureLevel {
         what, level, supported());
   }
 
-  /**  Returns the error for a request that requires a higher feature level than the cluster's.
- */
+  /** Returns the error for a request that requires a higher feature level than the cluster's. */
   public static BrokerException tooLow(int needed, int level) {
     return new BrokerException(
         Reason.LEVEL_TOO_LOW,

@@ -1,6 +1,9 @@
 package org.raftbroker.message;
 
-/**  The subjects of one shard: those whose hash modulo {@code modulus} equals the shard number. Immutable.
+/**
+ * The subjects of one shard: those whose hash modulo {@code modulus} equals the shard number.
+ * Immutable.
+ *
  * @param number from 0 to {@code modulus - 1}
  */
 public record HashRange(int number, int modulus) {
@@ -27,8 +30,12 @@ public record HashRange(int number, int modulus) {
     return new HashRange(number + modulus, 2 * modulus);
   }
 
-  /**  Returns a subject's hash modulo {@code modulus}. The hash is FNV-1a with MurmurHash3's finalizer. It is evenly distributed and stable across versions and nodes, which {@code String.hashCode} does not guarantee. Changing it would route subjects to shards that do not hold their messages.
- */
+  /**
+   * Returns a subject's hash modulo {@code modulus}. The hash is FNV-1a with MurmurHash3's
+   * finalizer. It is evenly distributed and stable across versions and nodes, which {@code
+   * String.hashCode} does not guarantee. Changing it would route subjects to shards that do not
+   * hold their messages.
+   */
   static int remainder(Subject subject, int modulus) {
     long hash = 0xcbf29ce484222325L;
     for (byte b : subject.utf8()) {

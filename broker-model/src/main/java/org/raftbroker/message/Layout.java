@@ -1,6 +1,9 @@
 package org.raftbroker.message;
 
-/**  The mapping from subjects to shards. Shards are split in numerical order, and each split adds the next shard number, so two counts define the mapping (Litwin, Linear Hashing, 1980). Immutable.
+/**
+ * The mapping from subjects to shards. Shards are split in numerical order, and each split adds the
+ * next shard number, so two counts define the mapping (Litwin, Linear Hashing, 1980). Immutable.
+ *
  * @param first the initial shard count
  * @param count the current shard count; at least {@code first}
  */
@@ -19,8 +22,7 @@ public record Layout(int first, int count) {
     return new Layout(shards, shards);
   }
 
-  /**  Returns the layout after splitting to the given shard count. Never reduces the count.
- */
+  /** Returns the layout after splitting to the given shard count. Never reduces the count. */
   public Layout atLeast(int shards) {
     return shards > count ? new Layout(first, shards) : this;
   }
@@ -33,33 +35,37 @@ public record Layout(int first, int count) {
     return afterDoubling < count ? afterDoubling : afterDoubling - base(count);
   }
 
-  /**  Returns the hash range of an existing shard.
- */
+  /** Returns the hash range of an existing shard. */
   public HashRange range(int shard) {
     int base = base(count);
     return new HashRange(shard, shard >= base || shard < count - base ? 2 * base : base);
   }
 
-  /**  Returns the range that is split to create a shard. The shard need not exist yet, but must not be an initial shard.
- */
+  /**
+   * Returns the range that is split to create a shard. The shard need not exist yet, but must not
+   * be an initial shard.
+   */
   public HashRange parentOf(int shard) {
     return new HashRange(shard - base(shard), base(shard));
   }
 
-  /**  Returns the shard count after the current doubling, or after the next doubling if none is in progress.
- */
+  /**
+   * Returns the shard count after the current doubling, or after the next doubling if none is in
+   * progress.
+   */
   public int doubled() {
     return 2 * base(count);
   }
 
-  /**  Returns the shard count after the current doubling, or the current count if none is in progress.
- */
+  /**
+   * Returns the shard count after the current doubling, or the current count if none is in
+   * progress.
+   */
   public int target() {
     return count == base(count) ? count : doubled();
   }
 
-  /**  Returns the shard count after the last complete doubling at or below {@code shards}.
- */
+  /** Returns the shard count after the last complete doubling at or below {@code shards}. */
   private int base(int shards) {
     return first * Integer.highestOneBit(shards / first);
   }

@@ -13,14 +13,19 @@ import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.Progress;
 import org.raftbroker.proto.Rollback;
 
-/**  Encodes a message in the wire format of {@code MessageResponse}, and decodes individual fields. Written by hand, because every message is encoded on every replica, and the generated builder costs about five times as much. {@code MessageFrameTest} compares it with the generated class.
+/**
+ * Encodes a message in the wire format of {@code MessageResponse}, and decodes individual fields.
+ * Written by hand, because every message is encoded on every replica, and the generated builder
+ * costs about five times as much. {@code MessageFrameTest} compares it with the generated class.
  */
 public final class MessageFrame {
   private MessageFrame() {}
 
-  /**  Returns the frame of a message; equal input gives equal bytes on every node.
- * @param previousId the ID of the previous message on its subject; 0 for the first
- */
+  /**
+   * Returns the frame of a message; equal input gives equal bytes on every node.
+   *
+   * @param previousId the ID of the previous message on its subject; 0 for the first
+   */
   public static byte[] encode(
       NewMessage message,
       long id,
@@ -101,8 +106,9 @@ public final class MessageFrame {
     return frame;
   }
 
-  /**  Returns the running checksum that the public API defines at {@code MessageResponse.checksum}.
- */
+  /**
+   * Returns the running checksum that the public API defines at {@code MessageResponse.checksum}.
+   */
   public static int checksum(int previousChecksum, long id, ByteString body) {
     CRC32C crc = new CRC32C();
     crc.update(ByteBuffer.allocate(12).putInt(previousChecksum).putLong(id).flip());
@@ -110,8 +116,7 @@ public final class MessageFrame {
     return (int) crc.getValue();
   }
 
-  /**  Returns the message's ID, or 0 if it is not in the log.
- */
+  /** Returns the message's ID, or 0 if it is not in the log. */
   public static long id(byte[] frame) {
     return int64(frame, MessageResponse.ID_FIELD_NUMBER);
   }
@@ -120,14 +125,14 @@ public final class MessageFrame {
     return int64(frame, MessageResponse.PUBLISHED_AT_MILLIS_FIELD_NUMBER);
   }
 
-  /**  Returns the message's expiration time, or 0 if it never expires.
- */
+  /** Returns the message's expiration time, or 0 if it never expires. */
   public static long expiresAtMillis(byte[] frame) {
     return int64(frame, MessageResponse.EXPIRES_AT_MILLIS_FIELD_NUMBER);
   }
 
-  /**  Returns the earliest time at which groups may deliver the message, or 0 if it is not delayed.
- */
+  /**
+   * Returns the earliest time at which groups may deliver the message, or 0 if it is not delayed.
+   */
   public static long deliverAtMillis(byte[] frame) {
     return int64(frame, MessageResponse.DELIVER_AT_MILLIS_FIELD_NUMBER);
   }
@@ -141,8 +146,7 @@ public final class MessageFrame {
         .toByteArray();
   }
 
-  /**  Returns a copy of a frame that includes a pattern subscription's position.
- */
+  /** Returns a copy of a frame that includes a pattern subscription's position. */
   public static byte[] withPosition(ByteString frame, ByteString position) {
     return frame
         .concat(MessageResponse.newBuilder().setPosition(position).build().toByteString())
@@ -158,8 +162,7 @@ public final class MessageFrame {
     }
   }
 
-  /**  Returns the ID of the previous message on its subject, or 0 for the first.
- */
+  /** Returns the ID of the previous message on its subject, or 0 for the first. */
   public static long previousId(byte[] frame) {
     return int64(frame, MessageResponse.PREVIOUS_ID_FIELD_NUMBER);
   }
@@ -174,8 +177,7 @@ public final class MessageFrame {
     }
   }
 
-  /**  Returns the headers of the message, or empty if it has none.
- */
+  /** Returns the headers of the message, or empty if it has none. */
   public static Map<String, String> headers(byte[] frame) {
     CodedInputStream in = CodedInputStream.newInstance(frame);
     try {
@@ -211,8 +213,9 @@ public final class MessageFrame {
     }
   }
 
-  /**  Moves to a field's value; fields are in ascending order. Returns false if the field is absent.
- */
+  /**
+   * Moves to a field's value; fields are in ascending order. Returns false if the field is absent.
+   */
   private static boolean seek(CodedInputStream in, int field) throws IOException {
     for (int tag = in.readTag(); tag != 0; tag = in.readTag()) {
       int number = WireFormat.getTagFieldNumber(tag);

@@ -6,11 +6,16 @@ import java.util.Map;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/**  A message that has not been assigned an ID yet.
- * @param expirationSeconds the lifetime, measured from when the leader accepts the message; 0 for no expiration
+/**
+ * A message that has not been assigned an ID yet.
+ *
+ * @param expirationSeconds the lifetime, measured from when the leader accepts the message; 0 for
+ *     no expiration
  * @param idempotency the deduplication key and window, or null for no deduplication
- * @param expectedLastId the head that the subject must have, or {@link #ANY_HEAD} for no precondition
- * @param deliverAfterMillis the delivery delay for groups, measured from when the leader accepts the message
+ * @param expectedLastId the head that the subject must have, or {@link #ANY_HEAD} for no
+ *     precondition
+ * @param deliverAfterMillis the delivery delay for groups, measured from when the leader accepts
+ *     the message
  */
 public record NewMessage(
     Subject subject,
@@ -22,14 +27,12 @@ public record NewMessage(
     long deliverAfterMillis) {
   public static final long ANY_HEAD = -1;
 
-  /**  The upper bound on a node's configurable body size limit.
- */
+  /** The upper bound on a node's configurable body size limit. */
   public static final int MAX_BODY_BYTES = 8 << 20;
 
   private static final int FEW_HEADERS = 32;
 
-  /**  The estimated overhead of a map entry and its two strings, excluding their characters.
- */
+  /** The estimated overhead of a map entry and its two strings, excluding their characters. */
   private static final int HEADER_BYTES = 128;
 
   public NewMessage {
@@ -40,8 +43,7 @@ public record NewMessage(
             : Collections.unmodifiableMap(new TreeMap<>(headers));
   }
 
-  /**  Creates a message with no precondition and no delivery delay.
- */
+  /** Creates a message with no precondition and no delivery delay. */
   public NewMessage(
       Subject subject,
       ByteString body,
@@ -54,8 +56,10 @@ public record NewMessage(
   /** A char of a Java string takes at most this many bytes in UTF-8. */
   public static final int UTF8_BYTES_PER_CHAR = 3;
 
-  /**  Returns an upper bound on the message's size in the log, which is also accurate enough for memory accounting.
- */
+  /**
+   * Returns an upper bound on the message's size in the log, which is also accurate enough for
+   * memory accounting.
+   */
   public int weight() {
     int chars = subject.name().length();
     for (Map.Entry<String, String> header : headers.entrySet()) {
@@ -67,8 +71,7 @@ public record NewMessage(
     return body.size() + UTF8_BYTES_PER_CHAR * chars + HEADER_BYTES * headers.size() + 64;
   }
 
-  /**  Returns a copy of this message whose body does not retain a larger buffer.
- */
+  /** Returns a copy of this message whose body does not retain a larger buffer. */
   public NewMessage withCopiedBody() {
     return new NewMessage(
         subject,
@@ -92,7 +95,6 @@ public record NewMessage(
         deliverAfterMillis);
   }
 
-  /**  A publisher-chosen key. Publishes that repeat the key within the window are deduplicated.
- */
+  /** A publisher-chosen key. Publishes that repeat the key within the window are deduplicated. */
   public record Idempotency(String key, int windowSeconds) {}
 }

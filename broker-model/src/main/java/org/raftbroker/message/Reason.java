@@ -1,6 +1,8 @@
 package org.raftbroker.message;
 
-/**  The reason why a request was rejected. The names are part of the public API, as {@code google.rpc.ErrorInfo.reason}.
+/**
+ * The reason why a request was rejected. The names are part of the public API, as {@code
+ * google.rpc.ErrorInfo.reason}.
  */
 public enum Reason {
   SUBJECT_INVALID,
@@ -71,8 +73,10 @@ public enum Reason {
   CHECKPOINT_NOT_FOUND,
   LOG_DROPPED;
 
-  /**  Returns whether the shard or replica was unavailable, so that a retry on another replica or the next leader may succeed. The request may have taken effect.
- */
+  /**
+   * Returns whether the shard or replica was unavailable, so that a retry on another replica or the
+   * next leader may succeed. The request may have taken effect.
+   */
   public boolean isOutage() {
     return this == NO_QUORUM || this == TIMED_OUT || this == REPLICA_UNAVAILABLE;
   }

@@ -4,8 +4,7 @@ import static java.util.Objects.requireNonNullElse;
 
 import org.jspecify.annotations.Nullable;
 
-/**  A partial update of subject settings. A null value leaves the setting unchanged.
- */
+/** A partial update of subject settings. A null value leaves the setting unchanged. */
 public record SettingsChange(
     @Nullable Integer defaultExpirationSeconds,
     @Nullable Integer maxBodyBytes,

@@ -2,7 +2,11 @@ package org.raftbroker.message;
 
 import java.util.List;
 
-/**  A caller's share of a cluster-wide table, such as groups or retention policies: a quarter of the capacity not used by other callers. No caller can therefore fill the table, and the number of callers does not have to be known.
+/**
+ * A caller's share of a cluster-wide table, such as groups or retention policies: a quarter of the
+ * capacity not used by other callers. No caller can therefore fill the table, and the number of
+ * callers does not have to be known.
+ *
  * @param patterns entries within these patterns count against the share; empty for no limit
  */
 public record Share(List<SubjectPattern> patterns) {

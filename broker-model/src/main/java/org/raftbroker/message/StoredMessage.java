@@ -1,13 +1,16 @@
 package org.raftbroker.message;
 
-/**  A message with its ID, in the single encoding used for storage, caching and delivery. Encoded once, when its log entry is applied; shared by the store and all subscriptions. Two messages are equal only if they share the frame.
+/**
+ * A message with its ID, in the single encoding used for storage, caching and delivery. Encoded
+ * once, when its log entry is applied; shared by the store and all subscriptions. Two messages are
+ * equal only if they share the frame.
+ *
  * @param expiresAtMillis since the Unix epoch; 0 for no expiration
  * @param frame the encoded {@code MessageResponse}; shared, not a copy, so it must not be changed
  */
 @SuppressWarnings("ArrayRecordComponent")
 public record StoredMessage(Subject subject, long id, long expiresAtMillis, byte[] frame) {
-  /**  Wraps an encoded frame without copying it.
- */
+  /** Wraps an encoded frame without copying it. */
   public static StoredMessage ofFrame(Subject subject, byte[] frame) {
     return new StoredMessage(
         subject, MessageFrame.id(frame), MessageFrame.expiresAtMillis(frame), frame);

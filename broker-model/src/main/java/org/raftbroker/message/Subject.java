@@ -12,9 +12,12 @@ public final class Subject implements Comparable<Subject> {
 
   private final String name;
 
-  /**  Validates a client-supplied name.
- * @throws BrokerException {@link Reason#SUBJECT_INVALID}, {@link Reason#WILDCARD_NOT_ALLOWED} or {@link Reason#SUBJECT_RESERVED}, describing the problem and its position
- */
+  /**
+   * Validates a client-supplied name.
+   *
+   * @throws BrokerException {@link Reason#SUBJECT_INVALID}, {@link Reason#WILDCARD_NOT_ALLOWED} or
+   *     {@link Reason#SUBJECT_RESERVED}, describing the problem and its position
+   */
   public Subject(String name) {
     this(name, true);
   }
@@ -26,8 +29,11 @@ public final class Subject implements Comparable<Subject> {
     this.name = name;
   }
 
-  /**  Returns a subject for an already validated name from the log, a store or a peer. The name is not validated again, because the allowed characters depend on the JVM's Unicode version, and every node must accept a name that any node has accepted.
- */
+  /**
+   * Returns a subject for an already validated name from the log, a store or a peer. The name is
+   * not validated again, because the allowed characters depend on the JVM's Unicode version, and
+   * every node must accept a name that any node has accepted.
+   */
   public static Subject accepted(String name) {
     return new Subject(name, false);
   }
@@ -60,8 +66,7 @@ public final class Subject implements Comparable<Subject> {
     return name;
   }
 
-  /**  Returns whether the name passes the fast-path validation for plain ASCII, as most names do.
- */
+  /** Returns whether the name passes the fast-path validation for plain ASCII, as most names do. */
   private static boolean isPlain(String name) {
     int length = name.length();
     if (length > MAX_BYTES) {

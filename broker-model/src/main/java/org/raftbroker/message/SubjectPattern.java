@@ -22,8 +22,10 @@ public final class SubjectPattern {
     this.text = text;
   }
 
-  /**  Validates a client-supplied pattern. Throws the same kind of {@link BrokerException} as subject validation.
- */
+  /**
+   * Validates a client-supplied pattern. Throws the same kind of {@link BrokerException} as subject
+   * validation.
+   */
   public static SubjectPattern of(String text) {
     String example = text.replaceAll("(?<![^.])(\\*(?![^.])|>\\z)", "_");
     if (example.contains("*") || example.contains(">")) {
@@ -37,8 +39,7 @@ public final class SubjectPattern {
     return new SubjectPattern(text);
   }
 
-  /**  Returns a pattern that has already been validated; see {@link Subject#accepted}.
- */
+  /** Returns a pattern that has already been validated; see {@link Subject#accepted}. */
   public static SubjectPattern accepted(String text) {
     return new SubjectPattern(text);
   }
@@ -48,8 +49,10 @@ public final class SubjectPattern {
     return new SubjectPattern(subject.name());
   }
 
-  /**  Returns whether this pattern matches every subject that {@code other} matches. Does not allocate.
- */
+  /**
+   * Returns whether this pattern matches every subject that {@code other} matches. Does not
+   * allocate.
+   */
   public boolean covers(SubjectPattern other) {
     String name = other.text;
     int at = 0;
@@ -90,9 +93,12 @@ public final class SubjectPattern {
     return covers(only(subject));
   }
 
-  /**  Narrows this pattern to the subjects that start with a prefix.
- * @param prefix empty, or whole tokens with a trailing dot; at least one matching subject must start with it
- */
+  /**
+   * Narrows this pattern to the subjects that start with a prefix.
+   *
+   * @param prefix empty, or whole tokens with a trailing dot; at least one matching subject must
+   *     start with it
+   */
   public SubjectPattern within(String prefix) {
     int at = 0;
     for (int i = 0; i < prefix.length() && text.charAt(at) != '>'; i++) {
@@ -103,14 +109,12 @@ public final class SubjectPattern {
     return new SubjectPattern(prefix + text.substring(at));
   }
 
-  /**  Returns whether a string contains a wildcard, and therefore cannot be a subject.
- */
+  /** Returns whether a string contains a wildcard, and therefore cannot be a subject. */
   public static boolean hasWildcard(String text) {
     return text.indexOf('*') >= 0 || text.indexOf('>') >= 0;
   }
 
-  /**  Returns the minimal set of prefixes that covers all given prefixes, sorted by UTF-8 bytes.
- */
+  /** Returns the minimal set of prefixes that covers all given prefixes, sorted by UTF-8 bytes. */
   public static List<String> separate(Stream<String> prefixes) {
     List<String> separate = new ArrayList<>();
     prefixes
@@ -124,8 +128,7 @@ public final class SubjectPattern {
     return separate;
   }
 
-  /**  Returns the literal prefix before the first wildcard, which all matching subjects share.
- */
+  /** Returns the literal prefix before the first wildcard, which all matching subjects share. */
   public String prefix() {
     int star = text.indexOf('*');
     int end = star >= 0 ? star : text.indexOf('>');

@@ -1,6 +1,8 @@
 package org.raftbroker.message;
 
-/**  Per-subject settings, which apply in addition to the node-wide limits. A value of 0 means unset.
+/**
+ * Per-subject settings, which apply in addition to the node-wide limits. A value of 0 means unset.
+ *
  * @param defaultExpirationSeconds for messages without an expiration of their own
  * @param maxBodyBytes longer bodies are rejected
  * @param maxMessages only this many of the newest messages are kept
@@ -15,8 +17,7 @@ public record SubjectSettings(
     long maxBytes) {
   public static final SubjectSettings DEFAULT = new SubjectSettings(0, 0, 0, 0, 0);
 
-  /**  Returns these settings, with unset values taken from {@code other}.
- */
+  /** Returns these settings, with unset values taken from {@code other}. */
   public SubjectSettings orElse(SubjectSettings other) {
     return new SubjectSettings(
         defaultExpirationSeconds == 0 ? other.defaultExpirationSeconds : defaultExpirationSeconds,

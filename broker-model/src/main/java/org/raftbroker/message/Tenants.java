@@ -22,8 +22,7 @@ public final class Tenants {
     return nameByPrefix.isEmpty();
   }
 
-  /**  Returns the tenant prefix that a subject starts with, or empty if it has no tenant.
- */
+  /** Returns the tenant prefix that a subject starts with, or empty if it has no tenant. */
   public String prefixOf(Subject subject) {
     String nearest = nameByPrefix.floorKey(subject.name());
     return nearest != null && subject.name().startsWith(nearest) ? nearest : "";

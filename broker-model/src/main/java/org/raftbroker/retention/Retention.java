@@ -12,14 +12,20 @@ import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.proto.log.LogRetention;
 
-/**  One shard's view of the retention policies. Shard 0 holds the authoritative version, and the other shards hold copies.
+/**
+ * One shard's view of the retention policies. Shard 0 holds the authoritative version, and the
+ * other shards hold copies.
+ *
  * @param version incremented on each policy change
  * @param policies the policies; the first match applies to a subject
  * @param changedAtMillis the log time at which this shard received this version
- * @param floors by pattern, the highest ID of the subjects that this shard has forgotten. Floors outlive their policies, because IDs must never repeat
- * @param restoreFloor an exclusive lower bound on new IDs in all subjects; 0 unless the shard was restored, {@link #UNDECIDED} between a restore by release 1.1 and the next entry
+ * @param floors by pattern, the highest ID of the subjects that this shard has forgotten. Floors
+ *     outlive their policies, because IDs must never repeat
+ * @param restoreFloor an exclusive lower bound on new IDs in all subjects; 0 unless the shard was
+ *     restored, {@link #UNDECIDED} between a restore by release 1.1 and the next entry
  * @param recoveries the recoveries of this shard, oldest first
- * @param isPaused whether all removal rules are suspended, from a recovery until an operator resumes them
+ * @param isPaused whether all removal rules are suspended, from a recovery until an operator
+ *     resumes them
  */
 public record Retention(
     long version,
@@ -35,24 +41,19 @@ public record Retention(
 
   public static final long UNDECIDED = -1;
 
-  /**  Marks a copy as stale, so that any authoritative version replaces it.
- */
+  /** Marks a copy as stale, so that any authoritative version replaces it. */
   public static final long STALE_VERSION = -1;
 
-  /**  Limited because each publish is matched against all policies.
- */
+  /** Limited because each publish is matched against all policies. */
   public static final int MAX_POLICIES = 256;
 
-  /**  Above this many floors, some are merged. Must be identical on all replicas.
- */
+  /** Above this many floors, some are merged. Must be identical on all replicas. */
   private static final int MERGE_THRESHOLD = 2 * MAX_POLICIES;
 
-  /**  The number of floors that a tenant keeps unmerged, regardless of other tenants' usage.
- */
+  /** The number of floors that a tenant keeps unmerged, regardless of other tenants' usage. */
   private static final int FLOORS_PER_TENANT = 16;
 
-  /**  Limited because each new subject is matched against all floors.
- */
+  /** Limited because each new subject is matched against all floors. */
   private static final int MAX_FLOORS = 4096;
 
   public Retention {
@@ -61,8 +62,7 @@ public record Retention(
     recoveries = List.copyOf(recoveries);
   }
 
-  /**  Returns the policy that applies to a subject, or null if none matches.
- */
+  /** Returns the policy that applies to a subject, or null if none matches. */
   public @Nullable RetentionPolicy policy(Subject subject) {
     for (RetentionPolicy policy : policies) {
       if (policy.subjects().matches(subject)) {
@@ -72,15 +72,16 @@ public record Retention(
     return null;
   }
 
-  /**  Returns a subject's effective settings, given its own settings.
- */
+  /** Returns a subject's effective settings, given its own settings. */
   public SubjectSettings limits(Subject subject, SubjectSettings own) {
     RetentionPolicy policy = policy(subject);
     return policy == null ? own : own.orElse(policy.limits());
   }
 
-  /**  Returns an upper bound on the IDs that a subject used before it was forgotten or lost in a restore.
- */
+  /**
+   * Returns an upper bound on the IDs that a subject used before it was forgotten or lost in a
+   * restore.
+   */
   public long floor(Subject subject) {
     long floor = Math.max(0, restoreFloor);
     for (Map.Entry<String, Long> each : floors.entrySet()) {
@@ -91,8 +92,9 @@ public record Retention(
     return floor;
   }
 
-  /**  Returns the next version with the given policy, which takes precedence over broader policies.
- */
+  /**
+   * Returns the next version with the given policy, which takes precedence over broader policies.
+   */
   public Retention with(RetentionPolicy policy) {
     List<RetentionPolicy> changed = new ArrayList<>(policies);
     int index = 0;
@@ -136,8 +138,10 @@ public record Retention(
     return withPolicies(version + 1, policies, false, changedAtMillis);
   }
 
-  /**  Returns the state after a recovery. All floors are raised, because lost subjects took their IDs starting from a floor.
- */
+  /**
+   * Returns the state after a recovery. All floors are raised, because lost subjects took their IDs
+   * starting from a floor.
+   */
   public Retention after(Recovery recovery) {
     Map<String, Long> raised = new HashMap<>(floors);
     raised.replaceAll((pattern, floor) -> floor + recovery.skippedIds());
@@ -222,8 +226,9 @@ public record Retention(
         && !floors.containsKey(subjects.toString());
   }
 
-  /**  The equivalent of {@link #withTenantFloor} below feature level 3, where tenants share floors.
- */
+  /**
+   * The equivalent of {@link #withTenantFloor} below feature level 3, where tenants share floors.
+   */
   public Retention withFloor(SubjectPattern subjects, long id) {
     if (id <= floors.getOrDefault(subjects.toString(), 0L)) {
       return this;

@@ -5,7 +5,9 @@ import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.proto.log.LogRetentionPolicy;
 import org.raftbroker.proto.log.LogSettings;
 
-/**  The retention rules for the subjects that match a pattern.
+/**
+ * The retention rules for the subjects that match a pattern.
+ *
  * @param limits apply wherever a subject has no setting of its own
  * @param removeSettled whether a message is removed once all groups have settled it
  * @param forgetAfterSeconds how long an empty subject keeps its rows; 0 for no limit

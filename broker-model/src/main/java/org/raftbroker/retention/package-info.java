@@ -1,5 +1,4 @@
-/**  The replicated state of retention policies. Free of side effects.
- */
+/** The replicated state of retention policies. Free of side effects. */
 @NullMarked
 package org.raftbroker.retention;
 

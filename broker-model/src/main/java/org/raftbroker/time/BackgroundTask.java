@@ -26,8 +26,7 @@ public final class BackgroundTask {
   /** Longer than a leader election, during which failures are normal. */
   static final Duration GRACE_PERIOD = Duration.ofSeconds(10);
 
-  /**  How often a persistent problem is logged, and how long a bug counts as a problem.
- */
+  /** How often a persistent problem is logged, and how long a bug counts as a problem. */
   static final Duration REPORT_PERIOD = Duration.ofMinutes(5);
 
   /** Several times the longest wait for another node. */
@@ -165,8 +164,7 @@ public final class BackgroundTask {
     return since(succeededNanos);
   }
 
-  /**  Returns a description of the task's problem, or null if the task is healthy.
- */
+  /** Returns a description of the task's problem, or null if the task is healthy. */
   public synchronized @Nullable String problem() {
     if (hasPassed(timeout, finishedNanos)) {
       return "background task %s is stuck: no step has finished for %s s"
@@ -185,8 +183,7 @@ public final class BackgroundTask {
             .formatted(label, bug.getClass().getSimpleName());
   }
 
-  /**  Logs a new problem at WARN, a persistent one at ERROR, and the recovery at INFO.
- */
+  /** Logs a new problem at WARN, a persistent one at ERROR, and the recovery at INFO. */
   synchronized void logProblem() {
     String problem = problem();
     if (problem == null && isReported) {

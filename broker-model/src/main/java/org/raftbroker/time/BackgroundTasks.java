@@ -20,14 +20,12 @@ public final class BackgroundTasks {
     this.nanoClock = nanoClock;
   }
 
-  /**  Registers a node-level task, which must then complete steps regularly.
- */
+  /** Registers a node-level task, which must then complete steps regularly. */
   public BackgroundTask register(String name) {
     return add(new BackgroundTask(name, name, this));
   }
 
-  /**  Registers a per-shard task, which must then complete steps regularly.
- */
+  /** Registers a per-shard task, which must then complete steps regularly. */
   public BackgroundTask register(String name, int shard) {
     return add(new BackgroundTask(name, name + " of shard " + shard, this));
   }
@@ -54,8 +52,7 @@ public final class BackgroundTasks {
     return all.stream().flatMap(task -> Stream.ofNullable(task.problem())).toList();
   }
 
-  /**  Logs problems and recoveries. Must be called regularly, on a thread that never blocks.
- */
+  /** Logs problems and recoveries. Must be called regularly, on a thread that never blocks. */
   public void logProblems() {
     all.forEach(BackgroundTask::logProblem);
   }

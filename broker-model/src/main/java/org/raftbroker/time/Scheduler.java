@@ -8,35 +8,35 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
-/**  Runs tasks, and is the only source of elapsed time and of randomness for the code that uses it. That code can therefore be replayed deterministically from a seed (as in FoundationDB's simulation; Zhou et al., SIGMOD 2021). 
- * <p>With one thread, tasks passed to {@link #execute} run in submission order. An exception thrown by a task is reported as a bug, and does not affect other tasks. After {@link #close}, tasks are dropped. Thread-safe and non-blocking.
+/**
+ * Runs tasks, and is the only source of elapsed time and of randomness for the code that uses it.
+ * That code can therefore be replayed deterministically from a seed (as in FoundationDB's
+ * simulation; Zhou et al., SIGMOD 2021).
+ *
+ * <p>With one thread, tasks passed to {@link #execute} run in submission order. An exception thrown
+ * by a task is reported as a bug, and does not affect other tasks. After {@link #close}, tasks are
+ * dropped. Thread-safe and non-blocking.
  */
 public interface Scheduler extends Executor, AutoCloseable {
-  /**  A handle to a scheduled task.
- */
+  /** A handle to a scheduled task. */
   interface Timer {
-    /**  Cancels all runs that have not started.
- */
+    /** Cancels all runs that have not started. */
     void cancel();
   }
 
-  /**  Returns nanoseconds since an arbitrary origin. Only differences are meaningful.
- */
+  /** Returns nanoseconds since an arbitrary origin. Only differences are meaningful. */
   long nanoTime();
 
-  /**  Returns a random generator for the calling thread. Not cryptographically secure.
- */
+  /** Returns a random generator for the calling thread. Not cryptographically secure. */
   RandomGenerator random();
 
   /** Runs a task once, after at least this delay. */
   Timer schedule(Duration delay, Runnable task);
 
-  /**  Returns a scheduler with the same clock and its own threads, which the caller must close.
- */
+  /** Returns a scheduler with the same clock and its own threads, which the caller must close. */
   Scheduler fork(String name, int threads);
 
-  /**  Discards queued tasks and interrupts running tasks, without awaiting termination.
- */
+  /** Discards queued tasks and interrupts running tasks, without awaiting termination. */
   @Override
   void close();
 
@@ -50,8 +50,11 @@ public interface Scheduler extends Executor, AutoCloseable {
     every(delay, period, () -> task.run(step));
   }
 
-  /**  Runs a task after an initial delay, and then with a fixed delay between runs, even after a failure. Work that continues for the node's lifetime must run as a {@link BackgroundTask}; see {@link #repeat}.
- */
+  /**
+   * Runs a task after an initial delay, and then with a fixed delay between runs, even after a
+   * failure. Work that continues for the node's lifetime must run as a {@link BackgroundTask}; see
+   * {@link #repeat}.
+   */
   default Timer every(Duration delay, Duration period, Runnable task) {
     AtomicBoolean cancelled = new AtomicBoolean();
     schedule(

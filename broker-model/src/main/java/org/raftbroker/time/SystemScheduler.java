@@ -11,7 +11,9 @@ import java.util.random.RandomGenerator;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  The production scheduler.
+/**
+ * The production scheduler.
+ *
  * @param threads the executor, for example an event loop; must reject tasks only after its shutdown
  */
 public record SystemScheduler(ScheduledExecutorService threads, BackgroundTasks tasks)
@@ -22,8 +24,7 @@ public record SystemScheduler(ScheduledExecutorService threads, BackgroundTasks 
     this(threads, new BackgroundTasks(System::nanoTime));
   }
 
-  /**  Returns a scheduler whose daemon threads have the given name and start lazily.
- */
+  /** Returns a scheduler whose daemon threads have the given name and start lazily. */
   public static Scheduler create(String name, int threads) {
     return new SystemScheduler(pool(name, threads));
   }
@@ -70,8 +71,9 @@ public record SystemScheduler(ScheduledExecutorService threads, BackgroundTasks 
     }
   }
 
-  /**  Runs a task and reports any failure, which the executor would otherwise swallow in a future.
- */
+  /**
+   * Runs a task and reports any failure, which the executor would otherwise swallow in a future.
+   */
   private void run(Runnable task) {
     try {
       task.run();

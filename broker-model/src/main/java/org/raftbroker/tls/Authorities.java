@@ -11,8 +11,7 @@ import javax.net.ssl.TrustManager;
 import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509TrustManager;
 
-/**  Certificate authorities that are trusted for one purpose. Thread-safe.
- */
+/** Certificate authorities that are trusted for one purpose. Thread-safe. */
 public final class Authorities {
   private final X509TrustManager trust;
 
@@ -31,14 +30,12 @@ public final class Authorities {
     }
   }
 
-  /**  Returns a client context that trusts only these CAs and presents no certificate.
- */
+  /** Returns a client context that trusts only these CAs and presents no certificate. */
   public SSLContext context() {
     return context(new KeyManager[0], trust);
   }
 
-  /**  Returns a client context that trusts only these CAs and presents the given certificate.
- */
+  /** Returns a client context that trusts only these CAs and presents the given certificate. */
   public SSLContext context(Pem certificate, Pem key) throws IOException {
     X509Certificate[] chain = certificate.certificates();
     OwnCertificate own = new OwnCertificate();
@@ -56,8 +53,10 @@ public final class Authorities {
     }
   }
 
-  /**  Verifies that a chain is signed by one of the CAs, is currently valid, and permits client authentication.
- */
+  /**
+   * Verifies that a chain is signed by one of the CAs, is currently valid, and permits client
+   * authentication.
+   */
   void check(X509Certificate[] chain) throws CertificateException {
     chain[0].checkValidity(); // checked first, because its error includes the date
     trust.checkClientTrusted(chain, "UNKNOWN");

@@ -6,7 +6,9 @@ import java.security.cert.X509Certificate;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.X509ExtendedTrustManager;
 
-/**  A trust manager that verifies the peer's certificate chain during a handshake. Host names are ignored.
+/**
+ * A trust manager that verifies the peer's certificate chain during a handshake. Host names are
+ * ignored.
  */
 final class CertificateCheck extends X509ExtendedTrustManager {
   private final Rule rule;
@@ -53,8 +55,10 @@ final class CertificateCheck extends X509ExtendedTrustManager {
     checkWithoutResumption(chain, engine);
   }
 
-  /**  Verifies the chain and disables session resumption, which would keep using this certificate after its renewal.
- */
+  /**
+   * Verifies the chain and disables session resumption, which would keep using this certificate
+   * after its renewal.
+   */
   private void checkWithoutResumption(X509Certificate[] chain, SSLEngine engine)
       throws CertificateException {
     rule.check(chain);

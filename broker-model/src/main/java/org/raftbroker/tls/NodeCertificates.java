@@ -17,11 +17,9 @@ import javax.net.ssl.SSLSession;
 import javax.net.ssl.TrustManager;
 import org.jspecify.annotations.Nullable;
 
-/**  A node's certificate and trusted CAs, as last loaded from their files. Thread-safe.
- */
+/** A node's certificate and trusted CAs, as last loaded from their files. Thread-safe. */
 public final class NodeCertificates {
-  /**  Subject alternative name types in order of preference: URI, DNS name, e-mail (RFC 5280).
- */
+  /** Subject alternative name types in order of preference: URI, DNS name, e-mail (RFC 5280). */
   private static final List<Integer> NAME_TYPES = List.of(6, 2, 1);
 
   private final String nodeId;
@@ -36,11 +34,13 @@ public final class NodeCertificates {
   private record Loaded(
       Texts texts, Authorities nodes, @Nullable Authorities clients, Instant expires) {}
 
-  /**  Reads the files.
- * @param directory contains {@code tls.crt}, {@code tls.key}, and the node CAs in {@code ca.crt}
- * @param clientAuthorities null if client certificates are not accepted
- * @throws IOException if a file cannot be used, or other nodes would reject the certificate
- */
+  /**
+   * Reads the files.
+   *
+   * @param directory contains {@code tls.crt}, {@code tls.key}, and the node CAs in {@code ca.crt}
+   * @param clientAuthorities null if client certificates are not accepted
+   * @throws IOException if a file cannot be used, or other nodes would reject the certificate
+   */
   public NodeCertificates(
       String cluster, String nodeId, Path directory, @Nullable Path clientAuthorities)
       throws IOException {
@@ -51,9 +51,12 @@ public final class NodeCertificates {
     this.loaded = load(read());
   }
 
-  /**  Reloads the files for new connections, and returns whether their content changed.
- * @throws IOException in the same cases as the constructor; the previous certificates remain in use
- */
+  /**
+   * Reloads the files for new connections, and returns whether their content changed.
+   *
+   * @throws IOException in the same cases as the constructor; the previous certificates remain in
+   *     use
+   */
   public synchronized boolean reload() throws IOException {
     Texts now = read();
     if (now.equals(loaded.texts)) {
@@ -93,8 +96,10 @@ public final class NodeCertificates {
     return loaded.expires;
   }
 
-  /**  Verifies the peer's certificate and returns its identity, or null if the peer has no certificate.
- */
+  /**
+   * Verifies the peer's certificate and returns its identity, or null if the peer has no
+   * certificate.
+   */
   public @Nullable PeerIdentity holder(SSLSession session) throws CertificateException {
     try {
       Certificate[] chain = session.getPeerCertificates();
@@ -104,8 +109,7 @@ public final class NodeCertificates {
     }
   }
 
-  /**  Verifies a chain and returns the identity in its leaf certificate.
- */
+  /** Verifies a chain and returns the identity in its leaf certificate. */
   public PeerIdentity holder(X509Certificate[] chain) throws CertificateException {
     Loaded now = loaded;
     return holder(chain, now.nodes, now.clients);
@@ -147,26 +151,25 @@ public final class NodeCertificates {
     }
   }
 
-  /**  Returns a key manager that presents this node's latest certificate.
- */
+  /** Returns a key manager that presents this node's latest certificate. */
   public KeyManager own() {
     return own;
   }
 
-  /**  Returns a trust manager that accepts every certificate that has a {@link PeerIdentity}.
- */
+  /** Returns a trust manager that accepts every certificate that has a {@link PeerIdentity}. */
   public TrustManager anyHolder() {
     return new CertificateCheck(this::holder);
   }
 
-  /**  Returns a trust manager that accepts only the given node.
- */
+  /** Returns a trust manager that accepts only the given node. */
   public TrustManager only(String id) {
     return new CertificateCheck(chain -> requireNode(holder(chain), id));
   }
 
-  /**  Returns a new context, which cannot resume earlier sessions with possibly outdated certificates.
- */
+  /**
+   * Returns a new context, which cannot resume earlier sessions with possibly outdated
+   * certificates.
+   */
   public SSLContext context() {
     return Authorities.context(new KeyManager[] {own}, anyHolder());
   }

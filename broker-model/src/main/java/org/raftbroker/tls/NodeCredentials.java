@@ -4,9 +4,12 @@ import java.util.List;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/**  The credentials with which a node identifies itself to its peers.
+/**
+ * The credentials with which a node identifies itself to its peers.
+ *
  * @param certificates null in an unsecured cluster, where nodes trust each other's claimed names
- * @param clusterId distinguishes clusters with the same name, such as a restored cluster and its original; supplies an empty string until this node knows the ID
+ * @param clusterId distinguishes clusters with the same name, such as a restored cluster and its
+ *     original; supplies an empty string until this node knows the ID
  */
 public record NodeCredentials(
     String cluster,
@@ -14,8 +17,7 @@ public record NodeCredentials(
     @Nullable NodeCertificates certificates,
     Supplier<String> clusterId,
     ClusterSightings sightings) {
-  /**  Creates the credentials of a node that does not know its cluster's ID.
- */
+  /** Creates the credentials of a node that does not know its cluster's ID. */
   public NodeCredentials(String cluster, String id, @Nullable NodeCertificates certificates) {
     this(cluster, id, certificates, () -> "", new ClusterSightings(System::nanoTime));
   }
@@ -24,15 +26,15 @@ public record NodeCredentials(
     return new NodeCredentials(cluster, id, certificates, known, sightings);
   }
 
-  /**  Returns whether an ID belongs to a different cluster. Returns false while either ID is unknown.
- */
+  /**
+   * Returns whether an ID belongs to a different cluster. Returns false while either ID is unknown.
+   */
   public boolean isForeign(String otherClusterId) {
     String own = clusterId.get();
     return !own.isEmpty() && !otherClusterId.isEmpty() && !own.equals(otherClusterId);
   }
 
-  /**  Returns the error message for rejecting a node whose cluster ID {@link #isForeign}.
- */
+  /** Returns the error message for rejecting a node whose cluster ID {@link #isForeign}. */
   public String whyForeign(String otherNodeId, String otherClusterId) {
     return String.format(
         "%s has the data of cluster %s, but %s of cluster %s; stop the node of the wrong cluster,"
@@ -48,14 +50,18 @@ public record NodeCredentials(
         .toList();
   }
 
-  /**  Returns the name that this node presents to its peers, which is also the URI in its certificate.
- */
+  /**
+   * Returns the name that this node presents to its peers, which is also the URI in its
+   * certificate.
+   */
   public String name() {
     return prefix() + id;
   }
 
-  /**  Extracts the node ID from a peer's name. Returns null if the name does not belong to this cluster.
- */
+  /**
+   * Extracts the node ID from a peer's name. Returns null if the name does not belong to this
+   * cluster.
+   */
   public @Nullable String idIn(String name) {
     return name.startsWith(prefix()) ? name.substring(prefix().length()) : null;
   }

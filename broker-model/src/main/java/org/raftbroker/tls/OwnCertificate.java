@@ -12,7 +12,10 @@ import javax.net.ssl.SSLEngine;
 import javax.net.ssl.X509ExtendedKeyManager;
 import org.jspecify.annotations.Nullable;
 
-/**  A key manager that presents the latest certificate. A handshake asks for the key and for the chain separately, so each version has its own alias, and the previous version stays available. Thread-safe.
+/**
+ * A key manager that presents the latest certificate. A handshake asks for the key and for the
+ * chain separately, so each version has its own alias, and the previous version stays available.
+ * Thread-safe.
  */
 final class OwnCertificate extends X509ExtendedKeyManager {
   private final Map<String, KeyStore.PrivateKeyEntry> byAlias = new ConcurrentHashMap<>();

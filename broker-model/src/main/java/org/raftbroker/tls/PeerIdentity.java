@@ -6,23 +6,18 @@ import java.util.Locale;
 /** The owner of a verified certificate, which is valid until {@code expires}. */
 public record PeerIdentity(Kind kind, String name, Instant expires) {
   public enum Kind {
-    /**  Signed by the node CA, with the URI {@code raftbroker://CLUSTER/nodes/NAME}.
- */
+    /** Signed by the node CA, with the URI {@code raftbroker://CLUSTER/nodes/NAME}. */
     NODE,
-    /**  Signed by the node CA, with the URI {@code raftbroker://CLUSTER/proxies/NAME}.
- */
+    /** Signed by the node CA, with the URI {@code raftbroker://CLUSTER/proxies/NAME}. */
     PROXY,
-    /**  Signed by the client CA. Named by its first URI, DNS name or e-mail address.
- */
+    /** Signed by the client CA. Named by its first URI, DNS name or e-mail address. */
     CLIENT
   }
 
-  /**  The name in a certificate that all nodes of a cluster share. No node can have it as its ID.
- */
+  /** The name in a certificate that all nodes of a cluster share. No node can have it as its ID. */
   private static final String ALL_NODES = "*";
 
-  /**  Returns whether the certificate's owner may act as the node with this ID.
- */
+  /** Returns whether the certificate's owner may act as the node with this ID. */
   public boolean isNode(String id) {
     return kind == Kind.NODE && (name.equals(id) || name.equals(ALL_NODES));
   }

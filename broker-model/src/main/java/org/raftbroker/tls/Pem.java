@@ -18,7 +18,9 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.raftbroker.config.Secret;
 
-/**  The contents of a PEM file with certificates or a private key (RFC 7468). Errors include the file name.
+/**
+ * The contents of a PEM file with certificates or a private key (RFC 7468). Errors include the file
+ * name.
  */
 public record Pem(Path file, Secret text) {
   private static final Pattern KEY = Pattern.compile("-----BEGIN PRIVATE KEY-----([^-]+)-----END");
@@ -30,8 +32,7 @@ public record Pem(Path file, Secret text) {
     return new Pem(file, new Secret(Files.readString(file, StandardCharsets.ISO_8859_1)));
   }
 
-  /**  Returns the certificates in file order. The result is never empty.
- */
+  /** Returns the certificates in file order. The result is never empty. */
   public X509Certificate[] certificates() throws IOException {
     try {
       return certificates(text.reveal());
@@ -40,8 +41,7 @@ public record Pem(Path file, Secret text) {
     }
   }
 
-  /**  Parses the certificates in order of appearance. The result is never empty.
- */
+  /** Parses the certificates in order of appearance. The result is never empty. */
   public static X509Certificate[] certificates(String text) throws CertificateException {
     X509Certificate[] found =
         CertificateFactory.getInstance("X.509")

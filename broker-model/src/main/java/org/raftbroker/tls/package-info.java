@@ -1,5 +1,4 @@
-/**  Loading, renewal and verification of certificates, and their mapping to node identities.
- */
+/** Loading, renewal and verification of certificates, and their mapping to node identities. */
 @NullMarked
 package org.raftbroker.tls;
 

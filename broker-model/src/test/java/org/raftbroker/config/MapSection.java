@@ -5,7 +5,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
-/**  A configuration section backed by a map. Durations use the ISO format that {@link Duration} parses.
+/**
+ * A configuration section backed by a map. Durations use the ISO format that {@link Duration}
+ * parses.
  */
 public final class MapSection implements ConfigSection {
   private final Map<String, String> values;
@@ -15,8 +17,7 @@ public final class MapSection implements ConfigSection {
     this.values = Map.copyOf(values);
   }
 
-  /**  Returns the recorded problems, each prefixed with its key.
- */
+  /** Returns the recorded problems, each prefixed with its key. */
   public List<String> problems() {
     return List.copyOf(problems);
   }

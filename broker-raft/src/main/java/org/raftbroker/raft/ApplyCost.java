@@ -14,7 +14,11 @@ import org.raftbroker.raft.command.Command.ApplyRetention;
 import org.raftbroker.raft.command.Command.CommandBatch;
 import org.raftbroker.raft.command.Command.SubjectCommand;
 
-/**  Estimates the heap and time that commands take to apply, beyond what their size in the log shows. The unit is one group's update for one subject: about 1 KiB and 10 microseconds. A subject's first group is free, because the entry size limits already bound it. Thread-safe; never blocks.
+/**
+ * Estimates the heap and time that commands take to apply, beyond what their size in the log shows.
+ * The unit is one group's update for one subject: about 1 KiB and 10 microseconds. A subject's
+ * first group is free, because the entry size limits already bound it. Thread-safe; never blocks.
+ *
  * @param fanOut see {@code ShardReader.fanOut}; 0 on a node without a replica
  * @param shards the number of shards that may apply entries on this node at the same time
  * @param isFinalized whether all nodes split a submission that the leader rejects
@@ -23,8 +27,10 @@ record ApplyCost(ToIntFunction<Subject> fanOut, IntSupplier shards, BooleanSuppl
   private static final int NODE_BUDGET = 4_096;
   private static final int MIN_BUDGET = 1_024;
 
-  /**  Version 1.1 cannot split a submission, so only submissions that could exhaust the heap are rejected.
- */
+  /**
+   * Version 1.1 cannot split a submission, so only submissions that could exhaust the heap are
+   * rejected.
+   */
   private static final int MIXED_VERSION_LIMIT = 65_536;
 
   /** Further messages of a subject need no more heap and no disk reads. */
@@ -68,8 +74,7 @@ record ApplyCost(ToIntFunction<Subject> fanOut, IntSupplier shards, BooleanSuppl
     private long repeats;
     private long units;
 
-    /**  Adds subjects until the total exceeds {@code max}, and returns how many fit.
- */
+    /** Adds subjects until the total exceeds {@code max}, and returns how many fit. */
     int add(List<Subject> subjects, int max) {
       for (int i = 0; i < subjects.size(); i++) {
         add(subjects.get(i));

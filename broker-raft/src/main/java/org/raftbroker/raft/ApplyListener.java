@@ -4,16 +4,18 @@ import java.util.List;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.storage.Changes;
 
-/**  Receives notifications about the entries that this node's replicas apply.
- */
+/** Receives notifications about the entries that this node's replicas apply. */
 public interface ApplyListener {
-  /**  Called when new messages of one shard are in the local store and may be delivered. Runs on the shard's apply thread, in log order, and never twice for a message unless the replica is rebuilt in between; must not block or throw.
- * @param messages in ID assignment order; subjects may be interleaved
- */
+  /**
+   * Called when new messages of one shard are in the local store and may be delivered. Runs on the
+   * shard's apply thread, in log order, and never twice for a message unless the replica is rebuilt
+   * in between; must not block or throw.
+   *
+   * @param messages in ID assignment order; subjects may be interleaved
+   */
   default void onApplied(int shard, List<StoredMessage> messages) {}
 
-  /**  Called after {@link #onApplied}, on the same thread, with all of the entry's changes.
- */
+  /** Called after {@link #onApplied}, on the same thread, with all of the entry's changes. */
   default void onChanged(int shard, Changes changes) {}
 
   /**
@@ -22,12 +24,15 @@ public interface ApplyListener {
    */
   default void onSkippedAhead(int shard) {}
 
-  /**  Called when this node's replica has started or stopped serving; {@link ReplicatedShard.Replica#serves()} already returns the new state. Everything that was applied before it stopped has been reported, and everything that is applied after it starts will be. Thread-safe; must not block or throw.
- */
+  /**
+   * Called when this node's replica has started or stopped serving; {@link
+   * ReplicatedShard.Replica#serves()} already returns the new state. Everything that was applied
+   * before it stopped has been reported, and everything that is applied after it starts will be.
+   * Thread-safe; must not block or throw.
+   */
   default void onReplicaChanged(int shard) {}
 
-  /**  Returns a listener that notifies the given listeners in order.
- */
+  /** Returns a listener that notifies the given listeners in order. */
   static ApplyListener all(ApplyListener... listeners) {
     return new ApplyListener() {
       @Override

@@ -18,7 +18,10 @@ import org.raftbroker.storage.LostRange;
 import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.ShardReader;
 
-/**  Reads a replica's evicted messages from the archive, and validates each response against the evicted ranges. A message that the archive should have, but does not return, fails the read with {@link Reason#MESSAGE_LOST}. May be called on any thread that is allowed to do disk reads.
+/**
+ * Reads a replica's evicted messages from the archive, and validates each response against the
+ * evicted ranges. A message that the archive should have, but does not return, fails the read with
+ * {@link Reason#MESSAGE_LOST}. May be called on any thread that is allowed to do disk reads.
  */
 final class ArchiveReads {
   private final LocalReplica replica;
@@ -32,14 +35,14 @@ final class ArchiveReads {
     this.shared = shared;
   }
 
-  /**  Returns the most recent loss detected by a read since the last call, or null if there is none.
- */
+  /**
+   * Returns the most recent loss detected by a read since the last call, or null if there is none.
+   */
   @Nullable LostRange takeLoss() {
     return lastLoss.getAndSet(null);
   }
 
-  /**  Returns an evicted message, or null if the ID has none.
- */
+  /** Returns an evicted message, or null if the ID has none. */
   CompletableFuture<@Nullable StoredMessage> message(Subject subject, long id) {
     ArchiveQuery query = ArchiveQuery.from(reader, subject, id, now());
     if (query.expected().isEmpty() || query.fromId() > id) {
@@ -60,8 +63,10 @@ final class ArchiveReads {
                     : confirm(new LostRange(subject, id, id)).thenApply(removed -> null));
   }
 
-  /**  Reads messages starting at an evicted ID, stopping before the first lost message. The returned range may contain no messages, in which case the caller continues after the range.
- */
+  /**
+   * Reads messages starting at an evicted ID, stopping before the first lost message. The returned
+   * range may contain no messages, in which case the caller continues after the range.
+   */
   CompletableFuture<MessageRange> read(Subject subject, long fromId, int maxBytes) {
     ArchiveQuery query = ArchiveQuery.from(reader, subject, fromId, now());
     if (query.expected().isEmpty()) {
@@ -74,8 +79,11 @@ final class ArchiveReads {
         .thenCompose(response -> check(query, response));
   }
 
-  /**  Retries a failed read up to the corrupt message, which is then treated as lost. If the log does not require that message to exist, the failure is propagated, because the message would otherwise be mistaken for expired.
- */
+  /**
+   * Retries a failed read up to the corrupt message, which is then treated as lost. If the log does
+   * not require that message to exist, the failure is propagated, because the message would
+   * otherwise be mistaken for expired.
+   */
   private CompletableFuture<MessageRange> withoutDamaged(
       ArchiveQuery query, int maxBytes, Throwable failure) {
     return failure.getCause() instanceof DamagedMessageException damaged
@@ -124,8 +132,10 @@ final class ArchiveReads {
     return range != null && range.mustExistAt(now()) && id >= reader.firstId(subject);
   }
 
-  /**  Returns the first evicted ID whose message was published at or after a time, or is lost and may have been. Returns an ID above {@code evictedId} if there is none.
- */
+  /**
+   * Returns the first evicted ID whose message was published at or after a time, or is lost and may
+   * have been. Returns an ID above {@code evictedId} if there is none.
+   */
   CompletableFuture<Long> firstIdAtOrAfter(Subject subject, long evictedId, long timeMillis) {
     return SharedArchive.refusing(
             archive(subject)

@@ -18,17 +18,33 @@ import org.raftbroker.raft.command.Command.ReplaceGroup;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.Outcome;
 
-/**  The leader side of group commit, which combines local and forwarded submissions into log entries. The cost of an entry is dominated by thread hand-offs rather than bytes. The next entry therefore accumulates while the previous entry is in flight, and is proposed earlier only if it is full. 
- * <p>Every entry passes through this class, which guarantees that a committed entry can be applied. It fills entries up to the {@link ApplyCost} budget, based on the groups that the leader has applied. An entry creates at most one group, so the in-flight entries add at most three groups. A submission that is too costly by itself never reaches the log. It gets {@link Outcome#OUT_OF_ORDER}, which every version interprets as "this attempt changed nothing", and its sender splits it. 
- * <p>Thread-safe. Each origin's submissions are proposed in arrival order. Cheap submissions overtake costly submissions from other origins.
+/**
+ * The leader side of group commit, which combines local and forwarded submissions into log entries.
+ * The cost of an entry is dominated by thread hand-offs rather than bytes. The next entry therefore
+ * accumulates while the previous entry is in flight, and is proposed earlier only if it is full.
+ *
+ * <p>Every entry passes through this class, which guarantees that a committed entry can be applied.
+ * It fills entries up to the {@link ApplyCost} budget, based on the groups that the leader has
+ * applied. An entry creates at most one group, so the in-flight entries add at most three groups. A
+ * submission that is too costly by itself never reaches the log. It gets {@link
+ * Outcome#OUT_OF_ORDER}, which every version interprets as "this attempt changed nothing", and its
+ * sender splits it.
+ *
+ * <p>Thread-safe. Each origin's submissions are proposed in arrival order. Cheap submissions
+ * overtake costly submissions from other origins.
  */
 final class EntryQueue {
-  /**  Maximum number of full entries in flight. This keeps the disk and network busy; more entries would only queue up.
- */
+  /**
+   * Maximum number of full entries in flight. This keeps the disk and network busy; more entries
+   * would only queue up.
+   */
   private static final int MAX_FULL_IN_FLIGHT = 3;
 
-  /**  After a full entry whose cost per message exceeds this value, similar submissions are delayed for as long as that entry took. Commits do not wait for followers to apply entries, so followers would otherwise fall behind and delay reads for all tenants.
- */
+  /**
+   * After a full entry whose cost per message exceeds this value, similar submissions are delayed
+   * for as long as that entry took. Commits do not wait for followers to apply entries, so
+   * followers would otherwise fall behind and delay reads for all tenants.
+   */
   private static final long HIGH_FAN_OUT = 16;
 
   private static final long MAX_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
@@ -53,8 +69,10 @@ final class EntryQueue {
     this.maxEntryBytes = shared.groupCommit().maxBatchBytes();
   }
 
-  /**  Adds a submission. Fails immediately if this node is not the leader. Never completes the future of an earlier call on the calling thread, because the caller holds a lock.
- */
+  /**
+   * Adds a submission. Fails immediately if this node is not the leader. Never completes the future
+   * of an earlier call on the calling thread, because the caller holds a lock.
+   */
   CompletableFuture<Outcome> add(Submission submission) {
     if (!log.leads()) {
       return CompletableFuture.failedFuture(
@@ -66,14 +84,16 @@ final class EntryQueue {
     synchronized (this) {
       waiting.add(added);
       waitingBytes += added.bytes;
-      proposed = proposeWhatMayGo();
+      proposed = proposeReady();
     }
     proposed.forEach(this::followElsewhere);
     return added.outcome;
   }
 
-  /**  Registers an entry's completion handler. If the entry completes before this method returns, the handler runs on another thread.
- */
+  /**
+   * Registers an entry's completion handler. If the entry completes before this method returns, the
+   * handler runs on another thread.
+   */
   private void followElsewhere(Proposed proposed) {
     AtomicBoolean hasReturned = new AtomicBoolean();
     var unused =
@@ -88,9 +108,11 @@ final class EntryQueue {
     hasReturned.set(true);
   }
 
-  /**  Proposes entries under the lock, so that they reach the log in order. The caller attaches completion handlers after releasing the lock, because the handlers run callbacks.
- */
-  private List<Proposed> proposeWhatMayGo() {
+  /**
+   * Proposes entries under the lock, so that they reach the log in order. The caller attaches
+   * completion handlers after releasing the lock, because the handlers run callbacks.
+   */
+  private List<Proposed> proposeReady() {
     List<Proposed> proposed = new ArrayList<>(1);
     while (!waiting.isEmpty()
         && (inFlight == 0 || (waitingBytes >= maxEntryBytes && inFlight < MAX_FULL_IN_FLIGHT))) {
@@ -113,7 +135,7 @@ final class EntryQueue {
   private void proposeWaiting() {
     List<Proposed> proposed;
     synchronized (this) {
-      proposed = proposeWhatMayGo();
+      proposed = proposeReady();
     }
     proposed.forEach(this::follow);
   }

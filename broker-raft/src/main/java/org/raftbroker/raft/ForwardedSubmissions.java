@@ -5,12 +5,14 @@ import java.util.concurrent.CompletableFuture;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.Outcome;
 
-/**  The receiving end of {@link Peers#forward}, on the shard leader.
- */
+/** The receiving end of {@link Peers#forward}, on the shard leader. */
 public interface ForwardedSubmissions {
-  /**  Appends a peer's submissions to the shard's log. Thread-safe; never blocks.
- * @param submissions may be empty, to probe whether this node is the leader and accepts publishes
- * @return one outcome per submission; fails if this node does not lead the shard or could not commit, with {@link NotLeaderException} if it knows the leader. The sender then retries
- */
+  /**
+   * Appends a peer's submissions to the shard's log. Thread-safe; never blocks.
+   *
+   * @param submissions may be empty, to probe whether this node is the leader and accepts publishes
+   * @return one outcome per submission; fails if this node does not lead the shard or could not
+   *     commit, with {@link NotLeaderException} if it knows the leader. The sender then retries
+   */
   CompletableFuture<List<Outcome>> submit(int shard, List<Submission> submissions);
 }

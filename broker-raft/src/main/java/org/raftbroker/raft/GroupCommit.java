@@ -26,18 +26,34 @@ import org.raftbroker.storage.OriginState;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.time.Scheduler;
 
-/**  Batches this node's requests for one shard into submissions, and retries each submission at the leader until it has been applied exactly once. The next submission accumulates while the previous submission is in flight; an idle shard sends immediately. 
- * <p>Retries are safe because a submission is identified by its origin and sequence number, and the shard applies each submission once and in order. A submission's outcome is unknown only if this node abandons it. Later submissions then use a new origin, because the shard would keep waiting for the old origin's missing sequence number. 
- * <p>After a split, requests for the child shard must not overtake requests that are in flight to the parent. Both shards therefore only queue requests until all in-flight batches have an outcome, which only the parent can provide, because it holds the deduplication state. The child's part of the parent's queue is then prepended to the child's queue. 
- * <p>Thread-safe. State is guarded by "this". No future is completed while the lock is held, because completions run callbacks.
+/**
+ * Batches this node's requests for one shard into submissions, and retries each submission at the
+ * leader until it has been applied exactly once. The next submission accumulates while the previous
+ * submission is in flight; an idle shard sends immediately.
+ *
+ * <p>Retries are safe because a submission is identified by its origin and sequence number, and the
+ * shard applies each submission once and in order. A submission's outcome is unknown only if this
+ * node abandons it. Later submissions then use a new origin, because the shard would keep waiting
+ * for the old origin's missing sequence number.
+ *
+ * <p>After a split, requests for the child shard must not overtake requests that are in flight to
+ * the parent. Both shards therefore only queue requests until all in-flight batches have an
+ * outcome, which only the parent can provide, because it holds the deduplication state. The child's
+ * part of the parent's queue is then prepended to the child's queue.
+ *
+ * <p>Thread-safe. State is guarded by "this". No future is completed while the lock is held,
+ * because completions run callbacks.
  */
 final class GroupCommit {
-  /**  Maximum number of full submissions in flight. The shard retains the outcomes of twice as many.
- */
+  /**
+   * Maximum number of full submissions in flight. The shard retains the outcomes of twice as many.
+   */
   private static final int MAX_FULL_IN_FLIGHT = OriginState.WINDOW / 2;
 
-  /**  The shard drops an origin after an hour of inactivity, so this node switches to a new origin sooner.
- */
+  /**
+   * The shard drops an origin after an hour of inactivity, so this node switches to a new origin
+   * sooner.
+   */
   private static final long ORIGIN_IDLE_NANOS = TimeUnit.MINUTES.toNanos(10);
 
   private static final long FIRST_RETRY_MILLIS = 5;
@@ -54,7 +70,7 @@ final class GroupCommit {
 
   private final Supplier<Tenants> tenants;
   private final RequestQueue queue;
-  private final Deque<Flight> flights = new ArrayDeque<>();
+  private final Deque<InFlightBatch> flights = new ArrayDeque<>();
   private final Linger linger;
 
   private long origin;
@@ -74,9 +90,10 @@ final class GroupCommit {
 
   private record Child(HashRange range, GroupCommit commit) {}
 
-  /** 
- * @param diskPendingBytes returns the disk's per-shard limit on unacknowledged bytes, given the shard count
- */
+  /**
+   * @param diskPendingBytes returns the disk's per-shard limit on unacknowledged bytes, given the
+   *     shard count
+   */
   GroupCommit(
       int shard,
       ReplicatedShard.Shared shared,
@@ -140,7 +157,7 @@ final class GroupCommit {
         return CompletableFuture.failedFuture(refusal);
       }
       enqueue(passOn(parts, false), false);
-      attempts = sendWhatMayGo();
+      attempts = sendReady();
     }
     attempts.forEach(this::follow);
     return Request.joined(parts);
@@ -153,7 +170,7 @@ final class GroupCommit {
 
   private long inFlightBytes() {
     long bytes = 0;
-    for (Flight flight : flights) {
+    for (InFlightBatch flight : flights) {
       bytes += flight.batch.selection.bytes;
     }
     return bytes;
@@ -180,7 +197,7 @@ final class GroupCommit {
     }
     if (queue.isEmpty()
         && flights.isEmpty()
-        && leaders.leaderlessMillis() > shared.leaderlessPatienceMillis()) {
+        && leaders.leaderlessMillis() > shared.leaderlessTimeoutMillis()) {
       return leaderless();
     }
     return null;
@@ -201,15 +218,13 @@ final class GroupCommit {
 
   // -- splits: a parent takes its child's lock, but never the other way round
 
-  /**  Implements {@link ReplicatedShard#begin}.
- */
+  /** Implements {@link ReplicatedShard#begin}. */
   synchronized void begin(HashRange first, IntConsumer told) {
     range = first;
     onMoved = told;
   }
 
-  /**  Records a split. Must be called before the child gets its first request.
- */
+  /** Records a split. Must be called before the child gets its first request. */
   synchronized void splitInto(GroupCommit child) {
     synchronized (child) {
       child.awaitsParent = true;
@@ -220,8 +235,10 @@ final class GroupCommit {
     timer.execute(this::sendWaiting);
   }
 
-  /**  Returns whether new batches may be sent, after releasing the child shards if that is now possible.
- */
+  /**
+   * Returns whether new batches may be sent, after releasing the child shards if that is now
+   * possible.
+   */
   private boolean isPastSplits() {
     if (awaitsParent || awaitsChild || (releasedChildren < children.size() && !flights.isEmpty())) {
       return false;
@@ -234,8 +251,7 @@ final class GroupCommit {
     return true;
   }
 
-  /**  Hands each child shard the requests for its subjects, and returns the remaining requests.
- */
+  /** Hands each child shard the requests for its subjects, and returns the remaining requests. */
   private List<Request> passOn(List<Request> requests, boolean inFront) {
     List<Request> rest = requests;
     for (Child child : children) {
@@ -250,8 +266,7 @@ final class GroupCommit {
     return rest;
   }
 
-  /**  Takes over requests that the parent has accepted, bypassing this shard's limits.
- */
+  /** Takes over requests that the parent has accepted, bypassing this shard's limits. */
   private synchronized void inherit(List<Request> requests, boolean inFront) {
     // Older requests are divided with the rest of the queue, once this shard is released.
     enqueue(inFront ? requests : passOn(requests, false), inFront);
@@ -263,18 +278,20 @@ final class GroupCommit {
     timer.execute(this::sendWaiting);
   }
 
-  /**  Requeues a batch that was permanently rejected after a split, and all later batches, to preserve order. Returns the implied shard count, or 0 if this node already knows about the split.
- */
-  private int takeBack(Flight refused) {
+  /**
+   * Requeues a batch that was permanently rejected after a split, and all later batches, to
+   * preserve order. Returns the implied shard count, or 0 if this node already knows about the
+   * split.
+   */
+  private int takeBack(InFlightBatch refused) {
     requeue(refused);
     awaitsChild = releasedChildren == children.size();
     return awaitsChild ? range.child().number() + 1 : 0;
   }
 
-  /**  Requeues a batch that can never be applied, along with the later batches that depend on it.
- */
-  private void requeue(Flight rejected) {
-    Flight last;
+  /** Requeues a batch that can never be applied, along with the later batches that depend on it. */
+  private void requeue(InFlightBatch rejected) {
+    InFlightBatch last;
     do {
       last = flights.removeLast();
       enqueue(last.batch.selection.requests, true);
@@ -285,10 +302,10 @@ final class GroupCommit {
 
   // -- sending: under the lock, so that submissions are sent in sequence order
 
-  private List<Attempt> sendWhatMayGo() {
+  private List<Attempt> sendReady() {
     if (!isPastSplits()
         || queue.isEmpty()
-        || (flights.isEmpty() && linger.goesOn(queue.messages(), queue.bytes()))) {
+        || (flights.isEmpty() && linger.shouldLinger(queue.messages(), queue.bytes()))) {
       return List.of();
     }
     long now = timer.nanoTime();
@@ -299,7 +316,7 @@ final class GroupCommit {
     lastSentNanos = now;
     List<Attempt> attempts = new ArrayList<>(1);
     while (!queue.isEmpty() && (flights.isEmpty() || mayFillAnotherFlight())) {
-      Flight flight = new Flight(takeBatch(), now);
+      InFlightBatch flight = new InFlightBatch(takeBatch(), now);
       flights.add(flight);
       if (flights.size() > 1 && !flights.peek().underWay) {
         break; // earlier batches await a retry, which will also send this batch
@@ -309,8 +326,11 @@ final class GroupCommit {
     return attempts;
   }
 
-  /**  Returns whether a full submission may be sent while others are in flight. A submission with large messages can far exceed the batch size, and the leader holds all nodes' submissions in memory.
- */
+  /**
+   * Returns whether a full submission may be sent while others are in flight. A submission with
+   * large messages can far exceed the batch size, and the leader holds all nodes' submissions in
+   * memory.
+   */
   private boolean mayFillAnotherFlight() {
     return queue.bytes() >= config.maxBatchBytes()
         && !flights.getLast().batch.selection.isCostly
@@ -321,7 +341,7 @@ final class GroupCommit {
   private void sendWaiting() {
     List<Attempt> attempts;
     synchronized (this) {
-      attempts = sendWhatMayGo();
+      attempts = sendReady();
     }
     attempts.forEach(this::follow);
   }
@@ -345,9 +365,8 @@ final class GroupCommit {
     return new Batch(new Submission(origin, nextSequence++, command), selection);
   }
 
-  /**  Sends a batch if the leader is known; otherwise schedules a retry.
- */
-  private void attempt(Flight flight, List<Attempt> attempts) {
+  /** Sends a batch if the leader is known; otherwise schedules a retry. */
+  private void attempt(InFlightBatch flight, List<Attempt> attempts) {
     flight.underWay = false;
     flight.oldestAtAttempt = flight == flights.peek();
     if (leaders.leads()) {
@@ -380,8 +399,8 @@ final class GroupCommit {
   // -- outcomes
 
   private void finish(Attempt attempt, @Nullable Outcome outcome, @Nullable Throwable failure) {
-    Flight flight = attempt.flight;
-    List<Flight> done = List.of();
+    InFlightBatch flight = attempt.flight;
+    List<InFlightBatch> done = List.of();
     List<Attempt> attempts = List.of();
     BrokerException lost = null;
     int shards = 0;
@@ -399,7 +418,7 @@ final class GroupCommit {
         flight.outcome = outcome;
         done = List.of(flight);
         retryMillis = FIRST_RETRY_MILLIS;
-        attempts = sendWhatMayGo();
+        attempts = sendReady();
       } else if (outcome != null && outcome.equals(Outcome.MOVED)) {
         if (releasedChildren < children.size()
             || flight.batch.submission.command().isWithin(range)) {
@@ -410,7 +429,7 @@ final class GroupCommit {
                   Reason.SHARD_INVALID, "shard " + shard + " was sent a subject of another shard");
           done = giveUpFlights();
         }
-        attempts = sendWhatMayGo();
+        attempts = sendReady();
       } else if (outcome != null && flight.oldestAtAttempt) {
         // No earlier submission is missing. Either this submission is too costly for one entry, or
         // the shard dropped the origin because its clock jumped.
@@ -424,7 +443,7 @@ final class GroupCommit {
           requeue(flight);
           queue.shrinkBatches(flight.batch.selection.requests);
         }
-        attempts = sendWhatMayGo();
+        attempts = sendReady();
       } else {
         retryLater();
       }
@@ -435,7 +454,7 @@ final class GroupCommit {
     if (failure != null) {
       shared.observer().onRetry(shard, String.valueOf(failure.getMessage()));
     }
-    for (Flight one : done) {
+    for (InFlightBatch one : done) {
       one.batch.answer(one.outcome, lost);
     }
     attempts.forEach(this::follow);
@@ -453,7 +472,7 @@ final class GroupCommit {
     List<Attempt> attempts = new ArrayList<>();
     synchronized (this) {
       retrying = false;
-      for (Flight flight : flights) {
+      for (InFlightBatch flight : flights) {
         if (!flight.underWay) {
           attempt(flight, attempts);
         }
@@ -472,28 +491,28 @@ final class GroupCommit {
   }
 
   private void tick() {
-    List<Flight> givenUp = List.of();
+    List<InFlightBatch> givenUp = List.of();
     List<Request> refused = new ArrayList<>();
     List<Attempt> attempts = List.of();
     BrokerException reason;
     synchronized (this) {
       ticking = false;
       long now = timer.nanoTime();
-      boolean leaderless = leaders.leaderlessMillis() > shared.leaderlessPatienceMillis();
+      boolean leaderless = leaders.leaderlessMillis() > shared.leaderlessTimeoutMillis();
       reason = leaderless ? leaderless() : timedOut();
       // A request that has waited a long time in its tenant's lane must not fail the rest of its
       // batch.
       Predicate<Request> isOverdue = request -> leaderless || request.deadlineNanos() - now <= 0;
       flights.forEach(
           one -> one.batch.selection.requests.stream().filter(isOverdue).forEach(refused::add));
-      Flight oldest = flights.peek();
+      InFlightBatch oldest = flights.peek();
       if (oldest != null
           && (leaderless || now - oldest.startNanos >= config.commitTimeout().toNanos())) {
         givenUp = giveUpFlights();
       }
       refused.addAll(queue.removeWhile(isOverdue));
       followNewLeader();
-      attempts = sendWhatMayGo();
+      attempts = sendReady();
       tickLater();
     }
     givenUp.forEach(flight -> flight.batch.answer(null, reason));
@@ -501,11 +520,10 @@ final class GroupCommit {
     attempts.forEach(this::follow);
   }
 
-  /**  Stops waiting for a deposed leader, which may never respond.
- */
+  /** Stops waiting for a deposed leader, which may never respond. */
   private void followNewLeader() {
     String leader = flights.isEmpty() ? null : leaders.leaderHint();
-    for (Flight flight : flights) {
+    for (InFlightBatch flight : flights) {
       if (flight.underWay && leader != null && !leader.equals(flight.sentTo)) {
         flight.underWay = false;
         retryLater();
@@ -522,8 +540,8 @@ final class GroupCommit {
             shard, config.commitTimeout().toMillis()));
   }
 
-  private List<Flight> giveUpFlights() {
-    List<Flight> givenUp = List.copyOf(flights);
+  private List<InFlightBatch> giveUpFlights() {
+    List<InFlightBatch> givenUp = List.copyOf(flights);
     flights.clear();
 
     origin = newOrigin();
@@ -535,8 +553,7 @@ final class GroupCommit {
     return timer.random().nextLong() | 1; // never NO_ORIGIN, which is 0
   }
 
-  /**  Stops accepting requests. The future completes when all pending requests have completed.
- */
+  /** Stops accepting requests. The future completes when all pending requests have completed. */
   CompletableFuture<Void> close() {
     List<CompletableFuture<Outcome>> left = new ArrayList<>();
     synchronized (this) {
@@ -565,9 +582,8 @@ final class GroupCommit {
     }
   }
 
-  /**  An in-flight batch. Mutable fields are guarded by the group commit lock.
- */
-  private static final class Flight {
+  /** An in-flight batch. Mutable fields are guarded by the group commit lock. */
+  private static final class InFlightBatch {
     final Batch batch;
     boolean underWay;
     boolean oldestAtAttempt;
@@ -578,11 +594,11 @@ final class GroupCommit {
     @Nullable Outcome outcome;
     final long startNanos;
 
-    Flight(Batch batch, long startNanos) {
+    InFlightBatch(Batch batch, long startNanos) {
       this.batch = batch;
       this.startNanos = startNanos;
     }
   }
 
-  private record Attempt(Flight flight, int number, CompletableFuture<Outcome> outcome) {}
+  private record Attempt(InFlightBatch flight, int number, CompletableFuture<Outcome> outcome) {}
 }

@@ -7,11 +7,19 @@ import static org.raftbroker.config.ConfigSection.MIB;
 import java.time.Duration;
 import org.raftbroker.config.ConfigSection;
 
-/**  Controls how publishes are batched into Raft entries. The YAML section {@code groupCommit} sets {@code maxPendingBytes}.
- * @param maxBatchBytes the size at which a batch is full; fixed at 512 KiB. Larger entries need fewer fsyncs per message, while smaller entries reduce the latency of small messages queued behind large messages
- * @param maxBatchMessages maximum number of messages per batch; fixed at 4096. Bounds the work of applying one entry
- * @param maxPendingBytes maximum size of unacknowledged messages on this node, per shard; 1 MiB to 1 GiB, default 16 MiB. Above this limit, publishes are rejected with TOO_MANY_PENDING
- * @param commitTimeout how long a publish waits for a majority before it fails with TIMED_OUT; fixed at 10 s, which is longer than an election. Clients can set a shorter call deadline
+/**
+ * Controls how publishes are batched into Raft entries. The YAML section {@code groupCommit} sets
+ * {@code maxPendingBytes}.
+ *
+ * @param maxBatchBytes the size at which a batch is full; fixed at 512 KiB. Larger entries need
+ *     fewer fsyncs per message, while smaller entries reduce the latency of small messages queued
+ *     behind large messages
+ * @param maxBatchMessages maximum number of messages per batch; fixed at 4096. Bounds the work of
+ *     applying one entry
+ * @param maxPendingBytes maximum size of unacknowledged messages on this node, per shard; 1 MiB to
+ *     1 GiB, default 16 MiB. Above this limit, publishes are rejected with TOO_MANY_PENDING
+ * @param commitTimeout how long a publish waits for a majority before it fails with TIMED_OUT;
+ *     fixed at 10 s, which is longer than an election. Clients can set a shorter call deadline
  */
 public record GroupCommitConfig(
     int maxBatchBytes, int maxBatchMessages, long maxPendingBytes, Duration commitTimeout) {

@@ -5,7 +5,9 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 
-/**  Tracks whether this node can publish to a shard, based on the leader's responses: whether the leader is reachable and has disk space. Thread-safe.
+/**
+ * Tracks whether this node can publish to a shard, based on the leader's responses: whether the
+ * leader is reachable and has disk space. Thread-safe.
  */
 final class LeaderContact {
   private final LongSupplier nanoClock;
@@ -38,27 +40,25 @@ final class LeaderContact {
     return true;
   }
 
-  /**  Ends the probe. {@code refusal} is the error returned by the leader, or null if there was none.
- */
+  /**
+   * Ends the probe. {@code refusal} is the error returned by the leader, or null if there was none.
+   */
   synchronized void endProbe(@Nullable BrokerException refusal) {
     isProbing = false;
     this.refusal = refusal;
   }
 
-  /**  Records that the leader has responded, or that the leader has changed.
- */
+  /** Records that the leader has responded, or that the leader has changed. */
   synchronized void reset() {
     isAnswered = true;
   }
 
-  /**  Returns how long probes have had no response.
- */
+  /** Returns how long probes have had no response. */
   synchronized long silentMillis() {
     return isAnswered ? 0 : TimeUnit.NANOSECONDS.toMillis(nanoClock.getAsLong() - silentSinceNanos);
   }
 
-  /**  Returns the error from the leader's last probe response, or null if there was none.
- */
+  /** Returns the error from the leader's last probe response, or null if there was none. */
   @Nullable BrokerException refusal() {
     return refusal;
   }

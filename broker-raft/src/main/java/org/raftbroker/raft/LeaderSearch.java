@@ -15,13 +15,20 @@ import org.raftbroker.message.Reason;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.Outcome;
 
-/**  Locates a shard's leader. While the local replica is serving, it knows the leader. Otherwise the leader is learned from responses to forwarded submissions: a non-leader returns a leader hint, and without a hint the replicas are tried in turn. Group commit forwards submissions through this class, so it sees every response. 
- * <p>The shard is considered leaderless once every replica has denied being the leader or was unreachable, until a replica accepts a submission. During that time publishes are rejected without reaching any replica, so all replicas are polled with empty submissions. 
+/**
+ * Locates a shard's leader. While the local replica is serving, it knows the leader. Otherwise the
+ * leader is learned from responses to forwarded submissions: a non-leader returns a leader hint,
+ * and without a hint the replicas are tried in turn. Group commit forwards submissions through this
+ * class, so it sees every response.
+ *
+ * <p>The shard is considered leaderless once every replica has denied being the leader or was
+ * unreachable, until a replica accepts a submission. During that time publishes are rejected
+ * without reaching any replica, so all replicas are polled with empty submissions.
+ *
  * <p>Thread-safe. Never calls other classes while holding its lock.
  */
 final class LeaderSearch {
-  /**  The interval for polling all replicas. It can add this much latency to publishes.
- */
+  /** The interval for polling all replicas. It can add this much latency to publishes. */
   private static final long ASK_ALL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
   private final int shard;
@@ -63,8 +70,7 @@ final class LeaderSearch {
     this.lastAskedAllNanos = nanoClock.getAsLong() - ASK_ALL_NANOS;
   }
 
-  /**  Returns whether this node's replica is the leader and accepts entries.
- */
+  /** Returns whether this node's replica is the leader and accepts entries. */
   boolean leads() {
     return serves.getAsBoolean() && own.leads();
   }
@@ -74,8 +80,9 @@ final class LeaderSearch {
     return relies() ? own.leaderId() : whomToAsk(others());
   }
 
-  /**  Returns the leader. If it is unknown, returns null and polls all replicas in the background.
- */
+  /**
+   * Returns the leader. If it is unknown, returns null and polls all replicas in the background.
+   */
   @Nullable String knownLeader() {
     String hint = leaderHint();
     if (hint == null && !relies()) {
@@ -84,8 +91,10 @@ final class LeaderSearch {
     return hint;
   }
 
-  /**  Like {@link #knownLeader}, but contacts no other node, so it is safe to use when responding to peers.
- */
+  /**
+   * Like {@link #knownLeader}, but contacts no other node, so it is safe to use when responding to
+   * peers.
+   */
   @Nullable String leaderHint() {
     if (relies()) {
       return own.leaderId();
@@ -95,8 +104,10 @@ final class LeaderSearch {
     }
   }
 
-  /**  Returns whether to rely only on the local replica, because it is serving or is the only replica.
- */
+  /**
+   * Returns whether to rely only on the local replica, because it is serving or is the only
+   * replica.
+   */
   private boolean relies() {
     return serves.getAsBoolean() || others().isEmpty();
   }
@@ -149,8 +160,10 @@ final class LeaderSearch {
                             : null));
   }
 
-  /**  Returns how long the leader has not responded to probes, or 0 if it was elected too recently to tell.
- */
+  /**
+   * Returns how long the leader has not responded to probes, or 0 if it was elected too recently to
+   * tell.
+   */
   long silentMillis() {
     boolean relies = relies();
     String ownLeader = own.leaderId();
@@ -162,8 +175,10 @@ final class LeaderSearch {
     return contact.silentMillis();
   }
 
-  /**  Adopts the leader known to the local replica, as the starting point for a search once the replica stops serving. Returns whether the leader has changed.
- */
+  /**
+   * Adopts the leader known to the local replica, as the starting point for a search once the
+   * replica stops serving. Returns whether the leader has changed.
+   */
   private synchronized boolean adopt(@Nullable String ownLeader) {
     boolean isNew = !Objects.equals(ownLeader, adopted);
     adopted = ownLeader;
@@ -201,8 +216,7 @@ final class LeaderSearch {
     }
   }
 
-  /**  Returns how long no leader has been known, in milliseconds; 0 while one is known.
- */
+  /** Returns how long no leader has been known, in milliseconds; 0 while one is known. */
   long leaderlessMillis() {
     if (relies()) {
       return own.leaderlessMillis();
@@ -231,14 +245,15 @@ final class LeaderSearch {
     }
   }
 
-  /**  Returns why this node's replica is out of service, or null if it is not.
- */
+  /** Returns why this node's replica is out of service, or null if it is not. */
   @Nullable String ownProblem() {
     return own.problem();
   }
 
-  /**  Returns why the local replica is out of service, or null if it is in service or other replicas exist.
- */
+  /**
+   * Returns why the local replica is out of service, or null if it is in service or other replicas
+   * exist.
+   */
   @Nullable String problem() {
     return others().isEmpty() ? own.problem() : null;
   }

@@ -4,25 +4,36 @@ import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import org.raftbroker.time.Scheduler;
 
-/**  Decides how long requests wait for more requests to share their round, which is a log entry or a read barrier. A round costs about the same regardless of its size, and synchronous callers send their next request as soon as they get a response. The next round therefore waits for those callers, but never longer than the previous round took. 
- * <p>Lingering does not help asynchronous traffic. Such requests keep arriving during a round, whereas synchronous callers are blocked, so lingering follows only a round with few arrivals. By contrast, Kafka's {@code linger.ms} and PostgreSQL's {@code commit_delay} are fixed delays. 
+/**
+ * Decides how long requests wait for more requests to share their round, which is a log entry or a
+ * read barrier. A round costs about the same regardless of its size, and synchronous callers send
+ * their next request as soon as they get a response. The next round therefore waits for those
+ * callers, but never longer than the previous round took.
+ *
+ * <p>Lingering does not help asynchronous traffic. Such requests keep arriving during a round,
+ * whereas synchronous callers are blocked, so lingering follows only a round with few arrivals. By
+ * contrast, Kafka's {@code linger.ms} and PostgreSQL's {@code commit_delay} are fixed delays.
+ *
  * <p>Guarded by its owner's lock.
  */
 final class Linger {
-  /**  At this batch size, the per-entry overhead is negligible.
- */
+  /** At this batch size, the per-entry overhead is negligible. */
   private static final int ENOUGH_BYTES = 16 << 10;
 
-  /**  Smaller rounds do not indicate synchronous callers, because requests also coincide by chance.
- */
+  /**
+   * Smaller rounds do not indicate synchronous callers, because requests also coincide by chance.
+   */
   private static final int MIN_MESSAGES = 4;
 
-  /**  A round has few arrivals if its message count exceeds the arrivals by more than this factor.
- */
+  /**
+   * A round has few arrivals if its message count exceeds the arrivals by more than this factor.
+   */
   private static final int FEW_ARRIVALS_RATIO = 3;
 
-  /**  Two alternating groups of synchronous callers look like steady arrivals. Lingering once merges the groups, so it is tried after this many rounds.
- */
+  /**
+   * Two alternating groups of synchronous callers look like steady arrivals. Lingering once merges
+   * the groups, so it is tried after this many rounds.
+   */
   private static final int ROUNDS_BETWEEN_TRIALS = 16;
 
   private static final long MAX_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
@@ -34,17 +45,19 @@ final class Linger {
   private int roundsUntilTrial = ROUNDS_BETWEEN_TRIALS;
   private volatile boolean scheduled;
 
-  /** 
- * @param sendWaiting called by the timer, without the owner's lock, when the linger time expires
- */
+  /**
+   * @param sendWaiting called by the timer, without the owner's lock, when the linger time expires
+   */
   Linger(Scheduler timer, Runnable sendWaiting) {
     this.endNanos = timer.nanoTime();
     this.timer = timer;
     this.sendWaiting = sendWaiting;
   }
 
-  /**  Records the completion of a round that was sent at {@code sentNanos}, and the number of queued messages.
- */
+  /**
+   * Records the completion of a round that was sent at {@code sentNanos}, and the number of queued
+   * messages.
+   */
   void answered(int messages, int waitingMessages, long sentNanos) {
     long now = timer.nanoTime();
     expectedMessages =
@@ -63,9 +76,8 @@ final class Linger {
     return true;
   }
 
-  /**  Returns whether the queued messages should keep lingering.
- */
-  boolean goesOn(int waitingMessages, long waitingBytes) {
+  /** Returns whether the queued messages should keep lingering. */
+  boolean shouldLinger(int waitingMessages, long waitingBytes) {
     long left = endNanos - timer.nanoTime();
     if (waitingMessages >= expectedMessages || waitingBytes >= ENOUGH_BYTES || left <= 0) {
       return false;

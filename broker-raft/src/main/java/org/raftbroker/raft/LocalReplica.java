@@ -22,14 +22,15 @@ import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.SubjectState;
 import org.raftbroker.time.FairLimiter;
 
-/**  Serves reads from the local replica of a shard only. It uses the local store, the archive for evicted messages, and the leader's commit index for reads that need the latest state.
+/**
+ * Serves reads from the local replica of a shard only. It uses the local store, the archive for
+ * evicted messages, and the leader's commit index for reads that need the latest state.
  */
 final class LocalReplica implements ShardQueries {
   /** Enough to keep the disk threads busy. */
   private static final int CONCURRENT_READS = 4;
 
-  /**  Exceeds the number of concurrent calls that a node allows with the default heap size.
- */
+  /** Exceeds the number of concurrent calls that a node allows with the default heap size. */
   private static final int MAX_WAITING_READS = 65_536;
 
   private final int number;
@@ -60,10 +61,12 @@ final class LocalReplica implements ShardQueries {
     this.barriers = new ReadBarriers(shared.timer(), () -> catchUp(index));
   }
 
-  /**  Waits for the replica to reach the read index. Uses timeouts, because a barrier that never completes would block all later barriers.
- */
+  /**
+   * Waits for the replica to reach the read index. Uses timeouts, because a barrier that never
+   * completes would block all later barriers.
+   */
   private CompletableFuture<Void> catchUp(ReadIndex index) {
-    Duration timeout = Duration.ofMillis(shared.leaderlessPatienceMillis());
+    Duration timeout = Duration.ofMillis(shared.leaderlessTimeoutMillis());
     return shared
         .timer()
         .within(timeout, index.find())
@@ -91,8 +94,7 @@ final class LocalReplica implements ShardQueries {
         .thenApply(this::unexpired);
   }
 
-  /**  Returns the message, or fails with the reason why this replica does not have it.
- */
+  /** Returns the message, or fails with the reason why this replica does not have it. */
   private CompletableFuture<StoredMessage> find(Subject subject, long id) {
     StoredMessage inMemory;
     try {
@@ -130,8 +132,10 @@ final class LocalReplica implements ShardQueries {
     throw whyNot(subject, id);
   }
 
-  /**  Returns a failed future instead of throwing, because this is the usual response to a polling client.
- */
+  /**
+   * Returns a failed future instead of throwing, because this is the usual response to a polling
+   * client.
+   */
   private static CompletableFuture<StoredMessage> notPublished(
       Subject subject, long id, long head) {
     String why = which(subject, id) + " is not published; the highest id so far is " + head;
@@ -293,8 +297,7 @@ final class LocalReplica implements ShardQueries {
         .thenCompose(done -> fromDisk(subject, () -> firstIdNow(subject, timeMillis)));
   }
 
-  /**  Searches the replica's applied state on the calling thread.
- */
+  /** Searches the replica's applied state on the calling thread. */
   CompletableFuture<Long> firstIdNow(Subject subject, long timeMillis) {
     long inStore = reader.firstIdAtOrAfter(subject, timeMillis);
     long evictedId = reader.evictedId(subject);
@@ -345,8 +348,7 @@ final class LocalReplica implements ShardQueries {
     return now(reader::archive);
   }
 
-  /**  Runs a read that never accesses the disk.
- */
+  /** Runs a read that never accesses the disk. */
   private static <T> CompletableFuture<T> now(Supplier<T> read) {
     try {
       return CompletableFuture.completedFuture(read.get());
@@ -365,8 +367,8 @@ final class LocalReplica implements ShardQueries {
   /** Retries until an election is over, as a publish does. */
   @Override
   public CompletableFuture<Void> readBarrier() {
-    long patienceNanos = TimeUnit.MILLISECONDS.toNanos(shared.leaderlessPatienceMillis());
-    return barrierBy(shared.timer().nanoTime() + patienceNanos);
+    long timeoutNanos = TimeUnit.MILLISECONDS.toNanos(shared.leaderlessTimeoutMillis());
+    return barrierBy(shared.timer().nanoTime() + timeoutNanos);
   }
 
   private CompletableFuture<Void> barrierBy(long deadlineNanos) {

@@ -15,17 +15,19 @@ import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.SubjectState;
 import org.raftbroker.storage.SubjectState.Gap;
 
-/**  The part of a subject's history that was lost in one disaster recovery.
+/**
+ * The part of a subject's history that was lost in one disaster recovery.
+ *
  * @param pointMillis the recovery point
  * @param untilMillis the time of the recovery
  * @param ids the skipped IDs; empty if they can no longer be distinguished from removed messages
- * @param reservedFromId the start of the reserved IDs directly before {@code ids}, or else of {@code ids}. A restore from the databases turns unarchived messages into reserved IDs
+ * @param reservedFromId the start of the reserved IDs directly before {@code ids}, or else of
+ *     {@code ids}. A restore from the databases turns unarchived messages into reserved IDs
  */
 public record LostHistory(long pointMillis, long untilMillis, Gap ids, long reservedFromId) {
   private static final Gap UNKNOWN = new Gap(1, 0);
 
-  /**  Returns the recovery point if the given publish time falls within the shard's lost history.
- */
+  /** Returns the recovery point if the given publish time falls within the shard's lost history. */
   public static OptionalLong rollbackOf(ShardReader reader, long publishedAtMillis) {
     return reader.retention().recoveries().stream()
         .filter(recovery -> recovery.hasLost(publishedAtMillis))
@@ -101,8 +103,10 @@ public record LostHistory(long pointMillis, long untilMillis, Gap ids, long rese
     return ids.fromId() <= id && id < ids.toId();
   }
 
-  /**  Returns whether the message at an ID was lost, given that the ID is known to have had a message.
- */
+  /**
+   * Returns whether the message at an ID was lost, given that the ID is known to have had a
+   * message.
+   */
   boolean containsMessageId(long id) {
     return reservedFromId <= id && id <= ids.toId();
   }

@@ -1,7 +1,6 @@
 package org.raftbroker.raft;
 
-/**  Indicates that the contacted member is not the shard leader, and carries a leader hint.
- */
+/** Indicates that the contacted member is not the shard leader, and carries a leader hint. */
 public final class NotLeaderException extends RuntimeException {
   private static final long serialVersionUID = 1L;
 

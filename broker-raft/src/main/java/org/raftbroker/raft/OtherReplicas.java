@@ -10,7 +10,11 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 
-/**  Queries a shard's remote replicas. A query goes to the replica that responded most recently, and fails over to the next replica if there is no response. After trying every replica, it starts over until a deadline, because elections and restarts are brief. An error caused by the query itself is returned to the caller. Thread-safe; never blocks.
+/**
+ * Queries a shard's remote replicas. A query goes to the replica that responded most recently, and
+ * fails over to the next replica if there is no response. After trying every replica, it starts
+ * over until a deadline, because elections and restarts are brief. An error caused by the query
+ * itself is returned to the caller. Thread-safe; never blocks.
  */
 final class OtherReplicas {
   /** An election takes a few of these pauses. */
@@ -35,8 +39,7 @@ final class OtherReplicas {
     return shared.directory().others(shard, shared.selfId());
   }
 
-  /**  Tries the replicas until one responds. Fails with a {@link BrokerException}.
- */
+  /** Tries the replicas until one responds. Fails with a {@link BrokerException}. */
   <T extends @Nullable Object> CompletableFuture<T> ask(
       Function<ShardQueries, CompletableFuture<T>> query) {
     return new Asking<>(query).askNext();
@@ -51,15 +54,13 @@ final class OtherReplicas {
     return members;
   }
 
-  /**  The state of one query, including the replicas that remain to be tried.
- */
+  /** The state of one query, including the replicas that remain to be tried. */
   private final class Asking<T extends @Nullable Object> {
     private final Function<ShardQueries, CompletableFuture<T>> query;
 
     // No new round begins after this time; the last query may end later.
     private final long deadlineNanos =
-        shared.timer().nanoTime()
-            + TimeUnit.MILLISECONDS.toNanos(shared.leaderlessPatienceMillis());
+        shared.timer().nanoTime() + TimeUnit.MILLISECONDS.toNanos(shared.leaderlessTimeoutMillis());
 
     private List<String> left = inTurn();
     private @Nullable Throwable lastFailure;
@@ -85,7 +86,7 @@ final class OtherReplicas {
                   preferred = null;
                 }
               })
-          .exceptionallyCompose(this::goOn);
+          .exceptionallyCompose(this::resume);
     }
 
     private CompletableFuture<T> ask(String member) {
@@ -96,7 +97,7 @@ final class OtherReplicas {
       }
     }
 
-    private CompletableFuture<T> goOn(Throwable failure) {
+    private CompletableFuture<T> resume(Throwable failure) {
       Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
       if (cause instanceof BrokerException refusal && !isOfTheReplica(refusal.reason())) {
         return CompletableFuture.failedFuture(refusal);
@@ -118,14 +119,13 @@ final class OtherReplicas {
               "no replica of shard %s answered within %s ms, and this node has none that serves;"
                   + " asked %s%s; retry later",
               shard,
-              shared.leaderlessPatienceMillis(),
+              shared.leaderlessTimeoutMillis(),
               shared.directory().replicas(shard),
               last == null ? "" : ", last failure: " + last.getMessage()));
     }
   }
 
-  /**  Returns whether the error is specific to the replica, so that another replica may succeed.
- */
+  /** Returns whether the error is specific to the replica, so that another replica may succeed. */
   private static boolean isOfTheReplica(Reason reason) {
     return reason.isOutage() || reason == Reason.SHUTTING_DOWN;
   }

@@ -5,7 +5,10 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.time.Scheduler;
 
-/**  Coalesces read barriers. Callers that arrive while a barrier is in flight share the next barrier, which starts after they have all arrived. That barrier {@linkplain Linger lingers} for callers that just received a response, because polling clients retry immediately. Thread-safe.
+/**
+ * Coalesces read barriers. Callers that arrive while a barrier is in flight share the next barrier,
+ * which starts after they have all arrived. That barrier {@linkplain Linger lingers} for callers
+ * that just received a response, because polling clients retry immediately. Thread-safe.
  */
 final class ReadBarriers {
   private final Scheduler timer;
@@ -36,7 +39,7 @@ final class ReadBarriers {
   private void beginIfDue() {
     Round round;
     synchronized (this) {
-      if (underWay || waiting == 0 || linger.goesOn(waiting, 0)) {
+      if (underWay || waiting == 0 || linger.shouldLinger(waiting, 0)) {
         return;
       }
       round = new Round(next, waiting, timer.nanoTime());

@@ -5,15 +5,22 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 
-/**  This node's view of replica locations and of the feature level that the replicas support. Thread-safe; never blocks.
+/**
+ * This node's view of replica locations and of the feature level that the replicas support.
+ * Thread-safe; never blocks.
  */
 public interface ReplicaDirectory {
-  /**  Returns the IDs of the members that have a replica of a shard, including this node if it has one. The list can change at any time and may be outdated; a member without a replica says so when asked.
- */
+  /**
+   * Returns the IDs of the members that have a replica of a shard, including this node if it has
+   * one. The list can change at any time and may be outdated; a member without a replica says so
+   * when asked.
+   */
   List<String> replicas(int shard);
 
-  /**  Returns an error if commands of the given feature level cannot be written now, or null otherwise.
- */
+  /**
+   * Returns an error if commands of the given feature level cannot be written now, or null
+   * otherwise.
+   */
   default @Nullable BrokerException refusal(int level) {
     return null;
   }

@@ -3,7 +3,9 @@ package org.raftbroker.raft;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.storage.ArchiveState;
 
-/**  The status of the local replica of a shard, for operators and metrics.
+/**
+ * The status of the local replica of a shard, for operators and metrics.
+ *
  * @param leaderId the leader, or null if unknown
  * @param commitIndex a log index, not a message ID; -1 if there is none, as for the other indexes
  * @param problem why the replica is out of service or cannot keep up, or null if it is healthy
@@ -23,15 +25,13 @@ public record ReplicaStatus(
     ArchiveState archive,
     boolean isPruning) {
   public enum Role {
-    /**  This node has no replica, not even a learner.
- */
+    /** This node has no replica, not even a learner. */
     ABSENT,
     STARTING,
     LEADER,
     FOLLOWER,
     CANDIDATE,
-    /**  The replica is catching up. It does not vote or serve reads yet.
- */
+    /** The replica is catching up. It does not vote or serve reads yet. */
     LEARNER,
     QUARANTINED
   }

@@ -6,34 +6,32 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.Outcome;
 
-/**  The local replica's view of a shard's Raft log. Thread-safe and non-blocking.
- */
+/** The local replica's view of a shard's Raft log. Thread-safe and non-blocking. */
 public interface ReplicatedLog {
-  /**  Proposes one log entry. Entries of one caller are proposed in call order.
- * @return one outcome per submission, once a majority has fsynced the entry and this replica has applied it; fails with any exception if this replica is not the leader, or stops leading before that. After a failure, the entry may or may not be applied
- */
+  /**
+   * Proposes one log entry. Entries of one caller are proposed in call order.
+   *
+   * @return one outcome per submission, once a majority has fsynced the entry and this replica has
+   *     applied it; fails with any exception if this replica is not the leader, or stops leading
+   *     before that. After a failure, the entry may or may not be applied
+   */
   CompletableFuture<List<Outcome>> append(List<Submission> submissions);
 
-  /**  Returns whether this replica is the leader and accepts entries.
- */
+  /** Returns whether this replica is the leader and accepts entries. */
   boolean leads();
 
-  /**  Returns the leader known to this replica, or null if there is none.
- */
+  /** Returns the leader known to this replica, or null if there is none. */
   @Nullable String leaderId();
 
-  /**  Returns how long no leader has been known, in milliseconds; 0 while one is known.
- */
+  /** Returns how long no leader has been known, in milliseconds; 0 while one is known. */
   long leaderlessMillis();
 
-  /**  Returns this replica's state in its Raft group; throws if it is not serving.
- */
+  /** Returns this replica's state in its Raft group; throws if it is not serving. */
   RaftState raftState();
 
   /** Completes once this replica has applied the entry at this index and all before it. */
   CompletableFuture<Void> applied(long index);
 
-  /**  Returns why this replica is out of service, or null if it is in service.
- */
+  /** Returns why this replica is out of service, or null if it is in service. */
   @Nullable String problem();
 }

@@ -35,19 +35,26 @@ import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.time.Scheduler;
 
-/**  A shard, whether or not this node has a replica of it. Publishes go through group commit. Reads go to this node's replica while it is serving, otherwise to other nodes; this is decided per read, so replicas can be added and removed at any time.
+/**
+ * A shard, whether or not this node has a replica of it. Publishes go through group commit. Reads
+ * go to this node's replica while it is serving, otherwise to other nodes; this is decided per
+ * read, so replicas can be added and removed at any time.
  */
 public final class ReplicatedShard implements Shard {
-  /**  Used until another replica reports its state. It rejects nothing, leaving that to the leader.
- */
+  /**
+   * Used until another replica reports its state. It rejects nothing, leaving that to the leader.
+   */
   private static final ArchiveState UNKNOWN = new ArchiveState(Incarnation.NONE, true);
 
-  /**  Maximum number of subjects whose settings are cached when no local replica has them in memory.
- */
+  /**
+   * Maximum number of subjects whose settings are cached when no local replica has them in memory.
+   */
   private static final int MAX_SETTINGS = 10_000;
 
-  /**  The probe interval while clients are publishing. It bounds how quickly a node learns that the disks are full or have space again.
- */
+  /**
+   * The probe interval while clients are publishing. It bounds how quickly a node learns that the
+   * disks are full or have space again.
+   */
   private static final long BUSY_PROBE_MILLIS = 100;
 
   private static final long IDLE_PROBE_MILLIS = 900;
@@ -63,8 +70,8 @@ public final class ReplicatedShard implements Shard {
   private final ApplyCost cost;
   private final LocalReplica local;
   private final OtherReplicas others;
-  private final RecentAnswers<Subject, SubjectSettings> settings;
-  private final RecentAnswers<Integer, ArchiveState> archiveState;
+  private final RefreshingCache<Subject, SubjectSettings> settings;
+  private final RefreshingCache<Integer, ArchiveState> archiveState;
   private final @Nullable SharedArchive archive;
 
   // The child shards from splits that this node has observed, with their hash ranges at the time of
@@ -76,40 +83,41 @@ public final class ReplicatedShard implements Shard {
 
   private record Child(HashRange range, ReplicatedShard shard) {}
 
-  /**  The replica operations that depend on the Raft implementation.
- */
+  /** The replica operations that depend on the Raft implementation. */
   public interface Replica {
     /** Returns whether the replica may be read now. Never blocks: publishes and reads call it. */
     boolean serves();
 
     ReplicaStatus status();
 
-    /**  Returns why the replica cannot keep up although its data is intact, or null otherwise.
- */
+    /** Returns why the replica cannot keep up although its data is intact, or null otherwise. */
     @Nullable String impairment();
 
-    /**  Returns the error for publishes if the shard's disks are full, or null if they have space. A follower considers only its own disk.
- */
+    /**
+     * Returns the error for publishes if the shard's disks are full, or null if they have space. A
+     * follower considers only its own disk.
+     */
     @Nullable BrokerException diskFull();
 
-    /**  Returns whether half of the local disk reserve is used.
- */
+    /** Returns whether half of the local disk reserve is used. */
     boolean isNearlyFull();
 
     CompletableFuture<String> transferLeadership(@Nullable String toMemberId);
 
-    /**  Returns the local disk's per-shard limit on unacknowledged bytes, given the shard count.
- */
+    /** Returns the local disk's per-shard limit on unacknowledged bytes, given the shard count. */
     default long maxPendingBytes(int shards) {
       return Long.MAX_VALUE;
     }
   }
 
-  /**  Dependencies shared by all shards of a node.
- * @param timer for tasks that never block
- * @param leaderlessPatienceMillis the time without a known leader after which publishes are rejected; longer than an election takes
- * @param archive null if messages stay in the store
- */
+  /**
+   * Dependencies shared by all shards of a node.
+   *
+   * @param timer for tasks that never block
+   * @param leaderlessTimeoutMillis the time without a known leader after which publishes are
+   *     rejected; longer than an election takes
+   * @param archive null if messages stay in the store
+   */
   public record Shared(
       String selfId,
       GroupCommitConfig groupCommit,
@@ -118,13 +126,12 @@ public final class ReplicatedShard implements Shard {
       Scheduler timer,
       Executor diskReads,
       LongSupplier clockMillis,
-      long leaderlessPatienceMillis,
+      long leaderlessTimeoutMillis,
       @Nullable SharedArchive archive,
       ReplicaDirectory directory) {
-    /**  Returns how long work may stall before it is considered failed.
- */
+    /** Returns how long work may stall before it is considered failed. */
     public long stallMillis() {
-      return leaderlessPatienceMillis * 4 / 5;
+      return leaderlessTimeoutMillis * 4 / 5;
     }
   }
 
@@ -148,10 +155,10 @@ public final class ReplicatedShard implements Shard {
     this.local = new LocalReplica(number, log, reader, shared, this::tenants);
     this.others = new OtherReplicas(number, shared);
     this.settings =
-        new RecentAnswers<>(
+        new RefreshingCache<>(
             shared.timer, MAX_SETTINGS, SubjectSettings.DEFAULT, this::readSettings);
     this.archiveState =
-        new RecentAnswers<>(
+        new RefreshingCache<>(
             shared.timer, 1, UNKNOWN, shard -> others.ask(ShardQueries::readArchiveState));
   }
 
@@ -160,14 +167,18 @@ public final class ReplicatedShard implements Shard {
     return number;
   }
 
-  /**  Returns the shard's hash range, based on the splits known to this node. The local replica may not have applied them yet.
- */
+  /**
+   * Returns the shard's hash range, based on the splits known to this node. The local replica may
+   * not have applied them yet.
+   */
   public HashRange range() {
     return range;
   }
 
-  /**  Sets the hash range before first use. {@code onMoved} is notified when a higher shard count is discovered.
- */
+  /**
+   * Sets the hash range before first use. {@code onMoved} is notified when a higher shard count is
+   * discovered.
+   */
   void begin(HashRange first, IntConsumer onMoved) {
     range = first;
     groupCommit.begin(first, onMoved);
@@ -201,16 +212,16 @@ public final class ReplicatedShard implements Shard {
     }
   }
 
-  /**  Hands half of the subjects to the child shard, once their in-flight requests have completed.
- */
+  /**
+   * Hands half of the subjects to the child shard, once their in-flight requests have completed.
+   */
   void splitInto(ReplicatedShard child) {
     groupCommit.splitInto(child.groupCommit);
     children.add(new Child(range.child(), child));
     range = range.kept();
   }
 
-  /**  Returns the shard that currently owns a subject.
- */
+  /** Returns the shard that currently owns a subject. */
   private ReplicatedShard owner(Subject subject) {
     for (Child child : children) {
       if (child.range.contains(subject)) {
@@ -243,8 +254,7 @@ public final class ReplicatedShard implements Shard {
         : CompletableFuture.failedFuture(refusal);
   }
 
-  /**  Returns an error if the shard cannot assign IDs now, or null otherwise.
- */
+  /** Returns an error if the shard cannot assign IDs now, or null otherwise. */
   private @Nullable BrokerException refusal() {
     BrokerException refusal = notOpen();
     if (refusal == null && archive != null) {
@@ -256,14 +266,17 @@ public final class ReplicatedShard implements Shard {
     return refusal == null ? publishError() : refusal;
   }
 
-  /**  Sets the error with which this node rejects publishes while it is the leader. Null lifts the fence.
- */
+  /**
+   * Sets the error with which this node rejects publishes while it is the leader. Null lifts the
+   * fence.
+   */
   public void fence(@Nullable BrokerException error) {
     fence = error;
   }
 
-  /**  Returns why the leader rejects publishes, because of full disks or a fence, or null otherwise.
- */
+  /**
+   * Returns why the leader rejects publishes, because of full disks or a fence, or null otherwise.
+   */
   public @Nullable BrokerException publishError() {
     return leaders.leads() || leaders.leaderHint() == null
         ? ownPublishError()
@@ -280,32 +293,35 @@ public final class ReplicatedShard implements Shard {
     return replica.isNearlyFull();
   }
 
-  /**  Probes whether the leader would accept a publish from this node. Must be called periodically.
- */
+  /**
+   * Probes whether the leader would accept a publish from this node. Must be called periodically.
+   */
   public void probeLeader() {
     leaders.probe(IDLE_PROBE_MILLIS);
   }
 
   /** Returns whether requests still wait for the shard's election, instead of failing. */
   public boolean toleratesElection() {
-    return replica.serves() && log.leaderlessMillis() <= shared.leaderlessPatienceMillis();
+    return replica.serves() && log.leaderlessMillis() <= shared.leaderlessTimeoutMillis();
   }
 
-  /**  Returns whether this node has no contact with a shard leader. Does not access the disk.
- */
+  /** Returns whether this node has no contact with a shard leader. Does not access the disk. */
   public boolean isLeaderless() {
     return log.leaderId() == null
         && (replica.serves() || leaders.knownLeader() == null || !reachesLeader());
   }
 
-  /**  Returns whether the leader responds to this node's probes within {@link Shared#stallMillis}.
- */
+  /**
+   * Returns whether the leader responds to this node's probes within {@link Shared#stallMillis}.
+   */
   public boolean reachesLeader() {
     return leaders.leads() || leaders.silentMillis() < shared.stallMillis();
   }
 
-  /**  Returns why clients should prefer another node even though the replica is in service and a leader may be known, or null if there is no such reason. Does not access the disk.
- */
+  /**
+   * Returns why clients should prefer another node even though the replica is in service and a
+   * leader may be known, or null if there is no such reason. Does not access the disk.
+   */
   public @Nullable String impairment() {
     String own = replica.impairment();
     return own != null || reachesLeader() || leaders.leaderHint() == null
@@ -313,23 +329,29 @@ public final class ReplicatedShard implements Shard {
         : "has a leader that does not answer this node on its gRPC port";
   }
 
-  /**  Writes a no-op entry.
- */
+  /** Writes a no-op entry. */
   public CompletableFuture<Long> writeEmptyEntry() {
     long noVersion = -1;
     return submit(new ReplaceClusterMap(noVersion, ByteString.EMPTY));
   }
 
-  /**  Returns an error if the shard is not yet open for writes, or null otherwise. The check uses the local replica's applied state: a log entry opens the shard, so any later submission follows that entry in the log. Without a serving replica, the check uses the state last reported by a remote replica, and the leader has the final say.
- */
+  /**
+   * Returns an error if the shard is not yet open for writes, or null otherwise. The check uses the
+   * local replica's applied state: a log entry opens the shard, so any later submission follows
+   * that entry in the log. Without a serving replica, the check uses the state last reported by a
+   * remote replica, and the leader has the final say.
+   */
   private @Nullable BrokerException notOpen() {
     return archive == null || leaders.problem() != null || isPastOpening()
         ? null
         : archive.notOpen(number, appliedState());
   }
 
-  /**  Returns whether the shard does not need to be opened. With an archive, a shard opens before its level is raised. A shard at level 3 is therefore either open, or previously ran without the archive that is now being enabled.
- */
+  /**
+   * Returns whether the shard does not need to be opened. With an archive, a shard opens before its
+   * level is raised. A shard at level 3 is therefore either open, or previously ran without the
+   * archive that is now being enabled.
+   */
   private boolean isPastOpening() {
     try {
       return replica.serves()
@@ -340,14 +362,14 @@ public final class ReplicatedShard implements Shard {
     }
   }
 
-  /**  Returns whether the local replica is rejecting writes until its archive is open.
- */
+  /** Returns whether the local replica is rejecting writes until its archive is open. */
   public boolean awaitsOpening() {
     return archive != null && !state().open() && !isPastOpening();
   }
 
-  /**  Returns the most recent loss detected by a read since the last call, or null if there is none.
- */
+  /**
+   * Returns the most recent loss detected by a read since the last call, or null if there is none.
+   */
   public @Nullable LostRange takeLoss() {
     return local.archive.takeLoss();
   }
@@ -370,8 +392,10 @@ public final class ReplicatedShard implements Shard {
     }
   }
 
-  /**  Appends submissions received through {@link Peers#forward}. Fails if this node is not the leader.
- */
+  /**
+   * Appends submissions received through {@link Peers#forward}. Fails if this node is not the
+   * leader.
+   */
   public CompletableFuture<List<Outcome>> submit(List<Submission> submissions) {
     if (!leaders.leads()) {
       return CompletableFuture.failedFuture(notLeading());
@@ -400,14 +424,15 @@ public final class ReplicatedShard implements Shard {
         : new NotLeaderException(number, leader);
   }
 
-  /**  Returns whether all submissions change the cluster map, which must be writable before a shard is open.
- */
+  /**
+   * Returns whether all submissions change the cluster map, which must be writable before a shard
+   * is open.
+   */
   private static boolean areOfTheClusterMap(List<Submission> submissions) {
     return submissions.stream().allMatch(s -> s.command() instanceof ReplaceClusterMap);
   }
 
-  /**  Proposes a command that may be applied twice; fails if this node is not the leader.
- */
+  /** Proposes a command that may be applied twice; fails if this node is not the leader. */
   public CompletableFuture<Outcome> propose(Command command) {
     BrokerException tooNew = shared.directory.refusal(command.minLevel());
     return tooNew != null
@@ -415,14 +440,12 @@ public final class ReplicatedShard implements Shard {
         : entries.add(new Submission(Submission.NO_ORIGIN, 0, command));
   }
 
-  /**  Returns whether this node's replica is the leader and accepts entries.
- */
+  /** Returns whether this node's replica is the leader and accepts entries. */
   public boolean leads() {
     return leaders.leads();
   }
 
-  /**  Returns the Raft term in which this node's replica leads, or empty if it is not the leader.
- */
+  /** Returns the Raft term in which this node's replica leads, or empty if it is not the leader. */
   public OptionalLong leadingTerm() {
     RaftState state = leads() ? local.raftState().exceptionally(stopped -> null).join() : null;
     return state != null && state.leads() ? OptionalLong.of(state.term()) : OptionalLong.empty();
@@ -512,8 +535,10 @@ public final class ReplicatedShard implements Shard {
     return atOwner(subject, owner -> owner.anywhere(owner.unlessMoved(subject, query)));
   }
 
-  /**  Queries the shard that owns a subject. A replica that rejects the query because of a split also reports the split.
- */
+  /**
+   * Queries the shard that owns a subject. A replica that rejects the query because of a split also
+   * reports the split.
+   */
   private <T extends @Nullable Object> CompletableFuture<T> atOwner(
       Subject subject, Function<ReplicatedShard, CompletableFuture<T>> query) {
     ReplicatedShard owner = owner(subject);
@@ -526,8 +551,7 @@ public final class ReplicatedShard implements Shard {
                     : atOwner(subject, query));
   }
 
-  /**  Wraps a query so that replica failover stops once the subject has moved to another shard.
- */
+  /** Wraps a query so that replica failover stops once the subject has moved to another shard. */
   private <T extends @Nullable Object> Function<ShardQueries, CompletableFuture<T>> unlessMoved(
       Subject subject, Function<ShardQueries, CompletableFuture<T>> query) {
     return reads ->
@@ -537,8 +561,7 @@ public final class ReplicatedShard implements Shard {
                 new BrokerException(Reason.SHARD_INVALID, "shard " + number + " was split"));
   }
 
-  /**  Queries the local replica if it is serving, and otherwise any remote replicas.
- */
+  /** Queries the local replica if it is serving, and otherwise any remote replicas. */
   private <T extends @Nullable Object> CompletableFuture<T> anywhere(
       Function<ShardQueries, CompletableFuture<T>> query) {
     if (!others.exist()) {
@@ -595,7 +618,7 @@ public final class ReplicatedShard implements Shard {
   }
 
   @Override
-  public void doubtLeader(String memberId) {
+  public void verifyLeader(String memberId) {
     if (!replica.serves()) {
       var unused = leaders.forward(memberId, List.of());
     }
@@ -618,29 +641,32 @@ public final class ReplicatedShard implements Shard {
     }
   }
 
-  /**  Returns a view of the local replica only, for serving peer requests.
- */
+  /** Returns a view of the local replica only, for serving peer requests. */
   public ShardQueries local() {
     return local;
   }
 
-  /**  Like {@link ShardQueries#read}, but reads only the local replica, on the calling thread. The future is already complete unless the messages must be read from the archive.
- * @throws StoreException if the replica cannot be read
- */
+  /**
+   * Like {@link ShardQueries#read}, but reads only the local replica, on the calling thread. The
+   * future is already complete unless the messages must be read from the archive.
+   *
+   * @throws StoreException if the replica cannot be read
+   */
   public CompletableFuture<MessageRange> readHere(Subject subject, long fromId, int maxBytes) {
     return local.readNow(subject, fromId, maxBytes);
   }
 
-  /**  Finds the first ID at or after a time in the local replica's applied state; works like {@link #readHere}.
- */
+  /**
+   * Finds the first ID at or after a time in the local replica's applied state; works like {@link
+   * #readHere}.
+   */
   public CompletableFuture<Long> firstIdHere(Subject subject, long timeMillis) {
     return timeMillis == 0
         ? CompletableFuture.completedFuture(1L)
         : local.firstIdNow(subject, timeMillis);
   }
 
-  /**  Returns a reader for the local replica's applied state.
- */
+  /** Returns a reader for the local replica's applied state. */
   public ShardReader reader() {
     return reader;
   }
@@ -665,8 +691,9 @@ public final class ReplicatedShard implements Shard {
                 number, leader == null ? "a member that has one" : leader)));
   }
 
-  /**  Stops accepting publishes. The future completes when all in-flight publishes have completed.
- */
+  /**
+   * Stops accepting publishes. The future completes when all in-flight publishes have completed.
+   */
   public CompletableFuture<Void> close() {
     return groupCommit.close();
   }

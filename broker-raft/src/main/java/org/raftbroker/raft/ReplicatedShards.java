@@ -9,7 +9,9 @@ import java.util.function.Function;
 import java.util.function.IntFunction;
 import org.raftbroker.message.Layout;
 
-/**  This node's {@link ReplicatedShard}s. The node learns about a split from whichever source reports it first: its own replica, the cluster map, or a peer's response. Thread-safe and non-blocking.
+/**
+ * This node's {@link ReplicatedShard}s. The node learns about a split from whichever source reports
+ * it first: its own replica, the cluster map, or a peer's response. Thread-safe and non-blocking.
  */
 public final class ReplicatedShards implements Shards {
   private final IntFunction<ReplicatedShard> create;
@@ -22,9 +24,10 @@ public final class ReplicatedShards implements Shards {
   private volatile List<ReplicatedShard> all;
   private volatile Layout layout;
 
-  /** 
- * @param create creates the shard with the given number; called once per shard, in ascending order
- */
+  /**
+   * @param create creates the shard with the given number; called once per shard, in ascending
+   *     order
+   */
   public ReplicatedShards(Layout known, IntFunction<ReplicatedShard> create) {
     this.create = create;
     this.layout = known;
@@ -32,15 +35,16 @@ public final class ReplicatedShards implements Shards {
     this.all = List.copyOf(prepared);
   }
 
-  /**  Passes every shard to a watcher in ascending order: existing shards immediately, and each new shard before its first use. The watcher must not block.
- */
+  /**
+   * Passes every shard to a watcher in ascending order: existing shards immediately, and each new
+   * shard before its first use. The watcher must not block.
+   */
   public synchronized void watch(Consumer<ReplicatedShard> watcher) {
     prepared.forEach(watcher);
     watchers.add(watcher);
   }
 
-  /**  Returns a list with one mapped element per shard, which grows as shards are split.
- */
+  /** Returns a list with one mapped element per shard, which grows as shards are split. */
   public <T> List<T> map(Function<ReplicatedShard, T> partOf) {
     List<T> parts = new CopyOnWriteArrayList<>();
     watch(shard -> parts.add(partOf.apply(shard)));

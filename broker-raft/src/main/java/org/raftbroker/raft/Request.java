@@ -26,8 +26,11 @@ record Request(
     this(messages, command, bytes, deadline, new CompletableFuture<>());
   }
 
-  /**  Adds this request to {@code moved} if its subjects are in the range, and otherwise to {@code kept}. A request with subjects on both sides is split, and completes when both parts have completed.
- */
+  /**
+   * Adds this request to {@code moved} if its subjects are in the range, and otherwise to {@code
+   * kept}. A request with subjects on both sides is split, and completes when both parts have
+   * completed.
+   */
   void divide(HashRange range, List<Request> kept, List<Request> moved) {
     if (command != null) {
       boolean moves = command instanceof SubjectCommand one && range.contains(one.subject());
@@ -51,8 +54,7 @@ record Request(
             leaving.outcome, (first, second) -> Outcome.merged(first, second, moves)));
   }
 
-  /**  Returns the number of IDs in the request's outcome.
- */
+  /** Returns the number of IDs in the request's outcome. */
   int size() {
     return command == null ? messages.size() : 1;
   }
@@ -66,8 +68,7 @@ record Request(
         : messages.stream().map(NewMessage::subject).toList();
   }
 
-  /**  Returns the name of the tenant that owns the request's first subject.
- */
+  /** Returns the name of the tenant that owns the request's first subject. */
   String tenant(Tenants tenants) {
     if (command instanceof SubjectCommand one) {
       return tenants.nameOf(one.subject());
@@ -75,9 +76,11 @@ record Request(
     return messages.isEmpty() ? "" : tenants.nameOf(messages.get(0).subject());
   }
 
-  /**  Splits this request into consecutive parts, whose outcomes complete this request.
- * @param startsPart whether the message at a given index (1 or higher) starts a new part
- */
+  /**
+   * Splits this request into consecutive parts, whose outcomes complete this request.
+   *
+   * @param startsPart whether the message at a given index (1 or higher) starts a new part
+   */
   List<Request> split(IntPredicate startsPart) {
     List<Request> parts = new ArrayList<>();
     int from = 0;
@@ -95,8 +98,7 @@ record Request(
     return parts;
   }
 
-  /**  Concatenates the outcomes of consecutive parts.
- */
+  /** Concatenates the outcomes of consecutive parts. */
   static CompletableFuture<Outcome> joined(List<Request> parts) {
     return parts.size() == 1
         ? parts.get(0).outcome

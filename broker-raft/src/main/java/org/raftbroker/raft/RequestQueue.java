@@ -15,11 +15,16 @@ import java.util.function.Predicate;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.Tenants;
 
-/**  Requests waiting to be submitted: one FIFO lane per tenant, served round-robin. A subject is in exactly one lane, so its requests keep their order. Guarded by the lock of its {@link GroupCommit}.
+/**
+ * Requests waiting to be submitted: one FIFO lane per tenant, served round-robin. A subject is in
+ * exactly one lane, so its requests keep their order. Guarded by the lock of its {@link
+ * GroupCommit}.
  */
 final class RequestQueue {
-  /**  Bounds the work of applying one entry: unlike a message, a command may have to search the store.
- */
+  /**
+   * Bounds the work of applying one entry: unlike a message, a command may have to search the
+   * store.
+   */
   private static final int MAX_BATCH_COMMANDS = 256;
 
   private static final int UNLIMITED = Integer.MAX_VALUE;
@@ -48,8 +53,7 @@ final class RequestQueue {
     int bytes;
     private final Map<String, Long> bytesByTenant = new HashMap<>();
 
-    /**  Whether the selection is full because of its apply cost rather than its size.
- */
+    /** Whether the selection is full because of its apply cost rather than its size. */
     boolean isCostly;
 
     private final ApplyCost.Meter meter = cost.meter();
@@ -116,9 +120,13 @@ final class RequestQueue {
     add(reassigned, false);
   }
 
-  /**  Returns whether a request's tenant may enqueue more bytes. Its own backlog counts twice, so it always leaves room for other tenants (Choudhury and Hahne, Dynamic Queue Length Thresholds, 1998).
- * @param inFlight the selections that have been sent but not applied
- */
+  /**
+   * Returns whether a request's tenant may enqueue more bytes. Its own backlog counts twice, so it
+   * always leaves room for other tenants (Choudhury and Hahne, Dynamic Queue Length Thresholds,
+   * 1998).
+   *
+   * @param inFlight the selections that have been sent but not applied
+   */
   boolean admits(Request request, long moreBytes, Collection<Selection> inFlight, long limit) {
     long inFlightBytes = inFlight.stream().mapToLong(sent -> sent.bytes).sum();
     if (tenants.isEmpty()) {
@@ -167,8 +175,7 @@ final class RequestQueue {
     return parts;
   }
 
-  /**  Halves the batch size limit of the tenants in a rejected batch, which must be requeued.
- */
+  /** Halves the batch size limit of the tenants in a rejected batch, which must be requeued. */
   void shrinkBatches(List<Request> rejected) {
     int half = Math.max(1, rejected.stream().mapToInt(Request::size).sum() / 2);
     for (Request request : rejected) {

@@ -21,23 +21,34 @@ import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.StoreException;
 
-/**  A location-transparent handle to a shard, which serves publishes and reads for the subjects that hash to it. Thread-safe and non-blocking, except where noted. Futures complete on the shard's apply thread or a peer connection thread, which dependent actions must not block. 
- * <p>Failures are {@link BrokerException}s: {@link Reason#NO_QUORUM} and {@link Reason#TIMED_OUT} (a publish may or may not have been applied), {@link Reason#TOO_MANY_PENDING}, {@link Reason#DISK_FULL}, {@link Reason#SHUTTING_DOWN}, {@link Reason#REPLICA_UNAVAILABLE}, and with an archive also {@link Reason#ARCHIVE_NOT_OPEN} and {@link Reason#ARCHIVE_BACKLOG_FULL}.
+/**
+ * A location-transparent handle to a shard, which serves publishes and reads for the subjects that
+ * hash to it. Thread-safe and non-blocking, except where noted. Futures complete on the shard's
+ * apply thread or a peer connection thread, which dependent actions must not block.
+ *
+ * <p>Failures are {@link BrokerException}s: {@link Reason#NO_QUORUM} and {@link Reason#TIMED_OUT}
+ * (a publish may or may not have been applied), {@link Reason#TOO_MANY_PENDING}, {@link
+ * Reason#DISK_FULL}, {@link Reason#SHUTTING_DOWN}, {@link Reason#REPLICA_UNAVAILABLE}, and with an
+ * archive also {@link Reason#ARCHIVE_NOT_OPEN} and {@link Reason#ARCHIVE_BACKLOG_FULL}.
  */
 public interface Shard extends ShardQueries {
   /** Returns the shard's number, from 0 to the number of shards - 1. */
   int number();
 
-  /**  Returns the tenants that share the shard's resources.
- */
+  /** Returns the tenants that share the shard's resources. */
   default Tenants tenants() {
     return Tenants.NONE;
   }
 
-  /**  Publishes messages that all belong to this shard, or did before a split. Each subject's IDs increase in list order, and are above those of earlier calls on this node. Completes when a majority has fsynced them and the leader has applied them.
- * @param messages must not be empty
- * @return one ID per message; for an idempotency key that was used before, the ID of its first message (see {@link Outcome#isKeyReused})
- */
+  /**
+   * Publishes messages that all belong to this shard, or did before a split. Each subject's IDs
+   * increase in list order, and are above those of earlier calls on this node. Completes when a
+   * majority has fsynced them and the leader has applied them.
+   *
+   * @param messages must not be empty
+   * @return one ID per message; for an idempotency key that was used before, the ID of its first
+   *     message (see {@link Outcome#isKeyReused})
+   */
   CompletableFuture<Outcome> publish(List<NewMessage> messages);
 
   /** Applies a command once, and returns its result. */
@@ -76,57 +87,66 @@ public interface Shard extends ShardQueries {
     return submit(new DeleteSubject(subject));
   }
 
-  /**  {@inheritDoc} 
- * <p>If this node's replica is serving, it is read on the calling thread before this method returns, which may access the disk.
- * @return as in {@link ShardQueries#read}, but may end below {@code knownHead} if no replica has more
- * @throws StoreException if this node's replica cannot be read and no other exists
- */
+  /**
+   * {@inheritDoc}
+   *
+   * <p>If this node's replica is serving, it is read on the calling thread before this method
+   * returns, which may access the disk.
+   *
+   * @return as in {@link ShardQueries#read}, but may end below {@code knownHead} if no replica has
+   *     more
+   * @throws StoreException if this node's replica cannot be read and no other exists
+   */
   @Override
   CompletableFuture<MessageRange> read(Subject subject, long fromId, int maxBytes, long knownHead);
 
-  /**  Returns a subject's maximum body size in bytes as known to this node, or 0 for no limit. If no local replica has the setting in memory, it is fetched in the background: the first call for a subject returns 0, and later calls return a value that is about a second old. Never accesses the disk.
- */
+  /**
+   * Returns a subject's maximum body size in bytes as known to this node, or 0 for no limit. If no
+   * local replica has the setting in memory, it is fetched in the background: the first call for a
+   * subject returns 0, and later calls return a value that is about a second old. Never accesses
+   * the disk.
+   */
   int maxBodyBytes(Subject subject);
 
   /** Returns whether this node has a replica that may be read. */
   boolean servesHere();
 
-  /**  Returns whether another node is known to have a replica.
- */
+  /** Returns whether another node is known to have a replica. */
   boolean servesElsewhere();
 
-  /**  Returns whether the local store has all messages starting at an ID. May access the disk.
- */
+  /** Returns whether the local store has all messages starting at an ID. May access the disk. */
   boolean isStoredHere(Subject subject, long fromId);
 
-  /**  Returns the shard leader known to this node, or null if there is none.
- */
+  /** Returns the shard leader known to this node, or null if there is none. */
   @Nullable String leaderId();
 
-  /**  Verifies in the background that a member is still the leader. Only needed on a node without a replica, because a replica detects leader changes itself.
- */
-  default void doubtLeader(String memberId) {}
+  /**
+   * Verifies in the background that a member is still the leader. Only needed on a node without a
+   * replica, because a replica detects leader changes itself.
+   */
+  default void verifyLeader(String memberId) {}
 
-  /**  Returns whether this node's replica is serving and knows a leader.
- */
+  /** Returns whether this node's replica is serving and knows a leader. */
   boolean isInTouch();
 
-  /**  Returns the highest locally applied ID, or 0 if there is none or no local replica is serving. May access the disk.
- */
+  /**
+   * Returns the highest locally applied ID, or 0 if there is none or no local replica is serving.
+   * May access the disk.
+   */
   long headHere(Subject subject);
 
-  /**  Returns the status of the local replica, which may be absent.
- */
+  /** Returns the status of the local replica, which may be absent. */
   ReplicaStatus status();
 
-  /**  Transfers leadership to another replica, if this replica is the leader.
- * @param toMemberId the next leader; null for any replica that is up to date
- * @return the new leader; fails with {@link Reason#TRANSFER_FAILED} and the cause
- */
+  /**
+   * Transfers leadership to another replica, if this replica is the leader.
+   *
+   * @param toMemberId the next leader; null for any replica that is up to date
+   * @return the new leader; fails with {@link Reason#TRANSFER_FAILED} and the cause
+   */
   CompletableFuture<String> transferLeadership(@Nullable String toMemberId);
 
-  /**  Skips messages that the archive has lost, and returns their count; see {@link SkipLost}.
- */
+  /** Skips messages that the archive has lost, and returns their count; see {@link SkipLost}. */
   default CompletableFuture<Long> skipLost(Subject subject, long fromId, long toId) {
     return submit(new SkipLost(subject, fromId, toId));
   }

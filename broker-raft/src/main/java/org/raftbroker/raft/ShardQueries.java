@@ -13,8 +13,15 @@ import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 
-/**  Queries against a local or remote replica of a shard. Thread-safe and non-blocking, except where noted. Futures complete on a thread that dependent actions must not block. 
- * <p>Failures are {@link BrokerException}s: {@link Reason#REPLICA_UNAVAILABLE} if the replica is not serving, {@link Reason#NO_QUORUM} if no majority confirms the latest state, {@link Reason#ARCHIVE_UNAVAILABLE} if the data is in the archive and the archive does not respond, and the reasons documented on each method. A replica on another node may also fail with any other exception, which means that it did not respond.
+/**
+ * Queries against a local or remote replica of a shard. Thread-safe and non-blocking, except where
+ * noted. Futures complete on a thread that dependent actions must not block.
+ *
+ * <p>Failures are {@link BrokerException}s: {@link Reason#REPLICA_UNAVAILABLE} if the replica is
+ * not serving, {@link Reason#NO_QUORUM} if no majority confirms the latest state, {@link
+ * Reason#ARCHIVE_UNAVAILABLE} if the data is in the archive and the archive does not respond, and
+ * the reasons documented on each method. A replica on another node may also fail with any other
+ * exception, which means that it did not respond.
  */
 public interface ShardQueries {
   /**
@@ -26,39 +33,47 @@ public interface ShardQueries {
    */
   CompletableFuture<StoredMessage> fetch(Subject subject, long id);
 
-  /**  Reads messages in ID order, from the store or the archive.
- * @param fromId the first ID to read, at least 1; it need not exist
- * @param maxBytes stop once the frames add up to this many bytes; one message is returned even if it alone is larger
- * @param knownHead an ID that the caller knows the subject has reached; a replica that is behind it and has nothing to return catches up first
- */
+  /**
+   * Reads messages in ID order, from the store or the archive.
+   *
+   * @param fromId the first ID to read, at least 1; it need not exist
+   * @param maxBytes stop once the frames add up to this many bytes; one message is returned even if
+   *     it alone is larger
+   * @param knownHead an ID that the caller knows the subject has reached; a replica that is behind
+   *     it and has nothing to return catches up first
+   */
   CompletableFuture<MessageRange> read(Subject subject, long fromId, int maxBytes, long knownHead);
 
-  /**  Returns a subject's readable ID range.
- * @param upToDate true to reflect everything acknowledged before the call; false to use the replica's applied state
- */
+  /**
+   * Returns a subject's readable ID range.
+   *
+   * @param upToDate true to reflect everything acknowledged before the call; false to use the
+   *     replica's applied state
+   */
   CompletableFuture<SubjectBounds> bounds(Subject subject, boolean upToDate);
 
-  /**  Returns the lowest ID whose message was published at or after {@code timeMillis}, archived or not; head + 1 if there is none. Sees everything that was acknowledged before the call.
- */
+  /**
+   * Returns the lowest ID whose message was published at or after {@code timeMillis}, archived or
+   * not; head + 1 if there is none. Sees everything that was acknowledged before the call.
+   */
   CompletableFuture<Long> firstIdAtOrAfter(Subject subject, long timeMillis);
 
-  /**  Returns a subject's state and settings, or null if it is unknown. A deleted subject is still known. Sees everything that was acknowledged before the call.
- */
+  /**
+   * Returns a subject's state and settings, or null if it is unknown. A deleted subject is still
+   * known. Sees everything that was acknowledged before the call.
+   */
   CompletableFuture<@Nullable KnownSubject> describe(Subject subject);
 
   /** Returns subjects as {@link ShardReader#subjects} does. */
   CompletableFuture<List<KnownSubject>> subjects(String prefix, String afterName, int limit);
 
-  /**  Returns a subject's settings from the replica's applied state.
- */
+  /** Returns a subject's settings from the replica's applied state. */
   CompletableFuture<SubjectSettings> readSettings(Subject subject);
 
-  /**  Returns the shard's archive state as applied by the replica.
- */
+  /** Returns the shard's archive state as applied by the replica. */
   CompletableFuture<ArchiveState> readArchiveState();
 
-  /**  Completes once the replica has applied all entries that were committed before the call.
- */
+  /** Completes once the replica has applied all entries that were committed before the call. */
   CompletableFuture<Void> readBarrier();
 
   /** Returns the replica's state in its Raft group. */

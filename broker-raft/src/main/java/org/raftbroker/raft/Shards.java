@@ -9,21 +9,19 @@ import org.raftbroker.message.Layout;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
 
-/**  All shards of the cluster, as far as this node knows. Splits add more. Thread-safe.
- */
+/** All shards of the cluster, as far as this node knows. Splits add more. Thread-safe. */
 public interface Shards {
   Layout layout();
 
-  /**  Returns the shards by number. The list is immutable, and covers every earlier layout.
- */
+  /** Returns the shards by number. The list is immutable, and covers every earlier layout. */
   List<? extends Shard> all();
 
-  /**  Records that splits have increased the shard count. Outdated counts are ignored.
- */
+  /** Records that splits have increased the shard count. Outdated counts are ignored. */
   void extendTo(int count);
 
-  /**  Returns a subject's shard. If the shard is split later, it forwards calls to the correct half.
- */
+  /**
+   * Returns a subject's shard. If the shard is split later, it forwards calls to the correct half.
+   */
   default Shard of(Subject subject) {
     int number = layout().shardOf(subject);
     return all().get(number);
@@ -40,8 +38,10 @@ public interface Shards {
     return all.get(number);
   }
 
-  /**  Returns the list element for a shard number received from a peer. The peer may have learned about a split first, so an unknown shard results in {@link Reason#REPLICA_UNAVAILABLE}.
- */
+  /**
+   * Returns the list element for a shard number received from a peer. The peer may have learned
+   * about a split first, so an unknown shard results in {@link Reason#REPLICA_UNAVAILABLE}.
+   */
   static <T> T get(List<T> byShard, int number) {
     if (number < 0 || number >= byShard.size()) {
       throw new BrokerException(
@@ -51,8 +51,10 @@ public interface Shards {
     return byShard.get(number);
   }
 
-  /**  Runs an action that depends on the layout, and reruns it if the layout turns out to be stale. The action may therefore take effect twice.
- */
+  /**
+   * Runs an action that depends on the layout, and reruns it if the layout turns out to be stale.
+   * The action may therefore take effect twice.
+   */
   default <T extends @Nullable Object> CompletableFuture<T> withLayout(
       Function<Layout, CompletableFuture<T>> action) {
     Layout used = layout();

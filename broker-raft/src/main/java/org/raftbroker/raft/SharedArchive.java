@@ -10,12 +10,15 @@ import org.raftbroker.storage.Archive;
 import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.ArchiveState;
 
-/**  Gives a shard read access to the archive, and limits the archive backlog. Thread-safe; never blocks.
- * @param maxBacklogBytes maximum total size of unarchived frames across all shards; a shard that reaches its share stops assigning IDs
+/**
+ * Gives a shard read access to the archive, and limits the archive backlog. Thread-safe; never
+ * blocks.
+ *
+ * @param maxBacklogBytes maximum total size of unarchived frames across all shards; a shard that
+ *     reaches its share stops assigning IDs
  */
 public record SharedArchive(Archive archive, long maxBacklogBytes) {
-  /**  Returns an error if the shard is not yet open for writes, or null otherwise.
- */
+  /** Returns an error if the shard is not yet open for writes, or null otherwise. */
   @Nullable BrokerException notOpen(int shard, ArchiveState state) {
     return state.open()
         ? null
@@ -27,8 +30,7 @@ public record SharedArchive(Archive archive, long maxBacklogBytes) {
                 shard));
   }
 
-  /**  Returns an error if the shard must stop assigning IDs, or null otherwise.
- */
+  /** Returns an error if the shard must stop assigning IDs, or null otherwise. */
   @Nullable BrokerException full(HashRange shard, ArchiveState state) {
     long shareBytes = maxBacklogBytes / shard.modulus();
     boolean full = state.backlogBytes() >= shareBytes || state.hasTooManyIds();
@@ -47,8 +49,7 @@ public record SharedArchive(Archive archive, long maxBacklogBytes) {
                 ArchiveState.MAX_BACKLOG_IDS));
   }
 
-  /**  Translates the archive failures of a read into client-facing errors.
- */
+  /** Translates the archive failures of a read into client-facing errors. */
   public static <T extends @Nullable Object> CompletableFuture<T> refusing(
       CompletableFuture<T> read) {
     return read.exceptionallyCompose(

@@ -10,20 +10,23 @@ import org.raftbroker.raft.command.Command.PruneSubjects;
 import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.storage.SplitState;
 
-/**  Splits a shard that this node leads when it is that shard's turn, and prunes it afterwards. Stateless, so any leader can resume the work. Thread-safe and non-blocking.
+/**
+ * Splits a shard that this node leads when it is that shard's turn, and prunes it afterwards.
+ * Stateless, so any leader can resume the work. Thread-safe and non-blocking.
  */
 public record Splitter(ReplicatedShard shard, Shards shards) {
-  /**  Returns whether this shard is the next to split on the way to {@code targetShards}.
- */
+  /** Returns whether this shard is the next to split on the way to {@code targetShards}. */
   public boolean isNext(int targetShards) {
     Layout layout = shards.layout();
     return layout.count() < targetShards
         && layout.parentOf(layout.count()).number() == shard.number();
   }
 
-  /**  Proposes the split if this shard is next and the child of the previous split is running.
- * @param voters the shard's voters and their Raft addresses; all of them should be available
- */
+  /**
+   * Proposes the split if this shard is next and the child of the previous split is running.
+   *
+   * @param voters the shard's voters and their Raft addresses; all of them should be available
+   */
   public CompletableFuture<?> splitIfNext(int targetShards, Map<String, String> voters) {
     Layout layout = shards.layout();
     HashRange range = layout.parentOf(layout.count());
@@ -39,8 +42,10 @@ public record Splitter(ReplicatedShard shard, Shards shards) {
         .thenCompose(works -> shard.propose(new SplitShard(range, voters)));
   }
 
-  /**  Prunes as much as fits in one entry. Returns whether it made progress, which is not possible while the archive is behind.
- */
+  /**
+   * Prunes as much as fits in one entry. Returns whether it made progress, which is not possible
+   * while the archive is behind.
+   */
   public CompletableFuture<Boolean> pruneSome() {
     SplitState before = shard.leads() ? shard.reader().split() : SplitState.NONE;
     if (!before.isPruning()) {

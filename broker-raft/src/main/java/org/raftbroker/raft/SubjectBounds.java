@@ -8,7 +8,9 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.SubjectState;
 
-/**  A subject's readable ID range. An unknown subject has first ID 1 and head 0.
+/**
+ * A subject's readable ID range. An unknown subject has first ID 1 and head 0.
+ *
  * @param lost the history lost in each recovery of the shard, oldest first
  */
 public record SubjectBounds(long firstId, long head, List<LostHistory> lost) {
@@ -21,8 +23,7 @@ public record SubjectBounds(long firstId, long head, List<LostHistory> lost) {
     this(firstId, head, List.of());
   }
 
-  /**  Reads a subject's bounds. May access the disk.
- */
+  /** Reads a subject's bounds. May access the disk. */
   public static SubjectBounds read(ShardReader reader, Subject subject) {
     SubjectState state = reader.subject(subject);
     List<LostHistory> lost = LostHistory.of(subject, state, reader);

@@ -1,7 +1,6 @@
 package org.raftbroker.raft;
 
-/**  Peers that accept or reject submissions, but do not serve queries.
- */
+/** Peers that accept or reject submissions, but do not serve queries. */
 public interface ForwardingPeers extends Peers {
   @Override
   default ShardQueries replica(String memberId, int shard) {

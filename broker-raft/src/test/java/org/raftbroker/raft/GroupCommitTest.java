@@ -99,7 +99,7 @@ class GroupCommitTest {
           new GroupCommitConfig(64 * 1024, 64, 1 << 20, Duration.ofMillis(300));
       GroupCommit commit = groupCommit("n1", log, impatient);
 
-      assertRefused(commit.publish(List.of(message("a"))), Reason.TIMED_OUT);
+      assertRejected(commit.publish(List.of(message("a"))), Reason.TIMED_OUT);
       log.hearAgain();
       assertThat(commit.publish(List.of(message("b"))).get(30, TimeUnit.SECONDS).size()).isOne();
     }
@@ -148,8 +148,10 @@ class GroupCommitTest {
     }
   }
 
-  /**  Regression test: one batch for subjects with many groups produced an entry that no replica could apply.
- */
+  /**
+   * Regression test: one batch for subjects with many groups produced an entry that no replica
+   * could apply.
+   */
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void splitsACostlyBatchAndServesOtherTenantsInBetween(boolean senderKnowsGroups)
@@ -220,13 +222,15 @@ class GroupCommitTest {
         var unused = commit.publish(List.of(message("acme.a", 10_000)));
       }
 
-      assertRefused(commit.publish(List.of(message("acme.a", 10_000))), Reason.TOO_MANY_PENDING);
+      assertRejected(commit.publish(List.of(message("acme.a", 10_000))), Reason.TOO_MANY_PENDING);
       assertThat(commit.publish(List.of(message("other", 200_000)))).isNotDone();
     }
   }
 
-  /**  Regression test: in-flight bytes counted against all tenants, so one message could fill the whole limit.
- */
+  /**
+   * Regression test: in-flight bytes counted against all tenants, so one message could fill the
+   * whole limit.
+   */
   @Test
   void aLargeMessageInFlightLeavesRoomForOtherTenants() throws Exception {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
@@ -237,7 +241,7 @@ class GroupCommitTest {
 
       var unused = commit.publish(List.of(message("acme.a", 2 << 20)));
 
-      assertRefused(commit.publish(List.of(message("acme.a", 1))), Reason.TOO_MANY_PENDING);
+      assertRejected(commit.publish(List.of(message("acme.a", 1))), Reason.TOO_MANY_PENDING);
       assertThat(commit.publish(List.of(message("other", 1)))).isNotDone();
       assertThat(commit.publish(List.of(message("other", 1)))).isNotDone();
     }
@@ -273,7 +277,7 @@ class GroupCommitTest {
       NewMessage large = message("x".repeat(600_000));
       var unused = commit.publish(List.of(large));
 
-      assertRefused(commit.publish(List.of(large)), Reason.TOO_MANY_PENDING);
+      assertRejected(commit.publish(List.of(large)), Reason.TOO_MANY_PENDING);
     }
   }
 
@@ -302,7 +306,7 @@ class GroupCommitTest {
       commit.close().get(30, TimeUnit.SECONDS);
 
       assertThat(before).isCompleted();
-      assertRefused(commit.publish(List.of(message("b"))), Reason.SHUTTING_DOWN);
+      assertRejected(commit.publish(List.of(message("b"))), Reason.SHUTTING_DOWN);
     }
   }
 
@@ -359,7 +363,7 @@ class GroupCommitTest {
     }
   }
 
-  private static void assertRefused(CompletableFuture<Outcome> outcome, Reason reason) {
+  private static void assertRejected(CompletableFuture<Outcome> outcome, Reason reason) {
     assertThatThrownBy(() -> outcome.get(30, TimeUnit.SECONDS))
         .isInstanceOf(ExecutionException.class)
         .cause()
@@ -376,8 +380,11 @@ class GroupCommitTest {
     return new NewMessage(ORDERS, ByteString.copyFromUtf8(body), 0, Map.of(), null);
   }
 
-  /**  A log that simulates the faults of a leader change: it loses entries, applies some without a response, and responds late and out of order. It applies entries with the real rules to a real store.
- */
+  /**
+   * A log that simulates the faults of a leader change: it loses entries, applies some without a
+   * response, and responds late and out of order. It applies entries with the real rules to a real
+   * store.
+   */
   private final class UnreliableLog implements ReplicatedLog, AutoCloseable {
     private final RocksShardStore store;
     private final Random random;

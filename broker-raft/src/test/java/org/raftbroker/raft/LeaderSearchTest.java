@@ -65,7 +65,7 @@ final class LeaderSearchTest {
 
   @Test
   void triesReplicasInTurnWithoutALeaderHint() {
-    refuseAll();
+    rejectAll();
 
     for (int i = 0; i < 6; i++) {
       send(search.leaderId());
@@ -87,8 +87,7 @@ final class LeaderSearchTest {
     assertThat(search.leaderId()).isEqualTo("n2");
   }
 
-  /**  This happens between two nodes after the shard has moved away from both.
- */
+  /** This happens between two nodes after the shard has moved away from both. */
   @Test
   void breaksRedirectLoopBetweenTwoMembers() {
     refusalByMember.put("n1", new NotLeaderException(SHARD, "n2"));
@@ -102,7 +101,7 @@ final class LeaderSearchTest {
 
   @Test
   void reportsLeaderlessOnlyAfterAllReplicasDenyLeadership() {
-    refuseAll();
+    rejectAll();
 
     send("n1");
     passMillis(10_000);
@@ -119,7 +118,7 @@ final class LeaderSearchTest {
     refusalByMember.put("n1", gone());
     send("n1");
     passMillis(3_600_000);
-    refuseAll();
+    rejectAll();
     send("n2");
     send("n3");
 
@@ -128,7 +127,7 @@ final class LeaderSearchTest {
 
   @Test
   void pollsAllReplicasUntilALeaderAccepts() {
-    refuseAll();
+    rejectAll();
     replicas.forEach(this::send);
     asked.clear();
     passMillis(1_000);
@@ -192,7 +191,7 @@ final class LeaderSearchTest {
     serves = true;
     own.leader = "n1";
     search.probe(100);
-    refuseAll();
+    rejectAll();
 
     for (int i = 0; i < 3; i++) {
       passMillis(100);
@@ -207,12 +206,11 @@ final class LeaderSearchTest {
     assertThat(search.silentMillis()).isZero();
   }
 
-  /**  Otherwise a stalled leader would report that the shard has been leaderless since startup.
- */
+  /** Otherwise a stalled leader would report that the shard has been leaderless since startup. */
   @Test
   void probesThatFailedWhileTheReplicaServedDoNotCountAfterwards() {
     serves = true;
-    refuseAll();
+    rejectAll();
     replicas.forEach(this::send);
     own.leader = "n4";
     passMillis(60_000);
@@ -223,7 +221,7 @@ final class LeaderSearchTest {
     assertThat(search.leaderlessMillis()).isZero();
   }
 
-  private void refuseAll() {
+  private void rejectAll() {
     replicas.forEach(id -> refusalByMember.put(id, gone()));
   }
 

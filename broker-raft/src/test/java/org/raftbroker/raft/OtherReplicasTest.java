@@ -20,11 +20,10 @@ import org.raftbroker.message.Reason;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.Outcome;
 
-/**  Tests node n9, which queries the replicas on n1, n2 and n3.
- */
+/** Tests node n9, which queries the replicas on n1, n2 and n3. */
 final class OtherReplicasTest {
   private static final int SHARD = 7;
-  private static final long PATIENCE_MILLIS = 300;
+  private static final long TIMEOUT_MILLIS = 300;
 
   private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
   private final List<String> asked = Collections.synchronizedList(new ArrayList<>());
@@ -39,7 +38,7 @@ final class OtherReplicasTest {
               new QueriedPeers(),
               shard -> placed,
               timer,
-              PATIENCE_MILLIS));
+              TIMEOUT_MILLIS));
 
   @AfterEach
   void stop() {
@@ -112,8 +111,7 @@ final class OtherReplicasTest {
     assertThat(replicas.exist()).isFalse();
   }
 
-  /**  Asks the replicas, and returns the ID of the node that responded.
- */
+  /** Asks the replicas, and returns the ID of the node that responded. */
   private String ask() {
     List<String> answered = new ArrayList<>();
     return replicas

@@ -3,8 +3,7 @@ package org.raftbroker.raft;
 import java.util.concurrent.ScheduledExecutorService;
 import org.raftbroker.time.SystemScheduler;
 
-/**  Creates the dependencies shared by a node's shards, without an archive.
- */
+/** Creates the dependencies shared by a node's shards, without an archive. */
 final class SharedParts {
   private static final CommitObserver UNOBSERVED =
       new CommitObserver() {
@@ -23,7 +22,7 @@ final class SharedParts {
       Peers peers,
       ReplicaDirectory directory,
       ScheduledExecutorService timer,
-      long patienceMillis) {
+      long timeoutMillis) {
     return new ReplicatedShard.Shared(
         selfId,
         config,
@@ -32,7 +31,7 @@ final class SharedParts {
         new SystemScheduler(timer),
         timer,
         System::currentTimeMillis,
-        patienceMillis,
+        timeoutMillis,
         null,
         directory);
   }

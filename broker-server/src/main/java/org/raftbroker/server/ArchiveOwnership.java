@@ -14,7 +14,11 @@ import org.raftbroker.storage.cassandra.CassandraArchive;
 import org.raftbroker.storage.cassandra.KeyspaceOwner;
 import org.raftbroker.storage.cassandra.KeyspaceOwner.Claim;
 
-/** Records the same archive ID in the keyspace, then in the catalog, and finally in the cluster map. Any node may safely repeat any step. The archive ID is the ID of the cluster that first claimed the databases; a recovered cluster inherits it. */
+/**
+ * Records the same archive ID in the keyspace, then in the catalog, and finally in the cluster map.
+ * Any node may safely repeat any step. The archive ID is the ID of the cluster that first claimed
+ * the databases; a recovered cluster inherits it.
+ */
 record ArchiveOwnership(MapEditor editor, CassandraArchive archive, Catalog catalog)
     implements Ownership {
   private static final long CHANGE_SECONDS = 15;

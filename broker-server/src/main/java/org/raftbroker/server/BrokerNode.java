@@ -42,7 +42,7 @@ import org.raftbroker.server.cluster.PlacedReplicas;
 import org.raftbroker.server.config.ClusterConfig;
 import org.raftbroker.server.config.NodeConfig;
 import org.raftbroker.server.console.Console;
-import org.raftbroker.server.console.OwnNode;
+import org.raftbroker.server.console.LocalNodeClient;
 import org.raftbroker.server.grpc.AccessAdmin;
 import org.raftbroker.server.grpc.AdminService;
 import org.raftbroker.server.grpc.BackupAdmin;
@@ -83,7 +83,10 @@ import org.raftbroker.tls.NodeCredentials;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A broker node, which creates and wires all components. The thread that owns the node calls {@link #start} and {@link #stop} once each. */
+/**
+ * A broker node, which creates and wires all components. The thread that owns the node calls {@link
+ * #start} and {@link #stop} once each.
+ */
 public final class BrokerNode {
   private static final Logger log = LoggerFactory.getLogger(BrokerNode.class);
 
@@ -176,7 +179,7 @@ public final class BrokerNode {
             config.store(),
             cluster.shards(),
             budget.logBytes(cluster.shards()),
-            budget.mergeBytes());
+            budget.compactionBytes());
     sharedStorage = archived ? new SharedStorage(config, map, scheduler) : null;
     ClusterRecovery recovery =
         new ForceNewCluster(config).recovery(sharedStorage == null ? null : sharedStorage.catalog);
@@ -367,7 +370,8 @@ public final class BrokerNode {
         config.listen().http(),
         own.certificates() != null,
         HttpLimits.DEFAULT.responseTimeout(),
-        new OwnNode(own, config.listen().grpc(), config.limits().maxTransportBytes(), loops),
+        new LocalNodeClient(
+            own, config.listen().grpc(), config.limits().maxTransportBytes(), loops),
         peers::ask);
   }
 
@@ -389,7 +393,10 @@ public final class BrokerNode {
         config.groupCommit());
   }
 
-  /** Starts all components. The node is ready once it has caught up with the shards that have leaders. */
+  /**
+   * Starts all components. The node is ready once it has caught up with the shards that have
+   * leaders.
+   */
   public void start() throws IOException {
     http.start();
     clock.start(upkeep);
@@ -437,14 +444,21 @@ public final class BrokerNode {
     return now.ready();
   }
 
-  /** Returns whether the cluster map assigns this node a replica of the shard that is not a voter yet. Also true while this node does not know the map. */
+  /**
+   * Returns whether the cluster map assigns this node a replica of the shard that is not a voter
+   * yet. Also true while this node does not know the map.
+   */
   private boolean lacksVote(Shard shard) {
     return !map.isKnown()
         || (map.map().likelyPlacement(shard.number(), map.first()).contains(config.node().id())
             && !VOTING.contains(shard.status().role()));
   }
 
-  /** Waits until the started node is ready or the timeout expires. While waiting, runs the startup steps without their usual delays, which add up to a second. For single-node clusters only, because it would flood peers with calls. */
+  /**
+   * Waits until the started node is ready or the timeout expires. While waiting, runs the startup
+   * steps without their usual delays, which add up to a second. For single-node clusters only,
+   * because it would flood peers with calls.
+   */
   Readiness hurry(Duration patience) throws InterruptedException {
     controlPlane.discovery().skipListening();
     clock.skipConfirmation();
@@ -467,7 +481,11 @@ public final class BrokerNode {
     return readiness();
   }
 
-  /** Returns all problems that an operator should check. Unlike {@code /readyz}, it is only for authorized callers, because a task's error may contain a subject name. Thread-safe and non-blocking. */
+  /**
+   * Returns all problems that an operator should check. Unlike {@code /readyz}, it is only for
+   * authorized callers, because a task's error may contain a subject name. Thread-safe and
+   * non-blocking.
+   */
   private List<String> problems() {
     List<String> problems = new ArrayList<>(readiness().reasons());
     problems.addAll(own.foreignNodes());
@@ -570,7 +588,11 @@ public final class BrokerNode {
         : null;
   }
 
-  /** Stops the node gracefully: it reports that it is not ready, transfers leadership, ends subscriptions with a status that tells clients to resume on another node, and completes pending requests. Returns within about {@code shutdown.timeout}. */
+  /**
+   * Stops the node gracefully: it reports that it is not ready, transfers leadership, ends
+   * subscriptions with a status that tells clients to resume on another node, and completes pending
+   * requests. Returns within about {@code shutdown.timeout}.
+   */
   public void stop() throws IOException, InterruptedException {
     log.atInfo().addKeyValue("node", config.node().id()).log("node stopping");
     long deadline = System.nanoTime() + config.shutdown().timeout().toNanos();

@@ -6,7 +6,12 @@ import java.util.function.Predicate;
 import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
 
-/**  Tracks whether a started node has caught up. For each shard, it must have applied everything that was committed before the start, and be a voter if the cluster map requires that. Until then, a rolling restart must not continue with the next node, because that node may be needed for a majority. 
+/**
+ * Tracks whether a started node has caught up. For each shard, it must have applied everything that
+ * was committed before the start, and be a voter if the cluster map requires that. Until then, a
+ * rolling restart must not continue with the next node, because that node may be needed for a
+ * majority.
+ *
  * <p>One thread at a time calls {@link #check()}; the other methods are thread-safe.
  */
 final class CatchUp {
@@ -14,7 +19,10 @@ final class CatchUp {
   private final Set<Shard> asking = ConcurrentHashMap.newKeySet();
   private final Predicate<Shard> lacksVote;
 
-  /** Tracks all shards. {@code lacksVote} tests whether this node should be a voter of a shard but is not. */
+  /**
+   * Tracks all shards. {@code lacksVote} tests whether this node should be a voter of a shard but
+   * is not.
+   */
   CatchUp(Shards shards, Predicate<Shard> lacksVote) {
     this.lacksVote = lacksVote;
     behind.addAll(shards.all());

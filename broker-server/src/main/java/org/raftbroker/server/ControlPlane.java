@@ -40,7 +40,12 @@ import org.raftbroker.tls.NodeCredentials;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** This node's control plane. It registers the node in the cluster map, watches the map, and moves local replicas accordingly. While this node leads the shard that stores the map, it also places all replicas and finalizes upgrades. The thread that owns the node calls {@link #start}; the other methods are thread-safe. */
+/**
+ * This node's control plane. It registers the node in the cluster map, watches the map, and moves
+ * local replicas accordingly. While this node leads the shard that stores the map, it also places
+ * all replicas and finalizes upgrades. The thread that owns the node calls {@link #start}; the
+ * other methods are thread-safe.
+ */
 final class ControlPlane {
   private static final Logger log = LoggerFactory.getLogger(ControlPlane.class);
 
@@ -61,7 +66,10 @@ final class ControlPlane {
   private int warnedOfReplicas;
   private boolean warnedOfMembers;
 
-  /** Creates the control plane without starting it. {@code listener} is attached to the replicas assigned to this node. */
+  /**
+   * Creates the control plane without starting it. {@code listener} is attached to the replicas
+   * assigned to this node.
+   */
   ControlPlane(
       NodeConfig config,
       String version,
@@ -137,7 +145,10 @@ final class ControlPlane {
                 diskCalls));
   }
 
-  /** Returns whether a local shard is still reading the catalog, so that its feature level cannot be raised yet. */
+  /**
+   * Returns whether a local shard is still reading the catalog, so that its feature level cannot be
+   * raised yet.
+   */
   private boolean isOpening() {
     return ratis.shards().all().stream()
         .anyMatch(shard -> shard.servesHere() && shard.awaitsOpening());
@@ -270,7 +281,10 @@ final class ControlPlane {
     };
   }
 
-  /** Returns a human-readable reason why this node has not joined the cluster, or null if there is none. */
+  /**
+   * Returns a human-readable reason why this node has not joined the cluster, or null if there is
+   * none.
+   */
   @Nullable String waitsFor() {
     if (join.isAloneInNewCluster() && !credentials.foreignNodes().isEmpty()) {
       return "this node bootstrapped a new cluster, but members of an earlier cluster have appeared; restart it with an empty directory (node.dataDir) to join them, or stop them";
@@ -279,7 +293,9 @@ final class ControlPlane {
     return restoring == null ? join.waitsFor() : restoring;
   }
 
-  /** Returns a human-readable reason why an upgrade is stuck, or null if this node knows of none. */
+  /**
+   * Returns a human-readable reason why an upgrade is stuck, or null if this node knows of none.
+   */
   @Nullable String upgradeProblem() {
     return upgrade.problem();
   }

@@ -14,7 +14,10 @@ import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.TypeConversionException;
 
-/** The options of a single development node, and the data directory and configuration derived from them. */
+/**
+ * The options of a single development node, and the data directory and configuration derived from
+ * them.
+ */
 final class DevNode {
   private static final int DEFAULT_PORT = 9091;
   private static final int MAX_PORT = 65_535;

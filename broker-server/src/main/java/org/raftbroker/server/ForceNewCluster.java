@@ -38,7 +38,10 @@ import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.postgres.PostgresCatalog;
 import org.raftbroker.tls.NodeCredentials;
 
-/** Implements {@code --force-new-cluster}: collects the disk reports of the surviving nodes, and gives each of them the same recovery plan, as CockroachDB's loss-of-quorum recovery does. Blocks. */
+/**
+ * Implements {@code --force-new-cluster}: collects the disk reports of the surviving nodes, and
+ * gives each of them the same recovery plan, as CockroachDB's loss-of-quorum recovery does. Blocks.
+ */
 record ForceNewCluster(NodeConfig config) {
   private static final long CALL_TIMEOUT_SECONDS = 20;
 
@@ -174,9 +177,12 @@ record ForceNewCluster(NodeConfig config) {
     return plan.getMembersList().stream().map(ClusterMember::getId).sorted().toList();
   }
 
-  /**  Collects reports from all transitively known nodes. This node's report comes first, and the node need not be running.
- * @param known receives the IDs of all members that were found
- */
+  /**
+   * Collects reports from all transitively known nodes. This node's report comes first, and the
+   * node need not be running.
+   *
+   * @param known receives the IDs of all members that were found
+   */
   private List<DiskReport> collect(DiskReport own, Set<String> known) throws IOException {
     List<DiskReport> reports = new ArrayList<>();
     known.add(config.node().id());

@@ -8,7 +8,10 @@ import org.raftbroker.storage.Changes;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Warns about subjects whose IDs approach 2^31, beyond which clients of the original API receive wrong IDs. Runs on the apply threads. */
+/**
+ * Warns about subjects whose IDs approach 2^31, beyond which clients of the original API receive
+ * wrong IDs. Runs on the apply threads.
+ */
 final class Int32Limit implements ApplyListener {
   private static final Logger log = LoggerFactory.getLogger(Int32Limit.class);
 

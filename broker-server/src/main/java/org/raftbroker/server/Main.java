@@ -59,11 +59,14 @@ public final class Main implements Callable<Integer> {
   private static final int EXIT_FAILED = 1;
   private static final int EXIT_USAGE = 2;
 
-  /** The process is killed if shutdown exceeds its timeouts by this much. Acknowledged messages are already on disk. */
+  /**
+   * The process is killed if shutdown exceeds its timeouts by this much. Acknowledged messages are
+   * already on disk.
+   */
   private static final long STOP_GRACE_SECONDS = 10;
 
   /** How often a development node reports why it is not ready. */
-  private static final Duration READY_PATIENCE = Duration.ofSeconds(10);
+  private static final Duration READY_TIMEOUT = Duration.ofSeconds(10);
 
   @Option(
       names = "--config",
@@ -223,9 +226,7 @@ public final class Main implements Callable<Integer> {
   }
 
   private void awaitReady(BrokerNode node) throws InterruptedException {
-    for (Readiness now = node.hurry(READY_PATIENCE);
-        !now.ready();
-        now = node.hurry(READY_PATIENCE)) {
+    for (Readiness now = node.hurry(READY_TIMEOUT); !now.ready(); now = node.hurry(READY_TIMEOUT)) {
       // Must not happen earlier: Ratis logs errors if it is closed while adding a group.
       started.complete(node);
       System.err.println("not ready yet: " + String.join("; ", now.reasons()));

@@ -28,7 +28,9 @@ final class Security {
 
   private static final Duration PERIOD = Duration.ofMillis(500);
 
-  /** The delay between counts of the tenants' subjects, as a multiple of the last count's duration. */
+  /**
+   * The delay between counts of the tenants' subjects, as a multiple of the last count's duration.
+   */
   private static final int COUNT_PAUSE_FACTOR = 20;
 
   /** Covers one count and the delay that follows it. */

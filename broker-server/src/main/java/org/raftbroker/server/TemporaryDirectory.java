@@ -12,7 +12,10 @@ import java.nio.file.StandardOpenOption;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A development node's temporary directory. The process holds a lock on a file in the directory. If the process is killed, the next process finds the file unlocked and deletes the directory. */
+/**
+ * A development node's temporary directory. The process holds a lock on a file in the directory. If
+ * the process is killed, the next process finds the file unlocked and deletes the directory.
+ */
 record TemporaryDirectory(Path path, FileChannel lock) implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(TemporaryDirectory.class);
 

@@ -20,7 +20,11 @@ import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Exercises the publish path before clients do, to trigger class loading and JIT compilation. Otherwise the first few thousand publishes take seconds. The warm-up calls the node's own gRPC port and replicates messages that every replica rejects, so nothing is stored. Thread-safe. */
+/**
+ * Exercises the publish path before clients do, to trigger class loading and JIT compilation.
+ * Otherwise the first few thousand publishes take seconds. The warm-up calls the node's own gRPC
+ * port and replicates messages that every replica rejects, so nothing is stored. Thread-safe.
+ */
 final class WarmUp {
   private static final Logger log = LoggerFactory.getLogger(WarmUp.class);
 
@@ -36,10 +40,10 @@ final class WarmUp {
   private final AtomicBoolean hasBegun = new AtomicBoolean();
   private volatile boolean isOver;
 
-  /** 
- * @param limit the maximum warm-up time; zero disables the warm-up
- * @param ownPort opens a new channel to this node
- */
+  /**
+   * @param limit the maximum warm-up time; zero disables the warm-up
+   * @param ownPort opens a new channel to this node
+   */
   WarmUp(Duration limit, Shards shards, Supplier<ManagedChannel> ownPort) {
     this.limit = limit;
     this.shards = shards;
@@ -47,7 +51,9 @@ final class WarmUp {
     this.isOver = limit.isZero();
   }
 
-  /** Starts the warm-up unless it has already started. The warm-up occupies one scheduler thread. */
+  /**
+   * Starts the warm-up unless it has already started. The warm-up occupies one scheduler thread.
+   */
   void begin(Scheduler scheduler) {
     if (!isOver && hasBegun.compareAndSet(false, true)) {
       scheduler.execute(() -> run(scheduler));

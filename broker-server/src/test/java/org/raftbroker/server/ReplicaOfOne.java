@@ -42,7 +42,10 @@ import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.storage.rocksdb.RocksStores;
 import org.raftbroker.storage.rocksdb.StoreConfig;
 
-/** A shard with a single, local replica: the real store and the real apply logic, with one thread instead of the Raft log. For tests of the code in front of a shard. */
+/**
+ * A shard with a single, local replica: the real store and the real apply logic, with one thread
+ * instead of the Raft log. For tests of the code in front of a shard.
+ */
 @NullMarked
 public final class ReplicaOfOne implements Shard, AutoCloseable {
   private static final long TERM = 1;

@@ -8,12 +8,19 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 
-/**  The permanent storage of messages, shared by all nodes. Thread-safe; nothing here blocks. Futures fail with {@link ArchiveException}, possibly wrapped, and complete on an archive thread that dependent actions must not block. 
- * <p>Writing is idempotent: the same subject and ID is always the same row with the same content, so any node may write a message again at any time.
+/**
+ * The permanent storage of messages, shared by all nodes. Thread-safe; nothing here blocks. Futures
+ * fail with {@link ArchiveException}, possibly wrapped, and complete on an archive thread that
+ * dependent actions must not block.
+ *
+ * <p>Writing is idempotent: the same subject and ID is always the same row with the same content,
+ * so any node may write a message again at any time.
  */
 public interface Archive extends AutoCloseable {
-  /**  Maximum number of IDs that {@link #readIntact} searches without an index, which may be lost, too.
- */
+  /**
+   * Maximum number of IDs that {@link #readIntact} searches without an index, which may be lost,
+   * too.
+   */
   int EXHAUSTIVE_IDS = 16_384;
 
   /**
@@ -31,17 +38,20 @@ public interface Archive extends AutoCloseable {
   CompletableFuture<Receipt> write(
       List<StoredMessage> messages, ToLongFunction<Subject> startIds, long nowMillis);
 
-  /**  Works like {@link #write} for messages that the archive should already contain. It assumes nothing about earlier writes, and overrides deletions from before {@code nowMillis}.
- */
+  /**
+   * Works like {@link #write} for messages that the archive should already contain. It assumes
+   * nothing about earlier writes, and overrides deletions from before {@code nowMillis}.
+   */
   CompletableFuture<Receipt> rewrite(
       List<StoredMessage> messages, ToLongFunction<Subject> startIds, long nowMillis);
 
-  /**  Returns why the archive has too few replicas to replace the local copies, or null if it has enough.
- */
+  /**
+   * Returns why the archive has too few replicas to replace the local copies, or null if it has
+   * enough.
+   */
   @Nullable String replicationShortfall();
 
-  /**  Returns the log index up to which the archive claims to have a shard, or empty if unknown.
- */
+  /** Returns the log index up to which the archive claims to have a shard, or empty if unknown. */
   CompletableFuture<OptionalLong> checkpoint(int shard, Incarnation incarnation);
 
   /** Records a shard's checkpoint; empty requests a resynchronization. Needs feature level 3. */
@@ -50,28 +60,30 @@ public interface Archive extends AutoCloseable {
   /** Returns whether a write would survive if the archive lost power now. Does not block. */
   Durability durability(Receipt receipt);
 
-  /**  The time at which a write was acknowledged ({@code System::nanoTime}), and the outage count at that time.
- */
+  /**
+   * The time at which a write was acknowledged ({@code System::nanoTime}), and the outage count at
+   * that time.
+   */
   record Receipt(long nanos, long outages) {}
 
   enum Durability {
-    /**  A power failure could still lose the write. Check again later.
- */
+    /** A power failure could still lose the write. Check again later. */
     PENDING,
     DURABLE,
-    /**  An archive node failed before the write was durable. The write must be repeated.
- */
+    /** An archive node failed before the write was durable. The write must be repeated. */
     LOST
   }
 
-  /**  Returns the message with this ID, or null if it does not exist.
- */
+  /** Returns the message with this ID, or null if it does not exist. */
   CompletableFuture<@Nullable StoredMessage> message(Subject subject, long id);
 
-  /**  Returns messages of one subject in ID order.
- * @param fromId the first ID to read, at least 1; it need not exist
- * @param maxBytes stop once the frames add up to this many bytes; one message is returned even if it alone is larger
- */
+  /**
+   * Returns messages of one subject in ID order.
+   *
+   * @param fromId the first ID to read, at least 1; it need not exist
+   * @param maxBytes stop once the frames add up to this many bytes; one message is returned even if
+   *     it alone is larger
+   */
   CompletableFuture<MessageRange> read(Subject subject, long fromId, long toId, int maxBytes);
 
   /**
@@ -87,12 +99,14 @@ public interface Archive extends AutoCloseable {
   CompletableFuture<Long> firstIdAtOrAfter(
       Subject subject, long fromId, long toId, long timeMillis);
 
-  /**  Removes messages permanently; may be called again for messages that are removed already.
- * @param toId the last ID to remove; no message up to it is ever read or written again
- * @param isLast whether the subject has no later ID
- * @param writtenByMillis a time by which all of them were published or rewritten
- * @return the last removed ID, which advances by at least one partition or reaches {@code toId}
- */
+  /**
+   * Removes messages permanently; may be called again for messages that are removed already.
+   *
+   * @param toId the last ID to remove; no message up to it is ever read or written again
+   * @param isLast whether the subject has no later ID
+   * @param writtenByMillis a time by which all of them were published or rewritten
+   * @return the last removed ID, which advances by at least one partition or reaches {@code toId}
+   */
   CompletableFuture<Long> remove(
       Subject subject, long fromId, long toId, boolean isLast, long writtenByMillis);
 

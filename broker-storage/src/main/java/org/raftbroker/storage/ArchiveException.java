@@ -4,7 +4,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import org.jspecify.annotations.Nullable;
 
-/**  Indicates that the archive or the catalog failed: it is down, slow or full, or rejected a request. Nothing is lost, because messages that were not archived are still in the stores.
+/**
+ * Indicates that the archive or the catalog failed: it is down, slow or full, or rejected a
+ * request. Nothing is lost, because messages that were not archived are still in the stores.
  */
 public class ArchiveException extends RuntimeException {
   private static final long serialVersionUID = 1L;
@@ -17,8 +19,7 @@ public class ArchiveException extends RuntimeException {
     super(message);
   }
 
-  /**  Waits for an archive call to complete, and rethrows its failure on the calling thread.
- */
+  /** Waits for an archive call to complete, and rethrows its failure on the calling thread. */
   public static <T extends @Nullable Object> T join(CompletableFuture<T> result) {
     try {
       return result.get();

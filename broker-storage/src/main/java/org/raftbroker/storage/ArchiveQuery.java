@@ -5,7 +5,10 @@ import java.util.List;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 
-/**  One read of evicted messages: which IDs to request from the archive, and which of them the response must contain.
+/**
+ * One read of evicted messages: which IDs to request from the archive, and which of them the
+ * response must contain.
+ *
  * @param expected the evicted ranges that cover these IDs; empty if the archive need not be read
  */
 public record ArchiveQuery(Subject subject, long fromId, long toId, List<EvictedRange> expected) {
@@ -15,8 +18,10 @@ public record ArchiveQuery(Subject subject, long fromId, long toId, List<Evicted
     expected = List.copyOf(expected);
   }
 
-  /**  Plans a read that starts at an evicted ID. There is no message between that ID and the query's first ID. May access the disk.
- */
+  /**
+   * Plans a read that starts at an evicted ID. There is no message between that ID and the query's
+   * first ID. May access the disk.
+   */
   public static ArchiveQuery from(
       ShardReader reader, Subject subject, long fromId, long nowMillis) {
     // Read the state first: the ranges are complete for it, even if an entry is applied in between.
@@ -63,8 +68,7 @@ public record ArchiveQuery(Subject subject, long fromId, long toId, List<Evicted
         expected);
   }
 
-  /**  Returns this query truncated at the given ID.
- */
+  /** Returns this query truncated at the given ID. */
   public ArchiveQuery upTo(long lastId) {
     return new ArchiveQuery(
         subject, fromId, Math.min(toId, lastId), fromId > lastId ? List.of() : expected);

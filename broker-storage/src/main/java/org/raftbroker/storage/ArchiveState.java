@@ -3,8 +3,11 @@ package org.raftbroker.storage;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.retention.Retention;
 
-/**  A shard's archiving progress. Without an archive it stays {@link #NONE}.
- * @param open whether IDs may be assigned; before that, the catalog may have IDs that this log does not know yet
+/**
+ * A shard's archiving progress. Without an archive it stays {@link #NONE}.
+ *
+ * @param open whether IDs may be assigned; before that, the catalog may have IDs that this log does
+ *     not know yet
  * @param archivedIndex log index up to which everything is archived; -1 if nothing is
  * @param backlogMessages messages in the store that are not archived yet
  * @param backlogIds IDs that are not archived yet, including reserved ones
@@ -22,12 +25,17 @@ public record ArchiveState(
 
   public static final ArchiveState NONE = new ArchiveState(Incarnation.NONE, false);
 
-  /**  Maximum number of assigned but unarchived IDs per shard. Must be identical on all replicas, so that they reject the same reservations.
- */
+  /**
+   * Maximum number of assigned but unarchived IDs per shard. Must be identical on all replicas, so
+   * that they reject the same reservations.
+   */
   public static final long MAX_BACKLOG_IDS = 50_000_000;
 
-  /**  The number of IDs per subject that release 1.1 skipped in a recovery from the archive, to avoid reusing IDs. It is twice the limit, because publishes that are in flight when the limit is reached still get IDs.
- */
+  /**
+   * The number of IDs per subject that release 1.1 skipped in a recovery from the archive, to avoid
+   * reusing IDs. It is twice the limit, because publishes that are in flight when the limit is
+   * reached still get IDs.
+   */
   public static final long SKIPPED_IDS = 2 * MAX_BACKLOG_IDS;
 
   /** Begins an incarnation, with nothing in the backlog. */

@@ -8,46 +8,67 @@ import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 
-/**  The record of what is archived, shared by all nodes: the subjects, and how far each shard's log is archived. Thread-safe; every method blocks until the database responds, and throws {@link ArchiveException} if it does not.
+/**
+ * The record of what is archived, shared by all nodes: the subjects, and how far each shard's log
+ * is archived. Thread-safe; every method blocks until the database responds, and throws {@link
+ * ArchiveException} if it does not.
  */
 public interface Catalog extends AutoCloseable {
-  /**  Returns a shard's archiving progress, or empty if it was never opened.
- * @throws ArchiveException if the catalog belongs to another cluster or has a different shard count
- */
+  /**
+   * Returns a shard's archiving progress, or empty if it was never opened.
+   *
+   * @throws ArchiveException if the catalog belongs to another cluster or has a different shard
+   *     count
+   */
   Optional<ArchivedShard> shard(int shard);
 
-  /**  Returns the archive ID that the catalog belongs to, or empty if it has not been claimed.
- */
+  /** Returns the archive ID that the catalog belongs to, or empty if it has not been claimed. */
   String archiveId();
 
-  /**  Migrates the catalog to feature level 3, and records its owner unless it already has an owner.
- * @throws ArchiveException if the database fails, or the catalog belongs to another archive
- */
+  /**
+   * Migrates the catalog to feature level 3, and records its owner unless it already has an owner.
+   *
+   * @throws ArchiveException if the database fails, or the catalog belongs to another archive
+   */
   void claim(String archiveId);
 
-  /**  Returns whether the catalog has been claimed.
- * @throws ArchiveException if the database fails, or the catalog belongs to another archive
- */
+  /**
+   * Returns whether the catalog has been claimed.
+   *
+   * @throws ArchiveException if the database fails, or the catalog belongs to another archive
+   */
   boolean isClaimedBy(String archiveId);
 
-  /**  Starts a shard's first incarnation. Idempotent.
- * @throws ArchiveException if a newer incarnation, or a different incarnation with the same number, has started
- */
+  /**
+   * Starts a shard's first incarnation. Idempotent.
+   *
+   * @throws ArchiveException if a newer incarnation, or a different incarnation with the same
+   *     number, has started
+   */
   void open(int shard, Incarnation incarnation);
 
-  /**  Records one archiver step in a single transaction. Has no effect unless the step advances the recorded progress; a stale leader may send such an outdated step.
- * @throws ArchiveException if the database fails, the step's incarnation is not the latest, or the catalog is missing an earlier step
- */
+  /**
+   * Records one archiver step in a single transaction. Has no effect unless the step advances the
+   * recorded progress; a stale leader may send such an outdated step.
+   *
+   * @throws ArchiveException if the database fails, the step's incarnation is not the latest, or
+   *     the catalog is missing an earlier step
+   */
   void record(ArchiveStep step);
 
-  /**  Brings a catalog that is empty or has lost steps, for example in a failover, up to a shard's archived index. Uses one transaction, so that a second failover cannot keep only some of the pages. After a recovery, it also replaces the rows of the previous incarnation, whose archivers are rejected from then on.
- * @param range the subjects of the shard's store; all subjects if it was never split
- * @param recoveryPointMillis see {@link ArchiveStep}
- * @param pages the shard's whole state; read only if the catalog is behind
- * @param isForgotten whether a subject of the catalog belongs to this shard, and no longer exists
- * @return whether the catalog was behind
- * @throws ArchiveException if the database fails, or the shard's incarnation is not the latest
- */
+  /**
+   * Brings a catalog that is empty or has lost steps, for example in a failover, up to a shard's
+   * archived index. Uses one transaction, so that a second failover cannot keep only some of the
+   * pages. After a recovery, it also replaces the rows of the previous incarnation, whose archivers
+   * are rejected from then on.
+   *
+   * @param range the subjects of the shard's store; all subjects if it was never split
+   * @param recoveryPointMillis see {@link ArchiveStep}
+   * @param pages the shard's whole state; read only if the catalog is behind
+   * @param isForgotten whether a subject of the catalog belongs to this shard, and no longer exists
+   * @return whether the catalog was behind
+   * @throws ArchiveException if the database fails, or the shard's incarnation is not the latest
+   */
   boolean resynchronize(
       int shard,
       HashRange range,
@@ -63,12 +84,14 @@ public interface Catalog extends AutoCloseable {
   @Override
   void close();
 
-  /**  A shard's archiving progress.
- * @param incarnation number of the newest incarnation
- * @param archivedIndex log index of the last entry that is completely archived; -1 if none
- * @param archivedAtMillis the recovery point of that index; 0 if none was recorded
- * @param backlogMessages messages that were not archived at that time
- */
+  /**
+   * A shard's archiving progress.
+   *
+   * @param incarnation number of the newest incarnation
+   * @param archivedIndex log index of the last entry that is completely archived; -1 if none
+   * @param archivedAtMillis the recovery point of that index; 0 if none was recorded
+   * @param backlogMessages messages that were not archived at that time
+   */
   record ArchivedShard(
       int shard,
       long incarnation,
@@ -77,15 +100,19 @@ public interface Catalog extends AutoCloseable {
       long backlogMessages,
       long subjects) {}
 
-  /**  The archived part of a subject.
- * @param lastId the highest ID in use when it was recorded: at least {@code archivedId}
- * @param archivedId every message up to this ID is in the archive, or expired before it was archived
- * @param archivedMessageId the highest ID up to there that belongs to a message; 0 if none. In a step, 0 also means that the step archives no message: the recorded value then stays
- * @param messages how many archived messages are kept
- * @param bytes the size of their frames; an estimate if older messages were removed
- * @param firstId no message before this ID can be read
- * @param createdAtMillis when the subject was created; 0 if it was deleted
- */
+  /**
+   * The archived part of a subject.
+   *
+   * @param lastId the highest ID in use when it was recorded: at least {@code archivedId}
+   * @param archivedId every message up to this ID is in the archive, or expired before it was
+   *     archived
+   * @param archivedMessageId the highest ID up to there that belongs to a message; 0 if none. In a
+   *     step, 0 also means that the step archives no message: the recorded value then stays
+   * @param messages how many archived messages are kept
+   * @param bytes the size of their frames; an estimate if older messages were removed
+   * @param firstId no message before this ID can be read
+   * @param createdAtMillis when the subject was created; 0 if it was deleted
+   */
   record ArchivedSubject(
       Subject subject,
       long lastId,
@@ -98,14 +125,17 @@ public interface Catalog extends AutoCloseable {
       long createdAtMillis,
       SubjectSettings settings) {}
 
-  /**  One step of a shard's archiver: everything in the log after the previous step, up to {@code upToIndex}, is in the archive.
- * @param afterIndex where the previous step ended; -1 if there was none
- * @param forgotten subjects to delete, before the others are written
- * @param subjects those that the step changed, with absolute values
- * @param reserved runs of reserved IDs that are new or were extended
- * @param backlogMessages messages that are not archived yet
- * @param recoveryPointMillis the log time up to which all messages are archived after this step
- */
+  /**
+   * One step of a shard's archiver: everything in the log after the previous step, up to {@code
+   * upToIndex}, is in the archive.
+   *
+   * @param afterIndex where the previous step ended; -1 if there was none
+   * @param forgotten subjects to delete, before the others are written
+   * @param subjects those that the step changed, with absolute values
+   * @param reserved runs of reserved IDs that are new or were extended
+   * @param backlogMessages messages that are not archived yet
+   * @param recoveryPointMillis the log time up to which all messages are archived after this step
+   */
   record ArchiveStep(
       int shard,
       Incarnation incarnation,

@@ -10,16 +10,21 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.retention.Retention;
 
-/**  Everything that one log entry changes in a shard, written atomically. Values are absolute, so that writing the same changes twice is idempotent.
+/**
+ * Everything that one log entry changes in a shard, written atomically. Values are absolute, so
+ * that writing the same changes twice is idempotent.
+ *
  * @param timeMillis log time after the entry
  * @param level feature level after the entry
  * @param messages new messages, in ID assignment order
  * @param reserved reserved runs that are new or were extended
  * @param origins new states of origins, each with only its newest outcome
  * @param forgottenOrigins origins to forget, before {@code origins} are written
- * @param expiredKeys the rows from which expired idempotency keys are removed, before {@code keys} are written
+ * @param expiredKeys the rows from which expired idempotency keys are removed, before {@code keys}
+ *     are written
  * @param backlog IDs that the entry assigned and that must be archived
- * @param archived runs that are archived and leave the backlog; below feature level 3, their messages also leave the store
+ * @param archived runs that are archived and leave the backlog; below feature level 3, their
+ *     messages also leave the store
  * @param clusterMap the cluster map, if the entry replaced it
  * @param split the state of the last split, if the entry changed it
  */
@@ -60,13 +65,18 @@ public record Changes(
 
   public record ReservedRange(Subject subject, long fromId, long toId) {}
 
-  /**  Changes to subject settings and retention.
- * @param removals whether a subject still has unreadable messages that must be removed
- * @param removed the ranges removed from the store; for each subject, it begins where the last removal ended
- * @param aging the ID up to which a subject may have messages that outlive its maximum age; 0 if it has none any more
- * @param forgotten subjects whose rows are deleted; their last states are among the changed states
- * @param policies the retention policies, if the entry changed them or their floors
- */
+  /**
+   * Changes to subject settings and retention.
+   *
+   * @param removals whether a subject still has unreadable messages that must be removed
+   * @param removed the ranges removed from the store; for each subject, it begins where the last
+   *     removal ended
+   * @param aging the ID up to which a subject may have messages that outlive its maximum age; 0 if
+   *     it has none any more
+   * @param forgotten subjects whose rows are deleted; their last states are among the changed
+   *     states
+   * @param policies the retention policies, if the entry changed them or their floors
+   */
   public record Kept(
       Map<Subject, SubjectSettings> settings,
       List<SizeMark> marks,
@@ -88,11 +98,13 @@ public record Changes(
     }
   }
 
-  /**  Changes to the replicated archive metadata.
- * @param evicted ranges that are new, or that replace the range with the same first ID
- * @param removals whether a subject still has unreadable messages in the archive
- * @param removed IDs that were removed from the archive
- */
+  /**
+   * Changes to the replicated archive metadata.
+   *
+   * @param evicted ranges that are new, or that replace the range with the same first ID
+   * @param removals whether a subject still has unreadable messages in the archive
+   * @param removed IDs that were removed from the archive
+   */
   public record Tier(
       Map<Subject, List<EvictedRange>> evicted,
       Map<Subject, Boolean> removals,
@@ -106,16 +118,15 @@ public record Changes(
     }
   }
 
-  /**  The cumulative size of a subject's frames up to an ID, recorded at regular byte intervals.
- */
+  /** The cumulative size of a subject's frames up to an ID, recorded at regular byte intervals. */
   public record SizeMark(Subject subject, long id, long publishedBytes) {
-    /**  The interval between a subject's size marks, and therefore the granularity of byte limits.
- */
+    /**
+     * The interval between a subject's size marks, and therefore the granularity of byte limits.
+     */
     public static final long BYTES = 64 * 1024;
   }
 
-  /**  A range of a subject's IDs, with the number and size of its messages in the store.
- */
+  /** A range of a subject's IDs, with the number and size of its messages in the store. */
   public record RemovedRange(
       Subject subject, long subjectNumber, long fromId, long toId, long messages, long bytes) {}
 

@@ -1,7 +1,6 @@
 package org.raftbroker.storage;
 
-/**  Indicates that the archive has a row for a message, but not its whole frame.
- */
+/** Indicates that the archive has a row for a message, but not its whole frame. */
 public final class DamagedMessageException extends ArchiveException {
   private static final long serialVersionUID = 1L;
 

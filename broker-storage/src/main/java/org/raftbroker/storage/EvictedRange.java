@@ -5,7 +5,11 @@ import java.util.List;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 
-/**  Consecutive IDs of one subject whose messages exist only in the archive. These ranges are the log's record of what the archive must contain, so that a lost row is never mistaken for an expired message.
+/**
+ * Consecutive IDs of one subject whose messages exist only in the archive. These ranges are the
+ * log's record of what the archive must contain, so that a lost row is never mistaken for an
+ * expired message.
+ *
  * @param expiresFromMillis every message of the range must exist until this time
  * @param expiresByMillis all messages have expired by this time; {@link #NEVER} if some never do
  * @param isSkipped whether the messages were lost, and an operator has skipped them
@@ -17,8 +21,10 @@ public record EvictedRange(
   /** Messages share a range if they expire within this fraction of their lifetime. */
   private static final int WINDOWS_PER_LIFETIME = 16;
 
-  /**  Returns the minimal list of ranges that covers the given messages, which must be in ascending ID order.
- */
+  /**
+   * Returns the minimal list of ranges that covers the given messages, which must be in ascending
+   * ID order.
+   */
   public static List<EvictedRange> of(List<StoredMessage> messages) {
     List<EvictedRange> ranges = new ArrayList<>();
     for (StoredMessage message : messages) {
@@ -28,8 +34,11 @@ public record EvictedRange(
     return ranges;
   }
 
-  /**  Returns the time until which the archive must keep a message, or 0 if it never expires. All messages of a range stay until the last one has expired, so a missing message is always a lost message.
- */
+  /**
+   * Returns the time until which the archive must keep a message, or 0 if it never expires. All
+   * messages of a range stay until the last one has expired, so a missing message is always a lost
+   * message.
+   */
   public static long keptUntilMillis(StoredMessage message) {
     return message.expiresAtMillis() == 0 ? 0 : withExactTtl(message).expiresByMillis;
   }
@@ -46,14 +55,12 @@ public record EvictedRange(
     return new EvictedRange(message.id(), message.id(), from, from + window, false);
   }
 
-  /**  Returns a range that may or may not contain messages.
- */
+  /** Returns a range that may or may not contain messages. */
   public static EvictedRange unknown(long fromId, long toId) {
     return new EvictedRange(fromId, toId, 0, NEVER, false);
   }
 
-  /**  Appends this range to a list, merging it with the last range if possible.
- */
+  /** Appends this range to a list, merging it with the last range if possible. */
   public void appendTo(List<EvictedRange> ranges) {
     EvictedRange last = ranges.isEmpty() ? null : ranges.get(ranges.size() - 1);
     if (last != null && last.between(last.toId + 1, toId).equals(this)) {

@@ -11,7 +11,9 @@ import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogDeadLetter;
 
-/**  One log entry's changes to groups. In the maps, empty values are rows to delete.
+/**
+ * One log entry's changes to groups. In the maps, empty values are rows to delete.
+ *
  * @param reasons why the last attempt of an unsettled message failed
  * @param deletedReasons deleted before {@code reasons} are written
  * @param resent in the order in which they must be written
@@ -48,8 +50,10 @@ public record GroupChanges(
 
   public record WorkerKey(long epoch, long session) {}
 
-  /**  Stores a resent dead letter or, if the message is null, deletes the resent dead letters in an ID range.
- */
+  /**
+   * Stores a resent dead letter or, if the message is null, deletes the resent dead letters in an
+   * ID range.
+   */
   public record Resent(CursorKey key, long fromId, long toId, @Nullable StoredMessage message) {}
 
   /**

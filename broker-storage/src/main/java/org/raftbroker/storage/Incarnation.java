@@ -1,8 +1,13 @@
 package org.raftbroker.storage;
 
-/**  One generation of a shard's log. Log indexes of different incarnations cannot be compared, and only the newest incarnation may write to the {@link Catalog}.
- * @param number 0 if not begun, 1 for the first, and after a recovery its time in milliseconds since the Unix epoch. Recoveries by release 1.1 counted from 2
- * @param logId the log's random ID. If two clusters begin the same incarnation at the same time, it distinguishes them, and only one of them succeeds
+/**
+ * One generation of a shard's log. Log indexes of different incarnations cannot be compared, and
+ * only the newest incarnation may write to the {@link Catalog}.
+ *
+ * @param number 0 if not begun, 1 for the first, and after a recovery its time in milliseconds
+ *     since the Unix epoch. Recoveries by release 1.1 counted from 2
+ * @param logId the log's random ID. If two clusters begin the same incarnation at the same time, it
+ *     distinguishes them, and only one of them succeeds
  */
 public record Incarnation(long number, long logId) {
   public static final Incarnation NONE = new Incarnation(0, 0);
@@ -14,8 +19,7 @@ public record Incarnation(long number, long logId) {
     return new Incarnation(timeMillis, timeMillis);
   }
 
-  /**  Returns whether a recovery by release 1.2 or later started this incarnation.
- */
+  /** Returns whether a recovery by release 1.2 or later started this incarnation. */
   public boolean isOfRecovery() {
     return number > MAX_COUNTED;
   }

@@ -2,7 +2,10 @@ package org.raftbroker.storage;
 
 import java.util.Comparator;
 
-/**  A position between two messages in a shard's publish order; the same on every replica. Time comes first, so that a position remains meaningful after the journal has dropped it.
+/**
+ * A position between two messages in a shard's publish order; the same on every replica. Time comes
+ * first, so that a position remains meaningful after the journal has dropped it.
+ *
  * @param timeMillis log time of the entry
  * @param offset how many messages of the entry are before it
  */
@@ -18,14 +21,12 @@ public record JournalPosition(long timeMillis, long logIndex, int offset)
     return new JournalPosition(timeMillis, 0, 0);
   }
 
-  /**  Returns this position advanced by the given number of messages within the same entry.
- */
+  /** Returns this position advanced by the given number of messages within the same entry. */
   public JournalPosition plus(long messages) {
     return new JournalPosition(timeMillis, logIndex, offset + (int) messages);
   }
 
-  /**  Returns the later of two positions.
- */
+  /** Returns the later of two positions. */
   public JournalPosition atLeast(JournalPosition other) {
     return compareTo(other) >= 0 ? this : other;
   }

@@ -3,9 +3,12 @@ package org.raftbroker.storage;
 import java.util.List;
 import org.raftbroker.message.StoredMessage;
 
-/**  The result of one read of a subject.
+/**
+ * The result of one read of a subject.
+ *
  * @param messages in ascending ID order
- * @param completeTo the last ID that the read covers; covered IDs that were not returned have no message
+ * @param completeTo the last ID that the read covers; covered IDs that were not returned have no
+ *     message
  */
 public record MessageRange(List<StoredMessage> messages, long completeTo) {
   public static final MessageRange EMPTY = new MessageRange(List.of(), 0);
@@ -14,16 +17,14 @@ public record MessageRange(List<StoredMessage> messages, long completeTo) {
     messages = List.copyOf(messages);
   }
 
-  /**  Returns a lower bound on the subject's head.
- */
+  /** Returns a lower bound on the subject's head. */
   public long knownHead() {
     return messages.isEmpty()
         ? completeTo
         : Math.max(completeTo, messages.get(messages.size() - 1).id());
   }
 
-  /**  Returns whether the read found nothing although the subject has IDs that the replica lacks.
- */
+  /** Returns whether the read found nothing although the subject has IDs that the replica lacks. */
   public boolean isShortOf(long head) {
     return messages.isEmpty() && completeTo < head;
   }

@@ -4,14 +4,15 @@ import java.util.Collections;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
-/**  A shard's deduplication state for one origin: its progress and its latest outcomes.
+/**
+ * A shard's deduplication state for one origin: its progress and its latest outcomes.
+ *
  * @param lastTimeMillis log time of the last submission
  * @param outcomes of the latest {@link #WINDOW} submissions, by sequence
  */
 public record OriginState(
     long lastSequence, long lastTimeMillis, SortedMap<Long, Outcome> outcomes) {
-  /**  Maximum number of in-flight submissions per origin.
- */
+  /** Maximum number of in-flight submissions per origin. */
   public static final int WINDOW = 8;
 
   public static final OriginState NEW = new OriginState(0, 0, new TreeMap<>());
@@ -23,16 +24,16 @@ public record OriginState(
     outcomes = Collections.unmodifiableSortedMap(outcomes);
   }
 
-  /**  Returns the state after applying the next submission, {@code sequence}, with {@code outcome}.
- */
+  /**
+   * Returns the state after applying the next submission, {@code sequence}, with {@code outcome}.
+   */
   public OriginState applied(long sequence, long timeMillis, Outcome outcome) {
     var latest = new TreeMap<>(outcomes.tailMap(sequence - WINDOW + 1));
     latest.put(sequence, outcome);
     return new OriginState(sequence, timeMillis, latest);
   }
 
-  /**  Returns the number of IDs in the retained outcomes.
- */
+  /** Returns the number of IDs in the retained outcomes. */
   public long ids() {
     return outcomes.values().stream().mapToLong(Outcome::size).sum();
   }

@@ -7,19 +7,19 @@ import java.util.List;
 import java.util.Locale;
 import java.util.OptionalLong;
 
-/**  The result of applying one submission: the IDs assigned to it. Stored with the submission's origin, so that a retry gets the same result.
+/**
+ * The result of applying one submission: the IDs assigned to it. Stored with the submission's
+ * origin, so that a retry gets the same result.
  */
 public final class Outcome {
-  /**  The submission was not next in its origin's sequence; nothing was changed.
- */
+  /** The submission was not next in its origin's sequence; nothing was changed. */
   public static final Outcome OUT_OF_ORDER =
       new Outcome(Kind.OUT_OF_ORDER, new long[0], new int[0]);
 
   /** A split has moved one of the submission's subjects to another shard; nothing was changed. */
   public static final Outcome MOVED = new Outcome(Kind.MOVED, new long[0], new int[0]);
 
-  /**  A command that assigns no IDs was applied.
- */
+  /** A command that assigns no IDs was applied. */
   public static final Outcome NO_IDS = new Outcome(new long[0], new int[0]);
 
   private static final int[] NONE = {};
@@ -34,10 +34,12 @@ public final class Outcome {
   private final long[] ids;
   private final int[] keyReused;
 
-  /** 
- * @param ids one ID per message, or the last reserved ID; owned by this object from now on
- * @param keyReused ascending positions of the messages that were rejected because their idempotency key was used before with different content; the ID at such a position belongs to the key's first message. Owned by this object from now on
- */
+  /**
+   * @param ids one ID per message, or the last reserved ID; owned by this object from now on
+   * @param keyReused ascending positions of the messages that were rejected because their
+   *     idempotency key was used before with different content; the ID at such a position belongs
+   *     to the key's first message. Owned by this object from now on
+   */
   public Outcome(long[] ids, int[] keyReused) {
     this(Kind.APPLIED, ids, keyReused);
   }
@@ -61,26 +63,22 @@ public final class Outcome {
     return ids[position];
   }
 
-  /**  Returns whether a command that assigns no IDs was rejected.
- */
+  /** Returns whether a command that assigns no IDs was rejected. */
   public boolean isRejected(int position) {
     return ids[position] == 0;
   }
 
-  /**  Returns the sentinel that replaces the ID of a message whose expected head did not match.
- */
+  /** Returns the sentinel that replaces the ID of a message whose expected head did not match. */
   public static long unexpected(long head) {
     return -1 - head;
   }
 
-  /**  Returns the actual head if a message was rejected for a head mismatch, or empty otherwise.
- */
+  /** Returns the actual head if a message was rejected for a head mismatch, or empty otherwise. */
   public OptionalLong unexpectedHead(int position) {
     return ids[position] < 0 ? OptionalLong.of(-1 - ids[position]) : OptionalLong.empty();
   }
 
-  /**  Returns whether a message was rejected, because of its key or its expected head.
- */
+  /** Returns whether a message was rejected, because of its key or its expected head. */
   public boolean isRefused(int position) {
     return ids[position] < 0 || isKeyReused(position);
   }
@@ -89,8 +87,7 @@ public final class Outcome {
     return keyReused.length != 0 && Arrays.binarySearch(keyReused, position) >= 0;
   }
 
-  /**  Returns the positions whose key was reused, in ascending order.
- */
+  /** Returns the positions whose key was reused, in ascending order. */
   public List<Integer> keyReused() {
     return Arrays.stream(keyReused).boxed().toList();
   }
@@ -111,8 +108,7 @@ public final class Outcome {
     return new Outcome(Arrays.copyOfRange(ids, from, from + count), reused);
   }
 
-  /**  Concatenates the outcomes of the parts of one publish.
- */
+  /** Concatenates the outcomes of the parts of one publish. */
   public static Outcome joined(List<Outcome> parts) {
     if (parts.size() == 1) {
       return parts.get(0);
@@ -132,9 +128,11 @@ public final class Outcome {
     return new Outcome(ids, reused);
   }
 
-  /**  Returns the outcome of a publish whose messages were divided between two shards.
- * @param isInSecond the positions of the messages that {@code second} covers
- */
+  /**
+   * Returns the outcome of a publish whose messages were divided between two shards.
+   *
+   * @param isInSecond the positions of the messages that {@code second} covers
+   */
   public static Outcome merged(Outcome first, Outcome second, BitSet isInSecond) {
     List<Outcome> single = new ArrayList<>();
     int[] taken = {0, 0};

@@ -9,14 +9,17 @@ import org.raftbroker.retention.Retention;
 import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 
-/**  The current effect of a retention policy on a subject, excluding message and byte limits. The leader uses it to find subjects, and every replica recomputes it when it applies the entry. A concurrent seek or new group therefore loses no messages.
+/**
+ * The current effect of a retention policy on a subject, excluding message and byte limits. The
+ * leader uses it to find subjects, and every replica recomputes it when it applies the entry. A
+ * concurrent seek or new group therefore loses no messages.
+ *
  * @param upToId the messages up to this ID are removed; below the first ID if there are none
  * @param forgets whether the subject's rows are deleted
  */
 public record RetentionPlan(long upToId, boolean forgets) {
 
-  /**  Computes the plan from the arguments only. May access the disk.
- */
+  /** Computes the plan from the arguments only. May access the disk. */
   public static RetentionPlan of(
       KnownSubject known,
       RetentionPolicy policy,
@@ -62,8 +65,10 @@ public record RetentionPlan(long upToId, boolean forgets) {
         false);
   }
 
-  /**  Returns whether some messages of a subject may be older than its policy, and so do not expire by themselves. A subject whose messages all have the same publish time is removed as a whole.
- */
+  /**
+   * Returns whether some messages of a subject may be older than its policy, and so do not expire
+   * by themselves. A subject whose messages all have the same publish time is removed as a whole.
+   */
   public static boolean mayOutliveMaxAge(
       SubjectState state, RetentionPolicy policy, Retention retention) {
     return policy.limits().maxAgeSeconds() > 0
@@ -76,8 +81,10 @@ public record RetentionPlan(long upToId, boolean forgets) {
     return limitSeconds > 0 && millis >= TimeUnit.SECONDS.toMillis(limitSeconds);
   }
 
-  /**  Returns whether a group is stopped at, or has a resent dead letter in, a subject without messages.
- */
+  /**
+   * Returns whether a group is stopped at, or has a resent dead letter in, a subject without
+   * messages.
+   */
   private static boolean isNeeded(Subject subject, SubjectState state, GroupView groups) {
     for (Group group : groups.groupsOf(subject)) {
       Cursor cursor = groups.cursor(group, subject);
@@ -91,8 +98,10 @@ public record RetentionPlan(long upToId, boolean forgets) {
     return false;
   }
 
-  /**  Returns the ID up to which all groups have settled a subject, or its head if no group matches it.
- */
+  /**
+   * Returns the ID up to which all groups have settled a subject, or its head if no group matches
+   * it.
+   */
   public static long settledId(Subject subject, SubjectState state, GroupView groups) {
     long settledId = state.lastId();
     for (Group group : groups.groupsOf(subject)) {

@@ -9,42 +9,37 @@ import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.retention.Retention;
 
-/**  The shard state against which the next entry is applied. Read on the shard's apply thread, between two writes. All results depend only on the entries applied so far, so every replica gets the same results.
+/**
+ * The shard state against which the next entry is applied. Read on the shard's apply thread,
+ * between two writes. All results depend only on the entries applied so far, so every replica gets
+ * the same results.
  */
 public interface ShardView extends GroupView {
-  /**  Returns the highest leader timestamp of all applied entries, or 0 if there are none.
- */
+  /** Returns the highest leader timestamp of all applied entries, or 0 if there are none. */
   long lastTimeMillis();
 
   /** Returns the feature level, which decides the rules for the next entry. */
   int level();
 
-  /**  See {@link ShardReader#evictedRanges}.
- */
+  /** See {@link ShardReader#evictedRanges}. */
   List<EvictedRange> evictedRanges(Subject subject, long fromId, int limit);
 
-  /**  Returns the highest subject number assigned so far.
- */
+  /** Returns the highest subject number assigned so far. */
   long lastSubjectNumber();
 
-  /**  Returns the subject's state, or null if nothing was ever published or reserved on it.
- */
+  /** Returns the subject's state, or null if nothing was ever published or reserved on it. */
   @Nullable SubjectState subject(Subject subject);
 
-  /**  Returns all tracked origins. There are a few per node.
- */
+  /** Returns all tracked origins. There are a few per node. */
   Map<Long, OriginState> origins();
 
-  /**  Returns the state of a key, or null if it is unknown, or has expired at {@code nowMillis}.
- */
+  /** Returns the state of a key, or null if it is unknown, or has expired at {@code nowMillis}. */
   @Nullable KeyState key(Subject subject, String key, long nowMillis);
 
-  /**  Returns messages that have expired at {@code nowMillis}, earliest expiry first.
- */
+  /** Returns messages that have expired at {@code nowMillis}, earliest expiry first. */
   List<ExpiringMessage> expiredMessages(long nowMillis, int limit);
 
-  /**  Returns the rows with keys that have expired at {@code nowMillis}, earliest first.
- */
+  /** Returns the rows with keys that have expired at {@code nowMillis}, earliest first. */
   List<ExpiringKeys> expiredKeys(long nowMillis, int limit);
 
   ArchiveState archive();
@@ -52,12 +47,10 @@ public interface ShardView extends GroupView {
   /** Returns the cluster map, if this shard keeps it. */
   VersionedMap clusterMap();
 
-  /**  Returns the unarchived ranges of the entries up to {@code upToIndex}, in log order.
- */
+  /** Returns the unarchived ranges of the entries up to {@code upToIndex}, in log order. */
   List<BacklogRange> backlog(long upToIndex);
 
-  /**  See {@link ShardReader#backlog}.
- */
+  /** See {@link ShardReader#backlog}. */
   List<BacklogRange> backlog(long afterIndex, long maxMessages, long maxBytes);
 
   SubjectSettings settings(Subject subject);
@@ -69,52 +62,52 @@ public interface ShardView extends GroupView {
   /** Returns subjects by name, including foreign and deleted ones, after {@code afterName}. */
   List<Subject> allSubjects(String afterName, int limit);
 
-  /**  Like {@link ShardReader#deadLetters}, but includes foreign subjects.
- */
+  /** Like {@link ShardReader#deadLetters}, but includes foreign subjects. */
   List<LogDeadLetter> allDeadLetters(Group group, String afterSubject, long afterId, int limit);
 
-  /**  See {@link ShardReader#groups}.
- */
+  /** See {@link ShardReader#groups}. */
   List<Group> groups(String afterName, int limit);
 
-  /**  Returns the groups whose scan for pre-existing work is incomplete, in name order.
- */
+  /** Returns the groups whose scan for pre-existing work is incomplete, in name order. */
   List<Group> searchingGroups();
 
-  /**  See {@link ShardReader#subjects}.
- */
+  /** See {@link ShardReader#subjects}. */
   List<ShardReader.KnownSubject> subjects(String prefix, String afterName, int limit);
 
-  /**  See {@link ShardReader#firstIdAtOrAfter}.
- */
+  /** See {@link ShardReader#firstIdAtOrAfter}. */
   long firstIdAtOrAfter(Subject subject, long timeMillis);
 
-  /**  Returns a subject's first reserved run that ends at or after an ID, or null if there is none.
- */
+  /**
+   * Returns a subject's first reserved run that ends at or after an ID, or null if there is none.
+   */
   Changes.@Nullable ReservedRange nextReservedRun(Subject subject, long fromId);
 
-  /**  Returns how many of a subject's IDs in a range are reserved.
- */
+  /** Returns how many of a subject's IDs in a range are reserved. */
   long reservedIds(Subject subject, long fromId, long toId);
 
-  /**  Returns the last size mark at or after an ID with at most this many bytes, or null if none.
- */
+  /** Returns the last size mark at or after an ID with at most this many bytes, or null if none. */
   Changes.@Nullable SizeMark lastSizeMark(Subject subject, long fromId, long maxPublishedBytes);
 
-  /**  Returns unreadable or evicted messages that are still in the store, by subject, in order of first use. A subject that keeps no message is returned whole, and counts as one message without bytes.
- * @param maxMessages stop after this many messages; the last run then ends before its subject's first ID
- * @param maxBytes stop when the frames add up to this many bytes
- */
+  /**
+   * Returns unreadable or evicted messages that are still in the store, by subject, in order of
+   * first use. A subject that keeps no message is returned whole, and counts as one message without
+   * bytes.
+   *
+   * @param maxMessages stop after this many messages; the last run then ends before its subject's
+   *     first ID
+   * @param maxBytes stop when the frames add up to this many bytes
+   */
   List<Changes.RemovedRange> unreadable(int maxMessages, long maxBytes);
 
-  /**  Returns the ID up to which messages may outlive the subject's maximum age, or 0 if none do.
- */
+  /** Returns the ID up to which messages may outlive the subject's maximum age, or 0 if none do. */
   long agingId(Subject subject);
 
-  /**  A row of the expiry index.
- * @param subject null if the subject was forgotten
- * @param frameBytes 0 if the row represents the {@link EvictedRange} that begins at the ID
- */
+  /**
+   * A row of the expiry index.
+   *
+   * @param subject null if the subject was forgotten
+   * @param frameBytes 0 if the row represents the {@link EvictedRange} that begins at the ID
+   */
   record ExpiringMessage(
       @Nullable Subject subject,
       long subjectNumber,
@@ -126,8 +119,10 @@ public interface ShardView extends GroupView {
     }
   }
 
-  /**  Idempotency keys of a subject with the same prefix, which the store keeps together.
- * @param dueMillis log time at which some of them expire
- */
+  /**
+   * Idempotency keys of a subject with the same prefix, which the store keeps together.
+   *
+   * @param dueMillis log time at which some of them expire
+   */
   record ExpiringKeys(long subjectNumber, String beginning, long dueMillis) {}
 }

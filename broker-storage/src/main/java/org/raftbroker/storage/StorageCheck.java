@@ -9,8 +9,7 @@ import java.util.function.Supplier;
  * @param detail what was found; after a failure also how to correct it
  */
 public record StorageCheck(String name, boolean passed, String detail) {
-  /**  Runs a check that returns its findings, or throws an {@link ArchiveException}.
- */
+  /** Runs a check that returns its findings, or throws an {@link ArchiveException}. */
   public static StorageCheck run(String name, Supplier<String> check) {
     try {
       return new StorageCheck(name, true, check.get());

@@ -1,6 +1,8 @@
 package org.raftbroker.storage;
 
-/**  Indicates a store failure: the disk failed or is full, or a checksum does not match. The shard stops; the files are left untouched.
+/**
+ * Indicates a store failure: the disk failed or is full, or a checksum does not match. The shard
+ * stops; the files are left untouched.
  */
 public final class StoreException extends RuntimeException {
   private static final long serialVersionUID = 1L;

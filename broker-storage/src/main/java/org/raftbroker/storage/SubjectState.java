@@ -9,10 +9,14 @@ import org.raftbroker.group.Cursor;
 import org.raftbroker.message.Subject;
 import org.raftbroker.retention.Retention;
 
-/**  A shard's stored state for one subject.
+/**
+ * A shard's stored state for one subject.
+ *
  * @param number the subject's shard-local number, assigned from 1 in order of first use
- * @param createdAtMillis log time of its creation; 0 if it was deleted: then only its IDs are remembered
- * @param tier null without an archive, and below feature level 3, where a message leaves the store as soon as it is archived
+ * @param createdAtMillis log time of its creation; 0 if it was deleted: then only its IDs are
+ *     remembered
+ * @param tier null without an archive, and below feature level 3, where a message leaves the store
+ *     as soon as it is archived
  */
 public record SubjectState(
     long number,
@@ -26,18 +30,23 @@ public record SubjectState(
   /** A restore by release 1.1 skipped more IDs than this, and recorded no {@link Gap}. */
   private static final long RESTORE_GAP = 1_000_000_000;
 
-  /**  The subject's highest assigned ID.
- * @param messageId the highest ID that was assigned to a message, not reserved; 0 if none
- * @param checksum running CRC-32C up to that message, see {@code MessageResponse.checksum}
- * @param reservedFrom first ID of the reserved run that ends at the head; 0 if the head is a message
- * @param millis the log time at which the last ID was assigned, or a later time; 0 if none was
- */
+  /**
+   * The subject's highest assigned ID.
+   *
+   * @param messageId the highest ID that was assigned to a message, not reserved; 0 if none
+   * @param checksum running CRC-32C up to that message, see {@code MessageResponse.checksum}
+   * @param reservedFrom first ID of the reserved run that ends at the head; 0 if the head is a
+   *     message
+   * @param millis the log time at which the last ID was assigned, or a later time; 0 if none was
+   */
   public record Head(long id, long messageId, int checksum, long reservedFrom, long millis) {
     static final Head NONE = new Head(0, 0, 0, 0, 0);
   }
 
-  /**  The messages in the store, including those awaiting removal. {@code bytes} is their total frame size.
- */
+  /**
+   * The messages in the store, including those awaiting removal. {@code bytes} is their total frame
+   * size.
+   */
   public record Stored(long messages, long bytes) {
     static final Stored NOTHING = new Stored(0, 0);
 
@@ -46,20 +55,26 @@ public record SubjectState(
     }
   }
 
-  /**  Cumulative archive totals, covering every message up to {@code id} (0 if none).
- * @param changedIndex the last log entry with a change that the catalog must store, other than new IDs; 0 if none
- */
+  /**
+   * Cumulative archive totals, covering every message up to {@code id} (0 if none).
+   *
+   * @param changedIndex the last log entry with a change that the catalog must store, other than
+   *     new IDs; 0 if none
+   */
   public record Archived(long id, long messages, long bytes, long changedIndex) {
     static final Archived NOTHING = new Archived(0, 0, 0, 0);
   }
 
-  /**  The messages retained after purges and limits.
- * @param firstId no message before this ID can be read; at least 1
- * @param messages how many IDs starting at the first ID were assigned to messages
- * @param removedId the store has no message up to this ID; without a {@link Tier}, the archive has none either
- * @param publishedBytes the size of all frames that were ever published
- * @param gaps the gaps from {@code firstId} on, in ID order
- */
+  /**
+   * The messages retained after purges and limits.
+   *
+   * @param firstId no message before this ID can be read; at least 1
+   * @param messages how many IDs starting at the first ID were assigned to messages
+   * @param removedId the store has no message up to this ID; without a {@link Tier}, the archive
+   *     has none either
+   * @param publishedBytes the size of all frames that were ever published
+   * @param gaps the gaps from {@code firstId} on, in ID order
+   */
   public record Kept(
       long firstId, long messages, long removedId, long publishedBytes, List<Gap> gaps) {
     static final Kept ALL = new Kept(1, 0, 0, 0);
@@ -127,8 +142,9 @@ public record SubjectState(
         number, createdAtMillis, Head.NONE, Stored.NOTHING, Archived.NOTHING, Kept.ALL);
   }
 
-  /**  Returns this new subject as if its IDs up to a floor had been assigned and removed long ago.
- */
+  /**
+   * Returns this new subject as if its IDs up to a floor had been assigned and removed long ago.
+   */
   public SubjectState above(long idFloor) {
     return idFloor == 0
         ? this
@@ -141,9 +157,11 @@ public record SubjectState(
             new Kept(idFloor + 1, 0, idFloor, 0));
   }
 
-  /**  Returns the state of a subject adopted from the archive, with nothing in the store.
- * @param keptMessages how many of the IDs starting at its first ID were assigned to messages
- */
+  /**
+   * Returns the state of a subject adopted from the archive, with nothing in the store.
+   *
+   * @param keptMessages how many of the IDs starting at its first ID were assigned to messages
+   */
   public static SubjectState adopted(
       long number,
       Catalog.ArchivedSubject known,
@@ -164,9 +182,13 @@ public record SubjectState(
         new Kept(known.firstId(), keptMessages, 0, known.bytes()));
   }
 
-  /**  Returns this state with a {@link Tier}. Rows are converted as they are read, so neither an upgrade nor enabling the archive rewrites all subjects.
- * @param wasEmbedded see {@link ArchiveState#wasEmbedded}. The subject's messages then count as archived immediately, which is safe because eviction verifies each of them
- */
+  /**
+   * Returns this state with a {@link Tier}. Rows are converted as they are read, so neither an
+   * upgrade nor enabling the archive rewrites all subjects.
+   *
+   * @param wasEmbedded see {@link ArchiveState#wasEmbedded}. The subject's messages then count as
+   *     archived immediately, which is safe because eviction verifies each of them
+   */
   public SubjectState tiered(boolean wasEmbedded) {
     if (tier != null) {
       return this;
@@ -204,8 +226,7 @@ public record SubjectState(
     return tier == null ? archived.id : tier.evictedId;
   }
 
-  /**  Returns the ID up to which messages have been removed from the archive.
- */
+  /** Returns the ID up to which messages have been removed from the archive. */
   public long archiveRemovedId() {
     return tier == null ? kept.removedId : tier.removedId;
   }
@@ -229,14 +250,14 @@ public record SubjectState(
     return uncheckedFromId() <= id && id <= uncheckedToId();
   }
 
-  /**  Returns the size of the frames that exist only in the store.
- */
+  /** Returns the size of the frames that exist only in the store. */
   public long unarchivedBytes() {
     return tier == null ? stored.bytes : Math.min(stored.bytes, tier.backlogBytes);
   }
 
-  /**  Returns whether all of the subject's messages have expired, in the store and in the archive.
- */
+  /**
+   * Returns whether all of the subject's messages have expired, in the store and in the archive.
+   */
   public boolean hasExpiredInBothTiers(long nowMillis) {
     return tier != null
         && stored.messages == 0
@@ -244,14 +265,15 @@ public record SubjectState(
             || (!isUnchecked(uncheckedFromId()) && tier.expiresByMillis <= nowMillis));
   }
 
-  /**  Returns whether the retained IDs span a range that a restore skipped.
- */
+  /** Returns whether the retained IDs span a range that a restore skipped. */
   public boolean spansRestore() {
     return head.id - kept.firstId >= RESTORE_GAP;
   }
 
-  /**  Returns how many IDs a cursor has left to settle. Reserved IDs count, because finding them takes reads. Gaps do not count. Across a restore by release 1.1, the result is an estimate.
- */
+  /**
+   * Returns how many IDs a cursor has left to settle. Reserved IDs count, because finding them
+   * takes reads. Gaps do not count. Across a restore by release 1.1, the result is an estimate.
+   */
   public long backlog(Cursor cursor) {
     long ids = cursor.backlog(kept.firstId, head.messageId);
     for (Gap gap : kept.gaps) {
@@ -266,8 +288,7 @@ public record SubjectState(
     return Math.max(1, cursor.unsettled(kept.firstId, head.messageId) - reserved);
   }
 
-  /**  Returns whether the subject has assigned no ID yet, although it may begin above a floor.
- */
+  /** Returns whether the subject has assigned no ID yet, although it may begin above a floor. */
   public boolean isUnused() {
     return head.millis == 0;
   }
@@ -276,8 +297,7 @@ public record SubjectState(
     return createdAtMillis == 0;
   }
 
-  /**  Returns whether the subject is deleted and has no IDs that must be remembered.
- */
+  /** Returns whether the subject is deleted and has no IDs that must be remembered. */
   public boolean isBlank() {
     return isDeleted() && head.id == 0;
   }
@@ -292,16 +312,14 @@ public record SubjectState(
     return archiveRemovedId() < kept.firstId - 1;
   }
 
-  /**  Returns this state, or the state after re-creation if the subject was deleted.
- */
+  /** Returns this state, or the state after re-creation if the subject was deleted. */
   public SubjectState createdAt(long millis) {
     return isDeleted()
         ? new SubjectState(number, millis, head, stored, archived, kept, tier)
         : this;
   }
 
-  /**  Returns the state after a deletion, which keeps only the IDs and the pending removals.
- */
+  /** Returns the state after a deletion, which keeps only the IDs and the pending removals. */
   public SubjectState deleted() {
     return new SubjectState(number, 0, head, stored, archived, kept, tier);
   }
@@ -333,8 +351,10 @@ public record SubjectState(
         tier);
   }
 
-  /**  Returns whether this state was derived from {@code before} solely by one or more calls to {@link #withMessage}.
- */
+  /**
+   * Returns whether this state was derived from {@code before} solely by one or more calls to
+   * {@link #withMessage}.
+   */
   public boolean onlyAppendsTo(SubjectState before) {
     long added = head.id - before.head.id;
     return added > 0
@@ -354,8 +374,7 @@ public record SubjectState(
     return with(stored.with(-messages, -frameBytes), archived);
   }
 
-  /**  Returns the state after {@code run}, the next range in the backlog, was archived.
- */
+  /** Returns the state after {@code run}, the next range in the backlog, was archived. */
   public SubjectState withArchived(BacklogRange run) {
     Archived after =
         new Archived(
@@ -399,8 +418,7 @@ public record SubjectState(
             before.hold));
   }
 
-  /**  Returns this state with a new archived ID, unless that is lower.
- */
+  /** Returns this state with a new archived ID, unless that is lower. */
   public SubjectState withArchivedId(long id) {
     return with(
         stored,
@@ -421,14 +439,12 @@ public record SubjectState(
         && !isArchiveRemovalDue();
   }
 
-  /**  Returns the log time of the subject's creation or of its last ID, whichever is later.
- */
+  /** Returns the log time of the subject's creation or of its last ID, whichever is later. */
   public long activeAtMillis() {
     return Math.max(createdAtMillis, head.millis);
   }
 
-  /**  Returns the state with a new first ID and retained message count.
- */
+  /** Returns the state with a new first ID and retained message count. */
   public SubjectState keptFrom(long firstId, long messages) {
     List<Gap> gaps =
         kept.gaps.isEmpty()
@@ -477,8 +493,7 @@ public record SubjectState(
             hold));
   }
 
-  /**  Returns the state after everything up to an ID was removed; see {@link Kept#removedId}.
- */
+  /** Returns the state after everything up to an ID was removed; see {@link Kept#removedId}. */
   public SubjectState removedUpTo(long id) {
     return with(
         new Kept(

@@ -22,8 +22,7 @@ import org.raftbroker.proto.admin.ApiKey;
 import org.raftbroker.proto.admin.Permission;
 import org.raftbroker.proto.admin.Tenant;
 
-/**  The cluster's keys, permissions and tenants, indexed for per-message checks. Immutable.
- */
+/** The cluster's keys, permissions and tenants, indexed for per-message checks. Immutable. */
 public final class Policy {
   private final AccessPolicy stored;
   private final Map<ByteString, Principal> principalByKeyHash = new HashMap<>();
@@ -66,8 +65,10 @@ public final class Policy {
     return clients.size() == 1 ? clients.get(0) : grantee;
   }
 
-  /**  Adds an implicit tenant for each prefix that appears in a permission but lies outside the declared tenants.
- */
+  /**
+   * Adds an implicit tenant for each prefix that appears in a permission but lies outside the
+   * declared tenants.
+   */
   private Tenants withImplicitTenants() {
     NavigableMap<String, String> names = new TreeMap<>();
     tenantByPrefix.forEach((prefix, tenant) -> names.put(prefix, tenant.getName()));
@@ -95,8 +96,10 @@ public final class Policy {
     }
   }
 
-  /**  Returns whether this version recognizes all fields and values in a policy or policy fragment. An unknown field may be a restriction, so ignoring it could grant too much access.
- */
+  /**
+   * Returns whether this version recognizes all fields and values in a policy or policy fragment.
+   * An unknown field may be a restriction, so ignoring it could grant too much access.
+   */
   public static boolean isUnderstood(Object part) {
     if (part instanceof Message message) {
       return message.getUnknownFields().isEmpty()
@@ -108,8 +111,7 @@ public final class Policy {
     return !(part instanceof List<?> list) || list.stream().allMatch(Policy::isUnderstood);
   }
 
-  /**  Returns a tenant's subject prefixes.
- */
+  /** Returns a tenant's subject prefixes. */
   public static List<String> prefixes(Tenant tenant) {
     return tenant.getSubjectsList().stream()
         .map(pattern -> SubjectPattern.accepted(pattern).prefix())
@@ -120,14 +122,20 @@ public final class Policy {
     return stored;
   }
 
-  /**  Returns the owner of an API key, even if the key has expired, or null if the key is unknown or revoked.
- */
+  /**
+   * Returns the owner of an API key, even if the key has expired, or null if the key is unknown or
+   * revoked.
+   */
   public @Nullable Principal ownerOf(ByteString keyHash) {
     return principalByKeyHash.get(keyHash);
   }
 
-  /**  Returns the name under which a principal gets its share of a node's resources: the name that its permissions were granted to, or the tenant if they all lie within one tenant. Only an administrator can create such names, so obtaining more tokens or certificates does not yield more shares.
- */
+  /**
+   * Returns the name under which a principal gets its share of a node's resources: the name that
+   * its permissions were granted to, or the tenant if they all lie within one tenant. Only an
+   * administrator can create such names, so obtaining more tokens or certificates does not yield
+   * more shares.
+   */
   public String clientOf(Principal who) {
     for (String name : who.names()) {
       String client = clientByName.get(name);
@@ -157,8 +165,10 @@ public final class Policy {
     return false;
   }
 
-  /**  Returns the subjects on which a principal has any permission. The principal may list and describe them.
- */
+  /**
+   * Returns the subjects on which a principal has any permission. The principal may list and
+   * describe them.
+   */
   public List<SubjectPattern> visibleTo(Principal who) {
     return who.isUnrestricted()
         ? List.of(SubjectPattern.ALL)
@@ -168,14 +178,12 @@ public final class Policy {
             .toList();
   }
 
-  /**  Returns the tenant of a subject, or null if it has none.
- */
+  /** Returns the tenant of a subject, or null if it has none. */
   public @Nullable Tenant tenantOf(Subject subject) {
     return tenantByPrefix.get(tenants.prefixOf(subject));
   }
 
-  /**  Returns the declared tenants, and the implicit tenants derived from permissions.
- */
+  /** Returns the declared tenants, and the implicit tenants derived from permissions. */
   public Tenants tenants() {
     return tenants;
   }

@@ -18,15 +18,14 @@ import org.raftbroker.proto.admin.ChangeAccessRequest;
 import org.raftbroker.proto.admin.Permission;
 import org.raftbroker.proto.admin.Tenant;
 
-/**  Computes the policy that results from a change. Free of side effects.
- */
+/** Computes the policy that results from a change. Free of side effects. */
 public final class PolicyChange {
-  /**  The policy is written as a whole, in one log entry. Enough for a few thousand keys.
- */
+  /** The policy is written as a whole, in one log entry. Enough for a few thousand keys. */
   private static final int MAX_BYTES = 512 * 1024;
 
-  /**  Limited because each node keeps the subject names of a tenant with a subject quota in memory.
- */
+  /**
+   * Limited because each node keeps the subject names of a tenant with a subject quota in memory.
+   */
   private static final int MAX_SUBJECTS = 100_000;
 
   private static final int SHA256_BYTES = 32;
@@ -40,9 +39,12 @@ public final class PolicyChange {
     this.policy = before.toBuilder();
   }
 
-  /**  Returns the changed policy.
- * @throws BrokerException {@link Reason#POLICY_INVALID}, {@link Reason#NOT_IN_POLICY}, or a pattern validation error
- */
+  /**
+   * Returns the changed policy.
+   *
+   * @throws BrokerException {@link Reason#POLICY_INVALID}, {@link Reason#NOT_IN_POLICY}, or a
+   *     pattern validation error
+   */
   public static AccessPolicy apply(AccessPolicy before, ChangeAccessRequest change) {
     return new PolicyChange(before).apply(change);
   }

@@ -3,8 +3,11 @@ package org.raftbroker.engine.policy;
 import com.google.protobuf.ByteString;
 import java.util.List;
 
-/**  An authenticated caller.
- * @param names the names that permissions can refer to: the principal's own name, followed by one name per claim
+/**
+ * An authenticated caller.
+ *
+ * @param names the names that permissions can refer to: the principal's own name, followed by one
+ *     name per claim
  * @param expiresAtMillis the credential's expiration time, in milliseconds since the Unix epoch
  * @param keyHash the SHA-256 of the API key; empty for other credential types
  * @param isUnrestricted whether the principal bypasses permission checks
@@ -15,8 +18,7 @@ public record Principal(
   public static final String CERTIFICATE = "cert:";
   public static final String NODE = "node:";
 
-  /**  The principal of every caller in an unsecured cluster.
- */
+  /** The principal of every caller in an unsecured cluster. */
   public static final Principal ANYONE = unrestricted("anyone", Long.MAX_VALUE);
 
   public Principal {

@@ -1,5 +1,4 @@
-/**  The access policy: keys, permissions and tenants as values. No I/O and no clock.
- */
+/** The access policy: keys, permissions and tenants as values. No I/O and no clock. */
 @NullMarked
 package org.raftbroker.engine.policy;
 

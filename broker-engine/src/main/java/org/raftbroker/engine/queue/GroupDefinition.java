@@ -11,7 +11,9 @@ import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.admin.GroupStart;
 
-/**  The defaults and limits of a group. Each method throws {@link Reason#GROUP_INVALID} for invalid client input.
+/**
+ * The defaults and limits of a group. Each method throws {@link Reason#GROUP_INVALID} for invalid
+ * client input.
  */
 public final class GroupDefinition {
   private static final Pattern NAME = Pattern.compile("[A-Za-z0-9._-]{1,64}");
@@ -72,8 +74,7 @@ public final class GroupDefinition {
     return after;
   }
 
-  /**  Returns whether two groups have the same immutable settings.
- */
+  /** Returns whether two groups have the same immutable settings. */
   static boolean isSameQueue(GroupSettings one, GroupSettings other) {
     return one.getSubjectsList().equals(other.getSubjectsList())
         && one.getUnordered() == other.getUnordered()
@@ -96,8 +97,7 @@ public final class GroupDefinition {
     return settings.setUnknownFields(UnknownFieldSet.getDefaultInstance()).build();
   }
 
-  /**  Returns {@link Group#startMillis}. The value is capped at the log time when it is applied.
- */
+  /** Returns {@link Group#startMillis}. The value is capped at the log time when it is applied. */
   static long startMillis(GroupStart start, long nowMillis) {
     return switch (start.getStartCase()) {
       case EARLIEST, START_NOT_SET -> 0;

@@ -5,13 +5,14 @@ import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.proto.log.LogGroupSettings;
 
-/**  Converts between API messages and log messages. They are separate types, so that an API change cannot alter the on-disk format.
+/**
+ * Converts between API messages and log messages. They are separate types, so that an API change
+ * cannot alter the on-disk format.
  */
 final class GroupFormat {
   private GroupFormat() {}
 
-  /**  Converts validated settings, with all fields set, to the log format.
- */
+  /** Converts validated settings, with all fields set, to the log format. */
   static LogGroupSettings toLog(GroupSettings settings) {
     return LogGroupSettings.newBuilder()
         .addAllSubjects(settings.getSubjectsList())

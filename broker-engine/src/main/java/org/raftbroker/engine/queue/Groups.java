@@ -26,7 +26,7 @@ import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import org.raftbroker.engine.queue.dispatch.Refusals;
+import org.raftbroker.engine.queue.dispatch.GroupErrors;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Progress;
 import org.raftbroker.group.Step;
@@ -61,21 +61,22 @@ import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.time.BackgroundTask;
 import org.raftbroker.time.FairLimiter;
 
-/**  Manages the cluster's groups. A change goes to shard 0 first, and is then copied to the other shards. If a node dies in between, the leader of each shard repairs its copy. Thread-safe and non-blocking. Futures fail with a {@link BrokerException}.
+/**
+ * Manages the cluster's groups. A change goes to shard 0 first, and is then copied to the other
+ * shards. If a node dies in between, the leader of each shard repairs its copy. Thread-safe and
+ * non-blocking. Futures fail with a {@link BrokerException}.
  */
 public record Groups(
     Leaders leaders, InstantSource clock, FairLimiter listings, FairLimiter changes) {
 
-  /**  The shard that holds the authoritative group definitions.
- */
+  /** The shard that holds the authoritative group definitions. */
   static final int SHARD = 0;
 
   private static final int MAX_ATTEMPTS = 20;
   private static final int REPAIR_PAGE = 1_000;
   private static final Duration REPAIR_PERIOD = Duration.ofSeconds(5);
 
-  /**  A listing or a dead letter can use megabytes of heap and of bandwidth to the leader.
- */
+  /** A listing or a dead letter can use megabytes of heap and of bandwidth to the leader. */
   private static final int CONCURRENT_LISTINGS = 2;
 
   /**
@@ -93,11 +94,10 @@ public record Groups(
         new FairLimiter(leaders.scheduler(), CONCURRENT_CHANGES, MAX_WAITING_PER_TENANT));
   }
 
-  /**  Returns a group's definition from shard 0, or fails with {@link Reason#GROUP_NOT_FOUND}.
- */
+  /** Returns a group's definition from shard 0, or fails with {@link Reason#GROUP_NOT_FOUND}. */
   public CompletableFuture<Group> get(String name) {
     return find(SHARD, GroupDefinition.name(name))
-        .thenApply(found -> found.orElseThrow(() -> Refusals.groupNotFound(name)));
+        .thenApply(found -> found.orElseThrow(() -> GroupErrors.groupNotFound(name)));
   }
 
   private CompletableFuture<Optional<Group>> find(int shard, String name) {
@@ -106,8 +106,10 @@ public record Groups(
         .thenApply(answer -> groupsIn(answer).findFirst());
   }
 
-  /**  Creates a group with validated settings, unless it already exists with the same subjects and ordering.
- */
+  /**
+   * Creates a group with validated settings, unless it already exists with the same subjects and
+   * ordering.
+   */
   public CompletableFuture<Void> create(
       String name, GroupSettings settings, GroupStart start, Share share) {
     long id = newIdentity();
@@ -159,8 +161,7 @@ public record Groups(
     return change(group, before -> Optional.empty());
   }
 
-  /**  Changes only the group instance for which the caller has checked permissions.
- */
+  /** Changes only the group instance for which the caller has checked permissions. */
   private CompletableFuture<Void> change(Group group, Function<Group, Optional<Group>> change) {
     return changeInTurn(
         group,
@@ -169,7 +170,7 @@ public record Groups(
             change.apply(
                 found
                     .filter(now -> now.id() == group.id())
-                    .orElseThrow(() -> Refusals.groupNotFound(group.name()))));
+                    .orElseThrow(() -> GroupErrors.groupNotFound(group.name()))));
   }
 
   private CompletableFuture<Void> change(
@@ -196,8 +197,10 @@ public record Groups(
             .toArray(CompletableFuture[]::new));
   }
 
-  /**  Copies a group to a shard. Reads the copy before the original, so that it never overwrites a newer copy.
- */
+  /**
+   * Copies a group to a shard. Reads the copy before the original, so that it never overwrites a
+   * newer copy.
+   */
   private CompletableFuture<Void> copy(int shard, String name, int attempts) {
     return find(shard, name)
         .thenCompose(
@@ -211,8 +214,7 @@ public record Groups(
                     : again(attempts, () -> copy(shard, name, attempts - 1)));
   }
 
-  /**  Replaces a group. Returns false if a concurrent change won.
- */
+  /** Replaces a group. Returns false if a concurrent change won. */
   private CompletableFuture<Boolean> replace(
       int shard, String name, Optional<Group> before, Optional<Group> after, Share share) {
     long revision = Group.revisionOf(before.orElse(null));
@@ -242,8 +244,10 @@ public record Groups(
     return leaders.scheduler().random().nextLong(1, Long.MAX_VALUE);
   }
 
-  /**  Starts reconciling a shard's group copies with the originals while this node is the leader. Runs until the scheduler is closed.
- */
+  /**
+   * Starts reconciling a shard's group copies with the originals while this node is the leader.
+   * Runs until the scheduler is closed.
+   */
   public void startRepairs(int shard) {
     if (shard != SHARD) {
       repairLater(leaders.scheduler().tasks().register("group-repair", shard), shard, "");
@@ -270,8 +274,7 @@ public record Groups(
                     repairLater(task, shard, failure == null ? lastName : afterName));
   }
 
-  /**  Repairs one page, and returns the name after which the next page begins.
- */
+  /** Repairs one page, and returns the name after which the next page begins. */
   private CompletableFuture<String> repair(int shard, String afterName) {
     return page(shard, afterName, REPAIR_PAGE)
         .thenCombine(
@@ -309,19 +312,17 @@ public record Groups(
     return answer.getGroupsList().stream().map(state -> Group.of(state.getGroup()));
   }
 
-  /**  Describes a group. If {@code measure} is set, first finds the group's oldest message.
- */
+  /** Describes a group. If {@code measure} is set, first finds the group's oldest message. */
   public CompletableFuture<GroupDescription> describe(String name, boolean measure) {
     return askAll(() -> getRequest(name, measure))
         .thenApply(
             answers ->
                 descriptions(answers).stream()
                     .findFirst()
-                    .orElseThrow(() -> Refusals.groupNotFound(name)));
+                    .orElseThrow(() -> GroupErrors.groupNotFound(name)));
   }
 
-  /**  Describes groups in name order. Concurrent callers are served round-robin.
- */
+  /** Describes groups in name order. Concurrent callers are served round-robin. */
   public CompletableFuture<List<GroupDescription>> list(
       String caller, String afterName, int limit) {
     return listing(
@@ -378,8 +379,7 @@ public record Groups(
     }
   }
 
-  /**  Applies validated settlements, and returns their statuses in the same order.
- */
+  /** Applies validated settlements, and returns their statuses in the same order. */
   public CompletableFuture<List<SettleStatus>> settle(Group group, List<Settlement> settlements) {
     Layout layout = leaders.shards().layout();
     Function<Settlement, Integer> shardOf =
@@ -415,16 +415,14 @@ public record Groups(
                     : settle(group, own));
   }
 
-  /**  Applies an administrative step to one of the group's subjects.
- */
+  /** Applies an administrative step to one of the group's subjects. */
   public CompletableFuture<StepResult> apply(Group group, Step step) {
     return leaders
         .ask(step.subject(), about(group).setStep(CommandCodec.toProto(step)))
         .thenApply(answer -> new StepResult(answer.getApplied(), answer.getResentId()));
   }
 
-  /**  Returns dead letters without their content, sorted by subject (UTF-8 byte order) and ID.
- */
+  /** Returns dead letters without their content, sorted by subject (UTF-8 byte order) and ID. */
   public CompletableFuture<List<DeadLetter>> deadLetters(Group group, SubjectId after, int limit) {
     return mergedPage(
         group,
@@ -434,8 +432,7 @@ public record Groups(
         limit);
   }
 
-  /**  Returns the total size of dead letters in all shards, per subject prefix.
- */
+  /** Returns the total size of dead letters in all shards, per subject prefix. */
   public CompletableFuture<Map<String, Long>> deadLetterBytes(List<String> prefixes) {
     if (prefixes.isEmpty()) {
       return completedFuture(Map.of());
@@ -467,8 +464,7 @@ public record Groups(
         limit);
   }
 
-  /**  Merges the first page of items across all shards, with at most two pages in memory.
- */
+  /** Merges the first page of items across all shards, with at most two pages in memory. */
   private <T> CompletableFuture<List<T>> mergedPage(
       Group group,
       GroupRequest.Builder request,
@@ -500,8 +496,7 @@ public record Groups(
     return group.tenant(leaders.shards().get(SHARD).tenants());
   }
 
-  /**  Queries the shards sequentially, so that memory does not grow with the number of shards.
- */
+  /** Queries the shards sequentially, so that memory does not grow with the number of shards. */
   private CompletableFuture<Void> askInTurn(
       Layout layout, GroupRequest.Builder request, BiConsumer<Integer, GroupResponse> consumer) {
     CompletableFuture<Void> all = completedFuture(null);
@@ -524,8 +519,7 @@ public record Groups(
         .thenComparingLong(id);
   }
 
-  /**  Describes a group's workers in name order, including their leases in all shards.
- */
+  /** Describes a group's workers in name order, including their leases in all shards. */
   public CompletableFuture<List<WorkerDescription>> workers(Group group, int limit) {
     return listing(tenantOf(group), layout -> askAll(() -> about(group).setWorkers(true), layout))
         .thenApply(
@@ -553,8 +547,7 @@ public record Groups(
         .build();
   }
 
-  /**  Returns the positions in a subject of the selected groups that match it, ordered by group.
- */
+  /** Returns the positions in a subject of the selected groups that match it, ordered by group. */
   public CompletableFuture<List<Position>> positions(Subject subject, Predicate<Group> wanted) {
     return listings
         .compose(
@@ -614,8 +607,7 @@ public record Groups(
         .thenApply(done -> answers.stream().map(CompletableFuture::join).toList());
   }
 
-  /**  Returns the number of shards to which each worker is linked.
- */
+  /** Returns the number of shards to which each worker is linked. */
   public int shardCount() {
     return leaders.shards().layout().count();
   }

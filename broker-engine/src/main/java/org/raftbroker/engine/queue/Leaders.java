@@ -7,8 +7,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.engine.queue.dispatch.Dispatchers;
+import org.raftbroker.engine.queue.dispatch.GroupErrors;
 import org.raftbroker.engine.queue.dispatch.Link;
-import org.raftbroker.engine.queue.dispatch.Refusals;
 import org.raftbroker.engine.queue.dispatch.RemoteDispatchers;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Layout;
@@ -22,12 +22,14 @@ import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.time.Scheduler;
 
-/**  Routes requests to the local or remote dispatcher on each shard's leader. Thread-safe and non-blocking.
+/**
+ * Routes requests to the local or remote dispatcher on each shard's leader. Thread-safe and
+ * non-blocking.
  */
 public record Leaders(
     String selfId, Shards shards, Dispatchers own, RemoteDispatchers peers, Scheduler scheduler) {
   /** Longer than an election takes. */
-  private static final Duration PATIENCE = Duration.ofSeconds(5);
+  private static final Duration TIMEOUT = Duration.ofSeconds(5);
 
   private static final Duration RETRY = Duration.ofMillis(50);
 
@@ -39,8 +41,7 @@ public record Leaders(
     return layout.count() == 1 ? 0 : layout.shardOf(Subject.accepted(subject));
   }
 
-  /**  Returns a shard's leader, or null if it is unknown.
- */
+  /** Returns a shard's leader, or null if it is unknown. */
   @Nullable String of(int shard) {
     Shard wanted = shards.get(shard);
     // Without a local replica, only a status request triggers a leader search.
@@ -49,10 +50,9 @@ public record Leaders(
         : wanted.status().leaderId();
   }
 
-  /**  Records that a member may no longer be a shard's leader.
- */
+  /** Records that a member may no longer be a shard's leader. */
   void doubt(int shard, String memberId) {
-    shards.get(shard).doubtLeader(memberId);
+    shards.get(shard).verifyLeader(memberId);
   }
 
   Link attach(String memberId, Attach attach, Consumer<DispatchResponse> frames) {
@@ -61,22 +61,25 @@ public record Leaders(
         : peers.attach(memberId, attach, frames);
   }
 
-  /**  Sends a request to a shard's leader. It is retried during an election, and may therefore take effect twice. Fails with a {@link BrokerException}.
- */
+  /**
+   * Sends a request to a shard's leader. It is retried during an election, and may therefore take
+   * effect twice. Fails with a {@link BrokerException}.
+   */
   public CompletableFuture<GroupResponse> ask(int shard, GroupRequest.Builder request) {
     CompletableFuture<GroupResponse> answer = new CompletableFuture<>();
-    ask(request.setShard(shard).build(), scheduler.nanoTime() + PATIENCE.toNanos(), answer);
+    ask(request.setShard(shard).build(), scheduler.nanoTime() + TIMEOUT.toNanos(), answer);
     return answer;
   }
 
-  /**  Sends a request to a shard's leader, and fails unless the shard's hash range matches the given layout.
- */
+  /**
+   * Sends a request to a shard's leader, and fails unless the shard's hash range matches the given
+   * layout.
+   */
   CompletableFuture<GroupResponse> ask(int shard, Layout layout, GroupRequest.Builder request) {
     return ask(shard, request.setModulus(layout.range(shard).modulus()));
   }
 
-  /**  Sends a request to the leader of a subject's shard, following any concurrent split.
- */
+  /** Sends a request to the leader of a subject's shard, following any concurrent split. */
   CompletableFuture<GroupResponse> ask(Subject subject, GroupRequest.Builder request) {
     Layout layout = shards.layout();
     int shard = layout.shardOf(subject);
@@ -124,7 +127,7 @@ public record Leaders(
   private CompletableFuture<GroupResponse> askOnce(@Nullable String leader, GroupRequest request) {
     if (leader == null) {
       return failedFuture(
-          Refusals.noLeader(
+          GroupErrors.noLeader(
               request.getShard(), "too few of its replicas are up or reachable from this node"));
     }
     return leader.equals(selfId)

@@ -7,7 +7,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.engine.queue.dispatch.Refusals;
+import org.raftbroker.engine.queue.dispatch.GroupErrors;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Layout;
 import org.raftbroker.proto.ConsumeResponse;
@@ -21,40 +21,39 @@ import org.raftbroker.proto.peer.DispatchedBatch;
 import org.raftbroker.proto.peer.SettleStatus;
 import org.raftbroker.time.Scheduler;
 
-/**  Relays one worker's stream on the node that the worker is connected to. It maintains a {@link ShardLink} to each shard leader, which hides shards, elections and splits from the worker. 
- * <p>With multiple shards, the relay holds the worker's slots until a leader reports work. Slots are then lent round-robin, and each slot is returned when its batch ends. An idle shard therefore never holds a slot, and a busy shard cannot monopolize it. 
+/**
+ * Relays one worker's stream on the node that the worker is connected to. It maintains a {@link
+ * ShardLink} to each shard leader, which hides shards, elections and splits from the worker.
+ *
+ * <p>With multiple shards, the relay holds the worker's slots until a leader reports work. Slots
+ * are then lent round-robin, and each slot is returned when its batch ends. An idle shard therefore
+ * never holds a slot, and a busy shard cannot monopolize it.
+ *
  * <p>Confined to the call's event loop.
  */
 public final class Relay {
-  /**  The worker side of the relay. Called on the worker's event loop.
- */
+  /** The worker side of the relay. Called on the worker's event loop. */
   public interface Client {
-    /**  Returns whether the connection has accepted all data sent so far.
- */
+    /** Returns whether the connection has accepted all data sent so far. */
     boolean isReady();
 
-    /**  Sends the batches, each encoded as a {@code Batch}, followed by the rest of the response.
- */
+    /** Sends the batches, each encoded as a {@code Batch}, followed by the rest of the response. */
     void send(List<DispatchedBatch> batches, List<Result> results, ConsumeResponse rest);
 
-    /**  Ends the call. A null reason means that the worker has left.
- */
+    /** Ends the call. A null reason means that the worker has left. */
     void end(@Nullable BrokerException reason);
   }
 
-  /**  The result of a settlement.
- */
+  /** The result of a settlement. */
   public record Result(Lease lease, SettleStatus status) {}
 
   private static final Duration TICK = Duration.ofMillis(250);
 
-  /**  The public API guarantees a status every 2 s.
- */
+  /** The public API guarantees a status every 2 s. */
   private static final int TICKS_PER_STATUS = 4;
 
-  /**  When pending settlements use this much heap, the relay stops reading the worker's requests.
- */
-  private static final int MAX_UNANSWERED_BYTES = 4 << 20;
+  /** When pending settlements use this much heap, the relay stops reading the worker's requests. */
+  private static final int MAX_IN_FLIGHT_BYTES = 4 << 20;
 
   final Leaders leaders;
   final Scheduler loop;
@@ -74,10 +73,12 @@ public final class Relay {
   private boolean leaving;
   private boolean closed;
 
-  /**  Creates the relay without starting it.
- * @param worker a validated worker with a name, a session and its concurrency
- * @param isDurable whether its leases outlive the call, as those of {@code Receive} do
- */
+  /**
+   * Creates the relay without starting it.
+   *
+   * @param worker a validated worker with a name, a session and its concurrency
+   * @param isDurable whether its leases outlive the call, as those of {@code Receive} do
+   */
   public Relay(
       Leaders leaders,
       Scheduler loop,
@@ -106,8 +107,7 @@ public final class Relay {
     return links.size() > 1;
   }
 
-  /**  Splits the links of shards that have been split. The links reconnect on their next check.
- */
+  /** Splits the links of shards that have been split. The links reconnect on their next check. */
   private void followSplits() {
     while (layout.count() < leaders.count()) {
       links.add(links.get(layout.parentOf(layout.count()).number()).split());
@@ -128,13 +128,12 @@ public final class Relay {
 
   /** Returns whether to read the worker's next request. */
   public boolean acceptsMore() {
-    return client.isReady() && unansweredBytes() < MAX_UNANSWERED_BYTES;
+    return client.isReady() && inFlightBytes() < MAX_IN_FLIGHT_BYTES;
   }
 
-  /**  Returns the heap usage of the settlements that are awaiting a leader's response, in bytes.
- */
-  public int unansweredBytes() {
-    return links.stream().mapToInt(ShardLink::unansweredBytes).sum();
+  /** Returns the heap usage of the settlements that are awaiting a leader's response, in bytes. */
+  public int inFlightBytes() {
+    return links.stream().mapToInt(ShardLink::inFlightBytes).sum();
   }
 
   public void drain() {
@@ -144,8 +143,7 @@ public final class Relay {
     }
   }
 
-  /**  Releases the worker's leases, and ends the call once all of its settlements have a result.
- */
+  /** Releases the worker's leases, and ends the call once all of its settlements have a result. */
   public void leave() {
     draining = true;
     leaving = true;
@@ -159,8 +157,7 @@ public final class Relay {
     lend(null);
   }
 
-  /**  Returns the worker state that must be resent on each new link.
- */
+  /** Returns the worker state that must be resent on each new link. */
   DispatchRequest state() {
     return DispatchRequest.newBuilder()
         .setDrain(draining)
@@ -169,14 +166,12 @@ public final class Relay {
         .build();
   }
 
-  /**  Resumes sending once the worker's connection is ready again.
- */
+  /** Resumes sending once the worker's connection is ready again. */
   public void onReady() {
     links.forEach(ShardLink::confirmRead);
   }
 
-  /**  Closes the links. The worker keeps its leases if it reconnects in time.
- */
+  /** Closes the links. The worker keeps its leases if it reconnects in time. */
   public void close() {
     closed = true;
     if (timer != null) {
@@ -196,9 +191,11 @@ public final class Relay {
     }
   }
 
-  /**  Forwards a leader's frame after the link has processed it.
- * @param isBack whether the worker may be waiting for a lease renewal
- */
+  /**
+   * Forwards a leader's frame after the link has processed it.
+   *
+   * @param isBack whether the worker may be waiting for a lease renewal
+   */
   void received(ShardLink link, DispatchResponse frame, List<Result> results, boolean isBack) {
     if (!sentStatus
         || isBack
@@ -224,9 +221,12 @@ public final class Relay {
     }
   }
 
-  /**  Lends all free slots to the next shard that has work, so that their batches share frames.
- * @param asking the requesting link, which gets a response even if no slot is free, so that its leader can try another worker
- */
+  /**
+   * Lends all free slots to the next shard that has work, so that their batches share frames.
+   *
+   * @param asking the requesting link, which gets a response even if no slot is free, so that its
+   *     leader can try another worker
+   */
   void lend(@Nullable ShardLink asking) {
     boolean isIsolated = isolate();
     if (!lends()) {
@@ -251,8 +251,10 @@ public final class Relay {
     return worker.getConcurrency() - stuckHandlers;
   }
 
-  /**  Confirms a leader's isolation request once the worker holds nothing from other shards. Returns whether any leader is requesting isolation.
- */
+  /**
+   * Confirms a leader's isolation request once the worker holds nothing from other shards. Returns
+   * whether any leader is requesting isolation.
+   */
   private boolean isolate() {
     ShardLink asking = null;
     for (ShardLink link : links) {
@@ -275,7 +277,7 @@ public final class Relay {
     // they become unsafe.
     if (links.stream().allMatch(ShardLink::isCutOff)
         || (!isDurable && links.stream().anyMatch(ShardLink::endangersLeases))) {
-      end(Refusals.noLeader(0, "this node reaches none; continue at another node"));
+      end(GroupErrors.noLeader(0, "this node reaches none; continue at another node"));
       return;
     }
     // These shards have long been unreachable from every node that the worker used, but the other
@@ -290,8 +292,7 @@ public final class Relay {
     }
   }
 
-  /**  Starts a response frame that tells the worker how long its leases remain valid.
- */
+  /** Starts a response frame that tells the worker how long its leases remain valid. */
   private ConsumeResponse.Builder response() {
     long heldNanos = Long.MAX_VALUE;
     for (ShardLink link : links) {

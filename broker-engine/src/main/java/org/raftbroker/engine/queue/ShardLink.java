@@ -25,29 +25,27 @@ import org.raftbroker.proto.peer.DispatchResponse;
 import org.raftbroker.proto.peer.DispatchedBatch;
 import org.raftbroker.proto.peer.SettleStatus;
 
-/**  A worker's state for one shard: its batches and its pending settlements. After an election, the link reports the batches to the new leader and resends the settlements. Confined to the relay's event loop.
+/**
+ * A worker's state for one shard: its batches and its pending settlements. After an election, the
+ * link reports the batches to the new leader and resends the settlements. Confined to the relay's
+ * event loop.
  */
 final class ShardLink {
   private static final long PING_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-  /**  The time that a worker needs to fail over to another node while its leases are still valid.
- */
+  /** The time that a worker needs to fail over to another node while its leases are still valid. */
   private static final long MOVE_NANOS = TimeUnit.SECONDS.toNanos(3);
 
-  /**  The leader responds to every ping, so silence indicates a failure.
- */
+  /** The leader responds to every ping, so silence indicates a failure. */
   private static final long SILENCE_NANOS = TimeUnit.SECONDS.toNanos(3);
 
-  /**  This many settlements fit in a frame even with maximum-length subjects and reasons.
- */
+  /** This many settlements fit in a frame even with maximum-length subjects and reasons. */
   private static final int MAX_FRAME_SETTLEMENTS = 2_000;
 
-  /**  Heap usage of a settlement and its lease, excluding their strings.
- */
+  /** Heap usage of a settlement and its lease, excluding their strings. */
   private static final int SETTLEMENT_BYTES = 200;
 
-  /**  The actions that report a handler's result.
- */
+  /** The actions that report a handler's result. */
   private static final Set<Settlement.Action> OUTCOMES =
       Set.of(Settlement.Action.ACK, Settlement.Action.RETRY, Settlement.Action.DEAD_LETTER);
 
@@ -97,8 +95,10 @@ final class ShardLink {
     leasesByToken.computeIfAbsent(lease.getToken(), token -> new ArrayList<>(1)).add(lease);
   }
 
-  /**  Disconnects, and returns a link to the child shard that takes over the state for the child's subjects. To both leaders, this looks like a worker reconnecting after an election.
- */
+  /**
+   * Disconnects, and returns a link to the child shard that takes over the state for the child's
+   * subjects. To both leaders, this looks like a worker reconnecting after an election.
+   */
   ShardLink split() {
     disconnect();
     ShardLink child = new ShardLink(relay, range.child());
@@ -167,8 +167,10 @@ final class ShardLink {
     send(DispatchRequest.newBuilder().setPingNanos(pingedNanos).build());
   }
 
-  /**  Requests the remaining time of each extension again, because extensions exist only in the leader's memory.
- */
+  /**
+   * Requests the remaining time of each extension again, because extensions exist only in the
+   * leader's memory.
+   */
   private void repeatExtensions() {
     for (Extension extension : extensions.values()) {
       long usedMillis = TimeUnit.NANOSECONDS.toMillis(connectedNanos - extension.acceptedNanos);
@@ -194,8 +196,7 @@ final class ShardLink {
     confirmedIsolation = 0;
   }
 
-  /**  Disconnects from a deposed or unresponsive leader, and connects to the current leader.
- */
+  /** Disconnects from a deposed or unresponsive leader, and connects to the current leader. */
   void check() {
     long nowNanos = relay.loop.nanoTime();
     String member = relay.leaders.of(shard);
@@ -255,8 +256,9 @@ final class ShardLink {
     relay.received(this, frame, results, isBack && hasLeases());
   }
 
-  /**  Records a lease renewal from the leader. Returns whether it is the first renewal after a gap.
- */
+  /**
+   * Records a lease renewal from the leader. Returns whether it is the first renewal after a gap.
+   */
   private boolean confirm(long untilNanos) {
     boolean isLater =
         isConfirmed ? untilNanos - heldUntilNanos > 0 : untilNanos - heardNanos > MOVE_NANOS;
@@ -272,8 +274,7 @@ final class ShardLink {
     return isConfirmed;
   }
 
-  /**  Returns how long the worker may still rely on its leases.
- */
+  /** Returns how long the worker may still rely on its leases. */
   long heldNanos() {
     return heldUntilNanos - relay.loop.nanoTime();
   }
@@ -287,14 +288,12 @@ final class ShardLink {
     return false;
   }
 
-  /**  Returns whether the worker holds leases from a leader that this node can no longer reach.
- */
+  /** Returns whether the worker holds leases from a leader that this node can no longer reach. */
   boolean endangersLeases() {
     return isConfirmed && isCutOff() && hasLeases();
   }
 
-  /**  Abandons the worker's batches, and returns their tokens.
- */
+  /** Abandons the worker's batches, and returns their tokens. */
   List<Long> loseAll() {
     List<Long> tokens =
         leasesByToken.entrySet().stream()
@@ -318,8 +317,7 @@ final class ShardLink {
     send(DispatchRequest.newBuilder().setIsolated(isolation).build());
   }
 
-  /**  Returns whether the worker holds no batches from this shard and cannot receive any.
- */
+  /** Returns whether the worker holds no batches from this shard and cannot receive any. */
   boolean isUnused() {
     return lent == 0 && !hasLeases();
   }
@@ -373,15 +371,13 @@ final class ShardLink {
     return leasesByToken.size();
   }
 
-  /**  Returns the number of the worker's slots that this shard holds.
- */
+  /** Returns the number of the worker's slots that this shard holds. */
   int slots() {
     return batches() + lent;
   }
 
-  /**  Returns the heap usage of the pending settlements.
- */
-  int unansweredBytes() {
+  /** Returns the heap usage of the pending settlements. */
+  int inFlightBytes() {
     return SETTLEMENT_BYTES * unanswered.size() + unansweredTextBytes;
   }
 
@@ -398,8 +394,9 @@ final class ShardLink {
     return hasLeft;
   }
 
-  /**  Returns whether no majority has confirmed the shard's leader for longer than an election takes.
- */
+  /**
+   * Returns whether no majority has confirmed the shard's leader for longer than an election takes.
+   */
   boolean isCutOff() {
     return !hasLeft && heldNanos() < MOVE_NANOS;
   }

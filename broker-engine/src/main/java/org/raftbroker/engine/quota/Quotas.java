@@ -22,7 +22,9 @@ import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 
-/**  Enforces tenant quotas on this node. Thread-safe; only {@link #count} blocks. Violations fail with {@link Reason#QUOTA_EXCEEDED}. Subjects without a tenant have no limits.
+/**
+ * Enforces tenant quotas on this node. Thread-safe; only {@link #count} blocks. Violations fail
+ * with {@link Reason#QUOTA_EXCEEDED}. Subjects without a tenant have no limits.
  */
 public final class Quotas {
   private static final int PAGE = 1_000;
@@ -36,8 +38,7 @@ public final class Quotas {
     this.nanos = nanos;
   }
 
-  /**  Checks that the subject's tenant is within its rate limit, without charging it.
- */
+  /** Checks that the subject's tenant is within its rate limit, without charging it. */
   public void requireRate(Subject subject) {
     Tenant tenant = policy.get().tenantOf(subject);
     if (tenant != null) {
@@ -45,8 +46,7 @@ public final class Quotas {
     }
   }
 
-  /**  Charges a request that stores no data. Must be called after {@link #requireRate}.
- */
+  /** Charges a request that stores no data. Must be called after {@link #requireRate}. */
   public void send(Subject subject, MessageLite request) {
     Tenant tenant = policy.get().tenantOf(subject);
     if (tenant != null) {
@@ -54,8 +54,10 @@ public final class Quotas {
     }
   }
 
-  /**  Checks and charges the storage quota for a request that may create its subject. Must be called after {@link #requireRate}.
- */
+  /**
+   * Checks and charges the storage quota for a request that may create its subject. Must be called
+   * after {@link #requireRate}.
+   */
   public void store(Subject subject, MessageLite request) {
     Tenant tenant = policy.get().tenantOf(subject);
     if (tenant != null) {
@@ -65,8 +67,10 @@ public final class Quotas {
     }
   }
 
-  /**  Admits a subscription or worker. A pattern is charged to the tenant that owns all of its subjects. The returned callback must be run exactly once when the stream ends.
- */
+  /**
+   * Admits a subscription or worker. A pattern is charged to the tenant that owns all of its
+   * subjects. The returned callback must be run exactly once when the stream ends.
+   */
   public Runnable subscribe(SubjectPattern subjects) {
     Tenant tenant = policy.get().tenantOf(Subject.accepted(subjects.prefix()));
     if (tenant == null) {
@@ -77,15 +81,15 @@ public final class Quotas {
     return usage::unsubscribe;
   }
 
-  /**  Charges a new dead letter; returns false if the tenant's dead letters have filled its quota.
- */
+  /**
+   * Charges a new dead letter; returns false if the tenant's dead letters have filled its quota.
+   */
   public boolean storeDeadLetter(Subject subject, int bytes) {
     Tenant tenant = policy.get().tenantOf(subject);
     return tenant == null || usage(tenant).storeDeadLetter(tenant, bytes);
   }
 
-  /**  Returns the subject prefixes of the tenants that have a storage quota.
- */
+  /** Returns the subject prefixes of the tenants that have a storage quota. */
   public List<String> limitedPrefixes() {
     return policy.get().stored().getTenantsList().stream()
         .filter(tenant -> tenant.getMaxStoredBytes() > 0)
@@ -97,9 +101,12 @@ public final class Quotas {
     return usageByTenant.computeIfAbsent(tenant.getName(), name -> new Usage(nanos));
   }
 
-  /**  Counts the subjects and bytes of the tenants that have a quota for them; fails if a shard does not respond.
- * @param deadLetterBytes for each of the {@link #limitedPrefixes}
- */
+  /**
+   * Counts the subjects and bytes of the tenants that have a quota for them; fails if a shard does
+   * not respond.
+   *
+   * @param deadLetterBytes for each of the {@link #limitedPrefixes}
+   */
   public void count(Shards shards, Map<String, Long> deadLetterBytes)
       throws InterruptedException, ExecutionException {
     List<Tenant> tenants = policy.get().stored().getTenantsList();
@@ -135,8 +142,7 @@ public final class Quotas {
     }
   }
 
-  /**  Passes each subject with the given prefix to the consumer, and returns their total size.
- */
+  /** Passes each subject with the given prefix to the consumer, and returns their total size. */
   private static long count(Shard shard, HashRange range, String prefix, Consumer<Subject> existing)
       throws InterruptedException, ExecutionException {
     long bytes = 0;

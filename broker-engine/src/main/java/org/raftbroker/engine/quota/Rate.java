@@ -1,6 +1,8 @@
 package org.raftbroker.engine.quota;
 
-/**  A token bucket that holds one second's worth of tokens. It may go into debt, so that a request larger than the bucket can still be admitted. Not thread-safe.
+/**
+ * A token bucket that holds one second's worth of tokens. It may go into debt, so that a request
+ * larger than the bucket can still be admitted. Not thread-safe.
  */
 final class Rate {
   private double used;
@@ -10,8 +12,10 @@ final class Rate {
     this.lastNanos = nowNanos;
   }
 
-  /**  Returns the time until the next request is allowed, or 0 if it is allowed now. A rate of 0 means no limit.
- */
+  /**
+   * Returns the time until the next request is allowed, or 0 if it is allowed now. A rate of 0
+   * means no limit.
+   */
   long waitMillis(long perSecond, long nowNanos) {
     used = perSecond == 0 ? 0 : Math.max(0, used - (nowNanos - lastNanos) / 1e9 * perSecond);
     lastNanos = nowNanos;

@@ -9,15 +9,17 @@ import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.admin.Tenant;
 
-/**  One tenant's resource usage: rates and subscriptions on this node, and bytes and subjects across the cluster. Thread-safe.
+/**
+ * One tenant's resource usage: rates and subscriptions on this node, and bytes and subjects across
+ * the cluster. Thread-safe.
  */
 final class Usage {
-  /**  With shorter retry delays, the retries of a tenant at its limit would slow down other tenants.
- */
+  /**
+   * With shorter retry delays, the retries of a tenant at its limit would slow down other tenants.
+   */
   private static final long MIN_RETRY_MILLIS = 250;
 
-  /**  The retry delay for quotas that only the tenant itself can free.
- */
+  /** The retry delay for quotas that only the tenant itself can free. */
   private static final long FULL_RETRY_MILLIS = 5_000;
 
   private final LongSupplier nanos;
@@ -75,8 +77,10 @@ final class Usage {
     storedBytes += size;
   }
 
-  /**  Charges a dead letter. Stored messages do not count here, because a full queue must be able to drain past a poison message.
- */
+  /**
+   * Charges a dead letter. Stored messages do not count here, because a full queue must be able to
+   * drain past a poison message.
+   */
   synchronized boolean storeDeadLetter(Tenant tenant, int size) {
     if (tenant.getMaxStoredBytes() > 0 && deadLetterBytes >= tenant.getMaxStoredBytes()) {
       return false;
@@ -86,8 +90,7 @@ final class Usage {
     return true;
   }
 
-  /**  Replaces the estimate with the usage counted in the shards. Takes ownership of the set.
- */
+  /** Replaces the estimate with the usage counted in the shards. Takes ownership of the set. */
   synchronized void counted(Set<Subject> existing, long messageBytes, long letterBytes) {
     existing.addAll(newSubjects);
     newSubjects.clear();

@@ -1,5 +1,4 @@
-/**  Tenant usage tracking and quota enforcement.
- */
+/** Tenant usage tracking and quota enforcement. */
 @NullMarked
 package org.raftbroker.engine.quota;
 

@@ -23,7 +23,11 @@ import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.time.BackgroundTask;
 import org.raftbroker.time.Scheduler;
 
-/**  Manages the cluster's retention policies. A change goes to shard 0 first, and is then copied to the other shards. If a node dies in between, the leader of each shard repairs its copy. Thread-safe and non-blocking. Futures fail with a {@link BrokerException}.
+/**
+ * Manages the cluster's retention policies. A change goes to shard 0 first, and is then copied to
+ * the other shards. If a node dies in between, the leader of each shard repairs its copy.
+ * Thread-safe and non-blocking. Futures fail with a {@link BrokerException}.
+ *
  * @param ask sends a request to a shard leader
  */
 public record RetentionPolicies(
@@ -50,8 +54,10 @@ public record RetentionPolicies(
         .thenApply(answer -> Retention.of(answer.getRetention()));
   }
 
-  /**  Sets a validated policy; fails with {@link Reason#RETENTION_INVALID} if there are too many policies.
- */
+  /**
+   * Sets a validated policy; fails with {@link Reason#RETENTION_INVALID} if there are too many
+   * policies.
+   */
   public CompletableFuture<Void> set(RetentionPolicy policy, Share share) {
     return change(
         MAX_ATTEMPTS,
@@ -113,8 +119,10 @@ public record RetentionPolicies(
                                 : change(attempts - 1, change)));
   }
 
-  /**  Writes the policies to a shard. Returns false if the shard already has this version or a later one.
- */
+  /**
+   * Writes the policies to a shard. Returns false if the shard already has this version or a later
+   * one.
+   */
   private CompletableFuture<Boolean> write(int shard, Retention retention) {
     return shards
         .get(shard)
@@ -152,8 +160,10 @@ public record RetentionPolicies(
         .build();
   }
 
-  /**  Starts reconciling a shard's copy with the original while this node is the leader. Runs until the scheduler is closed.
- */
+  /**
+   * Starts reconciling a shard's copy with the original while this node is the leader. Runs until
+   * the scheduler is closed.
+   */
   public void startRepairs(int shard) {
     if (shard != 0) {
       repairLater(scheduler.tasks().register("retention-repair", shard), shard);

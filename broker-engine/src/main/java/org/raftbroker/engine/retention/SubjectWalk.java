@@ -8,11 +8,12 @@ import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 
-/**  Pages through the subjects that match a set of patterns. May also return other subjects with the same prefixes.
+/**
+ * Pages through the subjects that match a set of patterns. May also return other subjects with the
+ * same prefixes.
  */
 final class SubjectWalk {
-  /**  Reading a page takes a few milliseconds.
- */
+  /** Reading a page takes a few milliseconds. */
   static final int PAGE = 1_000;
 
   private final ShardReader reader;
@@ -30,8 +31,7 @@ final class SubjectWalk {
     return !prefixes.isEmpty();
   }
 
-  /**  Reads the next page from disk.
- */
+  /** Reads the next page from disk. */
   List<KnownSubject> next() {
     List<KnownSubject> page = reader.subjects(prefixes.element(), afterName, PAGE);
     if (page.size() < PAGE) {

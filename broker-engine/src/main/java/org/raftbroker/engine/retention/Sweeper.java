@@ -33,7 +33,12 @@ import org.raftbroker.storage.SubjectState;
 import org.raftbroker.time.BackgroundTask;
 import org.raftbroker.time.Scheduler;
 
-/**  Proposes retention sweeps for the subjects of a shard that this node leads. Subjects with settlements are collected for a few seconds, so that one removal covers many messages of a busy subject. A scan of all subjects covered by policies finds the rest. It runs after an election, after a change, and periodically if a policy is time-based. 
+/**
+ * Proposes retention sweeps for the subjects of a shard that this node leads. Subjects with
+ * settlements are collected for a few seconds, so that one removal covers many messages of a busy
+ * subject. A scan of all subjects covered by policies finds the rest. It runs after an election,
+ * after a change, and periodically if a policy is time-based.
+ *
  * <p>Its tasks run sequentially. {@link #onChanged} is called on the apply thread.
  */
 final class Sweeper {
@@ -41,16 +46,16 @@ final class Sweeper {
   private static final Duration PERIOD = Duration.ofSeconds(1);
   private static final long COLLECT_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-  /**  About two megabytes. Subjects that do not fit are found by a scan.
- */
+  /** About two megabytes. Subjects that do not fit are found by a scan. */
   private static final int MAX_COLLECTED = 32_768;
 
-  /**  The pause after scanning a page, as a multiple of the time that the page took.
- */
+  /** The pause after scanning a page, as a multiple of the time that the page took. */
   private static final int PAUSE_FACTOR = 3;
 
-  /**  A subject may be removed or forgotten late by up to its time limit divided by this value, or by an hour.
- */
+  /**
+   * A subject may be removed or forgotten late by up to its time limit divided by this value, or by
+   * an hour.
+   */
   private static final int WALKS_PER_LIMIT = 4;
 
   private static final long MAX_WALK_PAUSE_SECONDS = 3_600;

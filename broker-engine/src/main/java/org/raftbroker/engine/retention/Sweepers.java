@@ -7,16 +7,17 @@ import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.time.Scheduler;
 
-/**  This node's sweepers, one per shard, on one thread. Thread-safe and non-blocking.
- */
+/** This node's sweepers, one per shard, on one thread. Thread-safe and non-blocking. */
 public final class Sweepers implements ApplyListener, AutoCloseable {
   private final Scheduler thread;
   private final ReplicatedShards shards;
   private final List<Sweeper> byShard;
 
-  /**  Creates the sweepers without starting them.
- * @param clock the cluster clock
- */
+  /**
+   * Creates the sweepers without starting them.
+   *
+   * @param clock the cluster clock
+   */
   public Sweepers(ReplicatedShards shards, InstantSource clock, Scheduler scheduler) {
     thread = scheduler.fork("retention", 1);
     this.shards = shards;

@@ -20,7 +20,12 @@ import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.time.Scheduler;
 
-/**  Delivers messages with cursors. A subscription is a position in a subject, not a queue, so a slow reader uses no more memory than a fast one. Subscriptions near the head share a tail of encoded messages. Subscriptions further behind read the store, with the same code that resumes from an ID. 
+/**
+ * Delivers messages with cursors. A subscription is a position in a subject, not a queue, so a slow
+ * reader uses no more memory than a fast one. Subscriptions near the head share a tail of encoded
+ * messages. Subscriptions further behind read the store, with the same code that resumes from an
+ * ID.
+ *
  * <p>Call {@link #start()} to send progress, and {@link #endAll} before {@link #close()}.
  */
 public final class CursorDelivery implements Delivery, AutoCloseable {
@@ -36,8 +41,10 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
   // Set once, before endAll ends the existing subscriptions.
   private volatile @Nullable BrokerException ended;
 
-  /**  Creates the instance without starting any threads. The clock decides which messages have expired.
- */
+  /**
+   * Creates the instance without starting any threads. The clock decides which messages have
+   * expired.
+   */
   public CursorDelivery(
       Shards shards,
       Feeds feeds,
@@ -53,8 +60,7 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
     this.progressInterval = config.progressInterval();
   }
 
-  /**  Starts sending progress frames and checking each subject's message source.
- */
+  /** Starts sending progress frames and checking each subject's message source. */
   public void start() {
     // The client expects a frame in every interval; a fifth of it is reserved for network latency.
     Duration period = progressInterval.multipliedBy(4).dividedBy(5);
@@ -184,8 +190,10 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
     reads.threads.execute(() -> ofShard(shard).forEach(CursorDelivery::feed));
   }
 
-  /**  Records that this node has learned of a split, after which subjects may need a different message source.
- */
+  /**
+   * Records that this node has learned of a split, after which subjects may need a different
+   * message source.
+   */
   public void onSplit() {
     reads.threads.execute(() -> subjects.all().forEach(CursorDelivery::feedAfterSplit));
   }
@@ -213,12 +221,11 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
     return reached;
   }
 
-  /**  Returns the client subscriptions, excluding peer subscriptions.
- */
+  /** Returns the client subscriptions, excluding peer subscriptions. */
   private Stream<Subscription> ofClients() {
     return subjects.all().stream()
         .flatMap(SubscribedSubject::subscriptions)
-        .filter(subscription -> !subscription.isOfANode());
+        .filter(subscription -> !subscription.isPeerSubscription());
   }
 
   @Override
@@ -264,8 +271,7 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
     return tails.bytes();
   }
 
-  /**  Returns the number of message batches that have been read from the store but not yet sent.
- */
+  /** Returns the number of message batches that have been read from the store but not yet sent. */
   int runsInMemory() {
     return reads.runsInMemory();
   }
@@ -286,8 +292,9 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
     }
   }
 
-  /**  Ends the subscriptions of a shard that has no serving replica, because waiting would not help.
- */
+  /**
+   * Ends the subscriptions of a shard that has no serving replica, because waiting would not help.
+   */
   private void endAllOf(Shard shard, String problem) {
     var reason =
         new BrokerException(
@@ -299,8 +306,11 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
     ofShard(shard.number()).forEach(subscribed -> subscribed.endAll(reason));
   }
 
-  /**  Checks whether each subject's messages come from the right node, and whether the nodes that follow it through this node know its head. {@link #onReplicaChanged} reports when a replica starts or stops serving, but a subscription that starts at the same moment could miss that.
- */
+  /**
+   * Checks whether each subject's messages come from the right node, and whether the nodes that
+   * follow it through this node know its head. {@link #onReplicaChanged} reports when a replica
+   * starts or stops serving, but a subscription that starts at the same moment could miss that.
+   */
   private void checkSources() {
     for (SubscribedSubject subscribed : subjects.all()) {
       feed(subscribed);

@@ -6,34 +6,44 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ApplyListener;
 
-/**  All subscriptions of this node. Thread-safe and non-blocking.
- */
+/** All subscriptions of this node. Thread-safe and non-blocking. */
 public interface Delivery extends ApplyListener {
-  /**  Starts a subscription. The future completes on the outbound's executor when the subscription is established: every message published after that is delivered, and nothing is sent before. It fails with a {@link BrokerException} if the start position cannot be determined.
- * @param progress whether to send progress frames, too: at least every 10 s, in order with the messages
- */
+  /**
+   * Starts a subscription. The future completes on the outbound's executor when the subscription is
+   * established: every message published after that is delivered, and nothing is sent before. It
+   * fails with a {@link BrokerException} if the start position cannot be determined.
+   *
+   * @param progress whether to send progress frames, too: at least every 10 s, in order with the
+   *     messages
+   */
   CompletableFuture<Subscription> subscribe(
       Subject subject, Start start, boolean progress, Outbound outbound);
 
-  /**  Starts a subscription for another node that has subscribers but no serving replica. It works like {@link #subscribe} with progress, but delivers stored messages only, and ends when this node's own replica stops serving.
- * @param fromId the first ID to deliver, at least 1
- */
+  /**
+   * Starts a subscription for another node that has subscribers but no serving replica. It works
+   * like {@link #subscribe} with progress, but delivers stored messages only, and ends when this
+   * node's own replica stops serving.
+   *
+   * @param fromId the first ID to deliver, at least 1
+   */
   CompletableFuture<Subscription> follow(Subject subject, long fromId, Outbound outbound);
 
-  /**  Hands an encoded {@code MessageResponse} with ID 0 to this node's current subscriptions of a subject, and returns how many received it. A subscription that is not ready misses it.
- */
+  /**
+   * Hands an encoded {@code MessageResponse} with ID 0 to this node's current subscriptions of a
+   * subject, and returns how many received it. A subscription that is not ready misses it.
+   */
   int broadcast(Subject subject, byte[] frame);
 
   int subscriptions();
 
-  /**  Returns the lag. Visits every subscription: fine for metrics, too slow to call per message.
- */
+  /** Returns the lag. Visits every subscription: fine for metrics, too slow to call per message. */
   Lag lag();
 
   /** Returns the clients' subscriptions with the largest lag first. As slow as {@link #lag}. */
   List<SubscriptionStatus> furthestBehind(int limit);
 
-  /**  Ends all current subscriptions with {@code reason}, and ends future subscriptions immediately.
- */
+  /**
+   * Ends all current subscriptions with {@code reason}, and ends future subscriptions immediately.
+   */
   void endAll(BrokerException reason);
 }

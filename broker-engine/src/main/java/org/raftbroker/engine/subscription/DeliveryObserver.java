@@ -2,7 +2,6 @@ package org.raftbroker.engine.subscription;
 
 /** Observes deliveries for metrics. Called on outbound executors; must not block. */
 public interface DeliveryObserver {
-  /**  Called when a batch of messages has been handed to a subscription's transport.
- */
+  /** Called when a batch of messages has been handed to a subscription's transport. */
   void onDelivered(int messages, long frameBytes);
 }

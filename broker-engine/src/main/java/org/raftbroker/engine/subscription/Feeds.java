@@ -4,11 +4,16 @@ import java.util.List;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 
-/**  Streams subjects from remote replicas, for a node that has subscriptions but no serving replica of the shard. Thread-safe and non-blocking.
+/**
+ * Streams subjects from remote replicas, for a node that has subscriptions but no serving replica
+ * of the shard. Thread-safe and non-blocking.
  */
 public interface Feeds {
-  /**  Delivers every message of a subject from {@code fromId} on to {@code follower}, once and in ID order, until it is stopped. It never gives up: if a replica fails, it resumes at another replica from the next ID.
- */
+  /**
+   * Delivers every message of a subject from {@code fromId} on to {@code follower}, once and in ID
+   * order, until it is stopped. It never gives up: if a replica fails, it resumes at another
+   * replica from the next ID.
+   */
   Feed follow(int shard, Subject subject, long fromId, Receiver follower);
 
   /** A subject that is being followed. */
@@ -19,12 +24,10 @@ public interface Feeds {
 
   /** Receives the messages. Called on event loops, by one thread at a time; must not block. */
   interface Receiver {
-    /**  Receives a non-empty list of new messages in ascending ID order.
- */
+    /** Receives a non-empty list of new messages in ascending ID order. */
     void onMessages(List<StoredMessage> messages);
 
-    /**  Reports that everything up to this ID has been delivered.
- */
+    /** Reports that everything up to this ID has been delivered. */
     void onHead(long head);
   }
 }

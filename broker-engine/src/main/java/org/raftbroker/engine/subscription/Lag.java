@@ -1,5 +1,4 @@
 package org.raftbroker.engine.subscription;
 
-/**  The maximum and total lag of subscriptions behind their subjects' heads, in IDs.
- */
+/** The maximum and total lag of subscriptions behind their subjects' heads, in IDs. */
 public record Lag(long max, long total) {}

@@ -9,11 +9,16 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
 import org.raftbroker.message.BrokerException;
 
-/**  The subscriptions of one subject on one event loop. They are woken together, because a hand-off to another thread costs more than sending a message: a hundred subscriptions need one hand-off, and none if one is already pending. Thread-safe, unless stated otherwise.
+/**
+ * The subscriptions of one subject on one event loop. They are woken together, because a hand-off
+ * to another thread costs more than sending a message: a hundred subscriptions need one hand-off,
+ * and none if one is already pending. Thread-safe, unless stated otherwise.
  */
 final class LoopSubscriptions {
-  /**  Maximum size of broadcasts queued for the event loop. Further broadcasts are dropped for its clients.
- */
+  /**
+   * Maximum size of broadcasts queued for the event loop. Further broadcasts are dropped for its
+   * clients.
+   */
   private static final long MAX_WAITING_BROADCAST_BYTES = 4 << 20;
 
   private final Executor loop;
@@ -50,15 +55,17 @@ final class LoopSubscriptions {
     onLoop(() -> progress(false));
   }
 
-  /**  Sends the head to the peers that follow the subject. Needed when the head moves without a new message.
- */
+  /**
+   * Sends the head to the peers that follow the subject. Needed when the head moves without a new
+   * message.
+   */
   void tellNodes() {
     onLoop(() -> progress(true));
   }
 
   private void progress(boolean nodes) {
     for (Subscription subscription : subscriptions) {
-      if (subscription.isOfANode() == nodes) {
+      if (subscription.isPeerSubscription() == nodes) {
         subscription.progress();
       }
     }
@@ -68,7 +75,7 @@ final class LoopSubscriptions {
   int broadcast(byte[] frame) {
     int ready = 0;
     for (Subscription subscription : subscriptions) {
-      if (!subscription.isOfANode() && !subscription.isStalled()) {
+      if (!subscription.isPeerSubscription() && !subscription.isStalled()) {
         ready++;
       }
     }

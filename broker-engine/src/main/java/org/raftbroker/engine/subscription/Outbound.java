@@ -12,8 +12,7 @@ public interface Outbound {
   /** Returns the only thread that may use the transport. It runs tasks in order. */
   Executor executor();
 
-  /**  Returns the client's address in human-readable form. Thread-safe.
- */
+  /** Returns the client's address in human-readable form. Thread-safe. */
   String client();
 
   /** Returns whether the transport accepts more without buffering beyond its own small limit. */
@@ -28,8 +27,10 @@ public interface Outbound {
   /** Sends one stored message. Its frame is shared and must not be changed. */
   void send(StoredMessage message);
 
-  /**  Sends an encoded {@code MessageResponse} with ID 0: an ephemeral message, or a pattern's progress.
- */
+  /**
+   * Sends an encoded {@code MessageResponse} with ID 0: an ephemeral message, or a pattern's
+   * progress.
+   */
   void sendBroadcast(byte[] frame);
 
   /** Sends a progress frame: everything up to {@code headId} has been sent. */
@@ -40,8 +41,9 @@ public interface Outbound {
     sendBroadcast(frame);
   }
 
-  /**  Flushes the data that was buffered to fill a larger frame. Called after a batch of messages.
- */
+  /**
+   * Flushes the data that was buffered to fill a larger frame. Called after a batch of messages.
+   */
   void flush();
 
   /** Ends the stream with an error. Nothing is sent afterwards. */

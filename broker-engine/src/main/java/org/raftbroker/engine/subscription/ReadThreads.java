@@ -4,13 +4,18 @@ import java.util.concurrent.RejectedExecutionException;
 import org.raftbroker.time.FairQueue;
 import org.raftbroker.time.Scheduler;
 
-/**  The threads that read stores for subscriptions, so that no event loop and no apply thread waits for a disk. Thread-safe and non-blocking. 
- * <p>They limit the number of message batches that have been read but not sent, across all subscriptions: a read starts when one of the {@link Permits} is free. Reads that wait for the archive or for another node have their own permits, so they cannot delay reads of the local store.
+/**
+ * The threads that read stores for subscriptions, so that no event loop and no apply thread waits
+ * for a disk. Thread-safe and non-blocking.
+ *
+ * <p>They limit the number of message batches that have been read but not sent, across all
+ * subscriptions: a read starts when one of the {@link Permits} is free. Reads that wait for the
+ * archive or for another node have their own permits, so they cannot delay reads of the local
+ * store.
  */
 final class ReadThreads implements AutoCloseable {
-  /**  More than one, so that a thread can read the next batch while an event loop sends.
- */
-  static final int RUNS_A_THREAD = 4;
+  /** More than one, so that a thread can read the next batch while an event loop sends. */
+  static final int RUNS_PER_THREAD = 4;
 
   /** For tasks that read no messages. */
   final Scheduler threads;
@@ -23,16 +28,15 @@ final class ReadThreads implements AutoCloseable {
 
   ReadThreads(Scheduler scheduler, int threadCount) {
     threads = scheduler.fork("delivery-read", threadCount);
-    here = new Permits(threadCount * RUNS_A_THREAD);
-    elsewhere = new Permits(threadCount * RUNS_A_THREAD);
+    here = new Permits(threadCount * RUNS_PER_THREAD);
+    elsewhere = new Permits(threadCount * RUNS_PER_THREAD);
   }
 
   int runsInMemory() {
     return here.taken() + elsewhere.taken();
   }
 
-  /**  Stops the threads. Reads that are waiting for a permit are dropped.
- */
+  /** Stops the threads. Reads that are waiting for a permit are dropped. */
   @Override
   public void close() {
     here.close();
@@ -40,8 +44,11 @@ final class ReadThreads implements AutoCloseable {
     threads.close();
   }
 
-  /**  Permits for a fixed number of message batches in memory. While a subscription waits for a permit, it holds only its cursor. It waits for one permit at a time, so the queue is never longer than the number of subscriptions. Tenants are served round-robin.
- */
+  /**
+   * Permits for a fixed number of message batches in memory. While a subscription waits for a
+   * permit, it holds only its cursor. It waits for one permit at a time, so the queue is never
+   * longer than the number of subscriptions. Tenants are served round-robin.
+   */
   final class Permits {
     private final int count;
 
@@ -71,8 +78,7 @@ final class ReadThreads implements AutoCloseable {
       free--;
     }
 
-    /**  Releases the permit after the batch has been sent or dropped.
- */
+    /** Releases the permit after the batch has been sent or dropped. */
     synchronized void leave() {
       Runnable next = waiting.poll();
       if (next == null || closed) {

@@ -6,8 +6,14 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 
-/**  A cache of the newest messages of one subject, shared by all its subscriptions. It has no gaps, which is verified through each message's previous ID. The shard's apply thread adds messages. Any apply thread may remove the oldest ones when the node's memory for tails is full. Reads are lock-free. 
- * <p>A message that alone exceeds the limit is not kept, and neither is anything before it. Subscriptions then read the store.
+/**
+ * A cache of the newest messages of one subject, shared by all its subscriptions. It has no gaps,
+ * which is verified through each message's previous ID. The shard's apply thread adds messages. Any
+ * apply thread may remove the oldest ones when the node's memory for tails is full. Reads are
+ * lock-free.
+ *
+ * <p>A message that alone exceeds the limit is not kept, and neither is anything before it.
+ * Subscriptions then read the store.
  */
 final class SubjectTail {
   private static final TailChunk[] EMPTY = {};
@@ -28,9 +34,13 @@ final class SubjectTail {
     this.memory = memory;
   }
 
-  /**  Adds messages of this subject. Duplicates are ignored, because a replica that is being rebuilt replays its log. If a message is missing before one of the new ones, all older messages are dropped, so that no reader skips the gap.
- * @param messages in ascending ID order
- */
+  /**
+   * Adds messages of this subject. Duplicates are ignored, because a replica that is being rebuilt
+   * replays its log. If a message is missing before one of the new ones, all older messages are
+   * dropped, so that no reader skips the gap.
+   *
+   * @param messages in ascending ID order
+   */
   void append(List<StoredMessage> messages) {
     synchronized (memory) {
       if (closed) {
@@ -70,8 +80,7 @@ final class SubjectTail {
     }
   }
 
-  /**  Removes the oldest chunk. The caller must hold the monitor of {@code memory}.
- */
+  /** Removes the oldest chunk. The caller must hold the monitor of {@code memory}. */
   void dropOldest() {
     TailChunk[] now = chunks;
     chunks = now.length == 1 ? EMPTY : Arrays.copyOfRange(now, 1, now.length);
@@ -88,8 +97,7 @@ final class SubjectTail {
     }
   }
 
-  /**  Removes all messages and stops caching new messages.
- */
+  /** Removes all messages and stops caching new messages. */
   void close() {
     synchronized (memory) {
       closed = true;
@@ -97,9 +105,12 @@ final class SubjectTail {
     }
   }
 
-  /**  Returns the first message whose ID is at least {@code id}.
- * @return null if this tail cannot tell, because it starts after {@code id} or ends before it. The store then has the message, unless {@code id} is above the head
- */
+  /**
+   * Returns the first message whose ID is at least {@code id}.
+   *
+   * @return null if this tail cannot tell, because it starts after {@code id} or ends before it.
+   *     The store then has the message, unless {@code id} is above the head
+   */
   @Nullable StoredMessage firstAtOrAfter(long id) {
     TailChunk[] now = chunks;
     if (now.length == 0 || id < now[0].firstId) {

@@ -25,7 +25,9 @@ import org.raftbroker.storage.StoreException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  A subject with subscriptions on this node: its tail and the source that fills it, its last known head, and the subscriptions by event loop. Thread-safe, unless stated otherwise.
+/**
+ * A subject with subscriptions on this node: its tail and the source that fills it, its last known
+ * head, and the subscriptions by event loop. Thread-safe, unless stated otherwise.
  */
 final class SubscribedSubject implements Feeds.Receiver {
   private static final Logger log = LoggerFactory.getLogger(SubscribedSubject.class);
@@ -64,8 +66,10 @@ final class SubscribedSubject implements Feeds.Receiver {
     return shards.of(subject);
   }
 
-  /**  Returns the highest known ID: at least the ID of each message that the tail received or a read returned. A message up to the head that is not in the tail is in the store.
- */
+  /**
+   * Returns the highest known ID: at least the ID of each message that the tail received or a read
+   * returned. A message up to the head that is not in the tail is in the store.
+   */
   long head() {
     return head.get();
   }
@@ -78,18 +82,19 @@ final class SubscribedSubject implements Feeds.Receiver {
     return subscriptions().anyMatch(Subscription::wantsProgress);
   }
 
-  /**  Returns whether other nodes follow the subject through this node.
- */
+  /** Returns whether other nodes follow the subject through this node. */
   boolean isFollowed() {
-    return subscriptions().anyMatch(Subscription::isOfANode);
+    return subscriptions().anyMatch(Subscription::isPeerSubscription);
   }
 
   Stream<Subscription> subscriptions() {
     return loops.values().stream().flatMap(loop -> loop.all().stream());
   }
 
-  /**  Adds new messages without waking the subscriptions. Returns whether this is the first call since the last {@link #wake()}. Must be called on the shard's apply thread.
- */
+  /**
+   * Adds new messages without waking the subscriptions. Returns whether this is the first call
+   * since the last {@link #wake()}. Must be called on the shard's apply thread.
+   */
   boolean append(List<StoredMessage> messages) {
     tail.append(messages);
     // Raise the head after updating the tail, so that every thread that sees this head finds the
@@ -100,8 +105,9 @@ final class SubscribedSubject implements Feeds.Receiver {
     return first;
   }
 
-  /**  Makes every subscription check for new messages. Must be called on the shard's apply thread.
- */
+  /**
+   * Makes every subscription check for new messages. Must be called on the shard's apply thread.
+   */
   void wake() {
     touched = false;
     wakeAll();
@@ -111,8 +117,10 @@ final class SubscribedSubject implements Feeds.Receiver {
     loops.values().forEach(LoopSubscriptions::wake);
   }
 
-  /**  Follows the subject on another node while this node has no serving replica. It starts after the head, because older messages are in the tail or can be read. Never blocks.
- */
+  /**
+   * Follows the subject on another node while this node has no serving replica. It starts after the
+   * head, because older messages are in the tail or can be read. Never blocks.
+   */
   void followElsewhere() {
     synchronized (this) {
       Shard shard = shard();
@@ -128,8 +136,11 @@ final class SubscribedSubject implements Feeds.Receiver {
     }
   }
 
-  /**  Selects the source of messages: this node's replica while it is serving, otherwise another node. Locally applied messages always reach the tail, so both sources may deliver the same messages for a moment; the tail ignores duplicates. May read from disk.
- */
+  /**
+   * Selects the source of messages: this node's replica while it is serving, otherwise another
+   * node. Locally applied messages always reach the tail, so both sources may deliver the same
+   * messages for a moment; the tail ignores duplicates. May read from disk.
+   */
   void feed() {
     if (!shard().servesHere()) {
       followElsewhere();
@@ -188,9 +199,13 @@ final class SubscribedSubject implements Feeds.Receiver {
     raiseHead(shard().headHere(subject));
   }
 
-  /**  Reads messages for a subscription. May read from disk before it returns.
- * @return fails with a {@link BrokerException} if no replica reaches this subject's head, because the shard has lost its store and is being rebuilt; waiting would mean retrying the read indefinitely. Also fails if the archive has the messages and does not respond
- */
+  /**
+   * Reads messages for a subscription. May read from disk before it returns.
+   *
+   * @return fails with a {@link BrokerException} if no replica reaches this subject's head, because
+   *     the shard has lost its store and is being rebuilt; waiting would mean retrying the read
+   *     indefinitely. Also fails if the archive has the messages and does not respond
+   */
   CompletableFuture<MessageRange> read(long fromId, int maxBytes) {
     long known = head();
     return shard()
@@ -275,7 +290,7 @@ final class SubscribedSubject implements Feeds.Receiver {
 
   /** Ends the subscriptions of other nodes, because this node has no serving replica any more. */
   void endFollowed(BrokerException reason) {
-    end(reason, Subscription::isOfANode);
+    end(reason, Subscription::isPeerSubscription);
   }
 
   private void end(BrokerException reason, Predicate<Subscription> which) {

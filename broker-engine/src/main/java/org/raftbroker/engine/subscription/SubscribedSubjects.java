@@ -7,7 +7,9 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.Shards;
 
-/**  The subjects that have subscriptions on this node. A subject is added with its first subscription and removed with its last. Thread-safe.
+/**
+ * The subjects that have subscriptions on this node. A subject is added with its first subscription
+ * and removed with its last. Thread-safe.
  */
 final class SubscribedSubjects {
   private final Shards shards;

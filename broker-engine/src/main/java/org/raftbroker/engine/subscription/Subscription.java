@@ -11,20 +11,29 @@ import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.storage.MessageRange;
 
-/**  One client's stream as a cursor: the subject and the next ID. It has no queue. While the transport is ready, it sends the next message, from the subject's tail or, if the cursor is further behind, from the store. While the transport is not ready, it holds no messages. 
- * <p>After a store read, it sends as many messages as the transport accepts, drops the rest and reads them again when the transport is ready. The next read is only as large as what was accepted. Reads grow again while the transport would accept more. 
- * <p>It sends progress only after it has sent everything up to the head: when it first catches up, and after each call of {@link #progress}. A subscription that is behind sends none: its messages already show that the stream is alive. A progress frame thus always means what the public API says: no more messages will come up to the reported head. 
+/**
+ * One client's stream as a cursor: the subject and the next ID. It has no queue. While the
+ * transport is ready, it sends the next message, from the subject's tail or, if the cursor is
+ * further behind, from the store. While the transport is not ready, it holds no messages.
+ *
+ * <p>After a store read, it sends as many messages as the transport accepts, drops the rest and
+ * reads them again when the transport is ready. The next read is only as large as what was
+ * accepted. Reads grow again while the transport would accept more.
+ *
+ * <p>It sends progress only after it has sent everything up to the head: when it first catches up,
+ * and after each call of {@link #progress}. A subscription that is behind sends none: its messages
+ * already show that the stream is alive. A progress frame thus always means what the public API
+ * says: no more messages will come up to the reported head.
+ *
  * <p>All methods run on its executor, unless stated otherwise.
  */
 public final class Subscription {
-  /**  After this many messages, the subscription yields to other event loop tasks.
- */
+  /** After this many messages, the subscription yields to other event loop tasks. */
   private static final int RUN_MESSAGES = 256;
 
   private static final long RUN_BYTES = 256 * 1024;
 
-  /**  Half of the amount that gRPC's transport buffers before it stops being ready.
- */
+  /** Half of the amount that gRPC's transport buffers before it stops being ready. */
   private static final int FIRST_READ_BYTES = 16 * 1024;
 
   private static final int MIN_READ_BYTES = 4 * 1024;
@@ -77,8 +86,7 @@ public final class Subscription {
     this.readBytes = Math.min(FIRST_READ_BYTES, context.maxReadBytes());
   }
 
-  /**  Resumes sending once the transport is ready again.
- */
+  /** Resumes sending once the transport is ready again. */
   public void onReady() {
     stalled = false;
     drain();
@@ -147,7 +155,7 @@ public final class Subscription {
 
   /** Sends an ephemeral message, unless the transport is not ready. */
   void broadcast(byte[] frame) {
-    if (!isOfANode() && isReady()) {
+    if (!isPeerSubscription() && isReady()) {
       outbound.sendBroadcast(frame);
       outbound.flush();
     }
@@ -159,8 +167,10 @@ public final class Subscription {
     }
   }
 
-  /**  Cancels the subscription without notifying the client; returns false if it had already ended. Thread-safe.
- */
+  /**
+   * Cancels the subscription without notifying the client; returns false if it had already ended.
+   * Thread-safe.
+   */
   public boolean cancel() {
     if (!closed.compareAndSet(false, true)) {
       return false;
@@ -174,24 +184,21 @@ public final class Subscription {
   }
 
   /** Returns whether another node receives the messages, for its own subscribers. */
-  boolean isOfANode() {
+  boolean isPeerSubscription() {
     return whom == For.NODE;
   }
 
-  /**  Returns whether the transport was not ready at the last check. Thread-safe.
- */
+  /** Returns whether the transport was not ready at the last check. Thread-safe. */
   boolean isStalled() {
     return stalled;
   }
 
-  /**  Returns how many IDs the subscription is behind the head. Thread-safe.
- */
+  /** Returns how many IDs the subscription is behind the head. Thread-safe. */
   long lag() {
     return Math.max(0, subject.head() - (nextId - 1));
   }
 
-  /**  Returns the subscription's current state. Thread-safe.
- */
+  /** Returns the subscription's current state. Thread-safe. */
   SubscriptionStatus status() {
     long head = subject.head();
     long next = nextId;
@@ -239,8 +246,7 @@ public final class Subscription {
     }
   }
 
-  /**  Runs on a read thread. Reads the local store, or waits for the archive or another node.
- */
+  /** Runs on a read thread. Reads the local store, or waits for the archive or another node. */
   private void readWhereItIs(ReadThreads.Permits here, long fromId, int maxBytes) {
     if (subject.shard().isStoredHere(subject.subject, fromId)) {
       readRun(here, fromId, maxBytes);
@@ -255,8 +261,7 @@ public final class Subscription {
     }
   }
 
-  /**  Runs on a read thread.
- */
+  /** Runs on a read thread. */
   private void readRun(ReadThreads.Permits permits, long fromId, int maxBytes) {
     CompletableFuture<MessageRange> read;
     try {
@@ -275,8 +280,7 @@ public final class Subscription {
             });
   }
 
-  /**  Runs on the thread that performed the read.
- */
+  /** Runs on the thread that performed the read. */
   private void handOver(ReadThreads.Permits permits, Runnable result) {
     boolean accepted =
         onExecutor(
@@ -338,8 +342,10 @@ public final class Subscription {
       return seen >= RUN_MESSAGES || bytes >= RUN_BYTES;
     }
 
-    /**  Sends a message, or skips it if it precedes the start time or has expired; returns false if there is no room for it.
- */
+    /**
+     * Sends a message, or skips it if it precedes the start time or has expired; returns false if
+     * there is no room for it.
+     */
     boolean take(StoredMessage message) {
       if (fromMillis != 0 && MessageFrame.publishedAtMillis(message.frame()) >= fromMillis) {
         fromMillis = 0; // log time never decreases

@@ -3,11 +3,15 @@ package org.raftbroker.engine.subscription;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.StoredMessage;
 
-/**  Consecutive messages of a tail. Messages are only added at the end, under the monitor of {@link TailMemory}. Reads are lock-free.
+/**
+ * Consecutive messages of a tail. Messages are only added at the end, under the monitor of {@link
+ * TailMemory}. Reads are lock-free.
  */
 final class TailChunk {
-  /**  Per-message overhead in addition to the frame: the object, the array header and the slot in this chunk.
- */
+  /**
+   * Per-message overhead in addition to the frame: the object, the array header and the slot in
+   * this chunk.
+   */
   private static final long MESSAGE_OVERHEAD = 64;
 
   final SubjectTail tail;
@@ -20,8 +24,7 @@ final class TailChunk {
   // Written after the messages that it counts, so that a thread that reads it sees them.
   private volatile int size;
 
-  /**  Creates a chunk with its first message and room for {@code capacity} messages.
- */
+  /** Creates a chunk with its first message and room for {@code capacity} messages. */
   TailChunk(SubjectTail tail, StoredMessage first, int capacity) {
     this.tail = tail;
     this.messages = new StoredMessage[capacity];
@@ -56,8 +59,7 @@ final class TailChunk {
     size = at + 1;
   }
 
-  /**  Returns the first message whose ID is at least {@code id}, or null if all IDs are lower.
- */
+  /** Returns the first message whose ID is at least {@code id}, or null if all IDs are lower. */
   @Nullable StoredMessage firstAtOrAfter(long id) {
     int low = 0;
     int high = size;

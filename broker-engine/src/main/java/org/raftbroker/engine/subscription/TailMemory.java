@@ -3,14 +3,17 @@ package org.raftbroker.engine.subscription;
 import java.util.LinkedHashSet;
 import java.util.Set;
 
-/**  Limits the memory of all tails of a node. At the limit, the oldest chunk is dropped, whichever subject it belongs to, so busy subjects get the memory of idle ones. 
- * <p>Its monitor guards every change of every tail. A thread holds it for one batch of messages of one subject, only as long as it takes to store references. Readers never take it.
+/**
+ * Limits the memory of all tails of a node. At the limit, the oldest chunk is dropped, whichever
+ * subject it belongs to, so busy subjects get the memory of idle ones.
+ *
+ * <p>Its monitor guards every change of every tail. A thread holds it for one batch of messages of
+ * one subject, only as long as it takes to store references. Readers never take it.
  */
 final class TailMemory {
   private static final int MAX_CHUNK_BYTES = 64 * 1024;
 
-  /**  Chosen so that dropping a chunk removes only a small part of a tail.
- */
+  /** Chosen so that dropping a chunk removes only a small part of a tail. */
   private static final int CHUNKS_A_TAIL = 16;
 
   private final long maxBytes;
@@ -18,8 +21,7 @@ final class TailMemory {
   private final Set<TailChunk> oldestFirst = new LinkedHashSet<>();
   private long bytes;
 
-  /**  Creates a budget with a total limit and a per-tail limit.
- */
+  /** Creates a budget with a total limit and a per-tail limit. */
   TailMemory(long maxBytes, long maxTailBytes) {
     this.maxBytes = maxBytes;
     this.maxTailBytes = Math.min(maxBytes, maxTailBytes);

@@ -17,8 +17,7 @@ import org.raftbroker.proto.log.LogGroupSettings;
 import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
 
-/**  Tests one node that leads two shards with real stores.
- */
+/** Tests one node that leads two shards with real stores. */
 final class GroupsTest {
 
   private static final Duration BOUND = Duration.ofSeconds(30);

@@ -165,8 +165,10 @@ final class SubjectTailTest {
     return Stream.concat(LongStream.rangeClosed(1, 5).boxed(), Stream.of(System.nanoTime()));
   }
 
-  /**  Several tails push each other's messages out of memory. Each has one writer, and lock-free readers.
- */
+  /**
+   * Several tails push each other's messages out of memory. Each has one writer, and lock-free
+   * readers.
+   */
   @ParameterizedTest(name = "seed {0}")
   @MethodSource("seeds")
   void readersNeverMissAMessageWhileWritersEvict(long seed) {
@@ -199,8 +201,7 @@ final class SubjectTailTest {
     assertThat(memory.bytes()).isPositive();
   }
 
-  /**  The messages of a subject, with some reserved IDs, and how many are written so far.
- */
+  /** The messages of a subject, with some reserved IDs, and how many are written so far. */
   private static final class History {
     private final StoredMessage[] messages;
     private volatile int written;
@@ -261,8 +262,9 @@ final class SubjectTailTest {
     return requireNonNull(tail.firstAtOrAfter(id)).id();
   }
 
-  /**  Returns messages of about 100 bytes. The first message's previous ID is its own ID minus one.
- */
+  /**
+   * Returns messages of about 100 bytes. The first message's previous ID is its own ID minus one.
+   */
   private static List<StoredMessage> messages(long... ids) {
     return IntStream.range(0, ids.length)
         .mapToObj(i -> message(ids[i], i == 0 ? ids[0] - 1 : ids[i - 1], 60))

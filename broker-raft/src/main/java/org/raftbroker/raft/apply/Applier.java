@@ -73,20 +73,27 @@ import org.raftbroker.storage.SubjectState;
 import org.raftbroker.storage.SubjectState.Gap;
 import org.raftbroker.storage.VersionedMap;
 
-/**  Computes the changes of one committed entry. It is a pure function: the same view and entry give the same result, on every node and in every replay. Only this class assigns IDs. 
- * <p>Each instance processes one entry, and overlays the entry's changes so far on the view. 
- * <p>A released rule never changes, because replicas run different versions during an upgrade. A new rule must depend on {@link ShardView#level}.
+/**
+ * Computes the changes of one committed entry. It is a pure function: the same view and entry give
+ * the same result, on every node and in every replay. Only this class assigns IDs.
+ *
+ * <p>Each instance processes one entry, and overlays the entry's changes so far on the view.
+ *
+ * <p>A released rule never changes, because replicas run different versions during an upgrade. A
+ * new rule must depend on {@link ShardView#level}.
  */
 public final class Applier {
   /** How long an origin is remembered after its last submission; no retry takes nearly as long. */
   static final long ORIGIN_MEMORY_MILLIS = Duration.ofHours(1).toMillis();
 
-  /**  Maximum size of unreadable messages that one entry removes; reading the messages is the only way to learn their sizes. Every replica must stop at the same message, so this limit must be identical on all replicas.
- */
+  /**
+   * Maximum size of unreadable messages that one entry removes; reading the messages is the only
+   * way to learn their sizes. Every replica must stop at the same message, so this limit must be
+   * identical on all replicas.
+   */
   private static final long MAX_REMOVED_BYTES = 8 * 1024 * 1024;
 
-  /**  Maximum number of IDs in the remembered outcomes: the full windows of 16 nodes, or 4 MiB.
- */
+  /** Maximum number of IDs in the remembered outcomes: the full windows of 16 nodes, or 4 MiB. */
   private static final long MAX_ORIGIN_IDS = 512 * 1024;
 
   /** A subject without a tenant raises the floor of other subjects by at most this much. */
@@ -97,8 +104,7 @@ public final class Applier {
   /** Scatters log indexes, whatever their stride (Fibonacci hashing). */
   private static final long GOLDEN_RATIO = 0x9E3779B97F4A7C15L;
 
-  /**  The outcome of a command that had no effect.
- */
+  /** The outcome of a command that had no effect. */
   private static final Outcome NOT_DONE = answer(0);
 
   private final ShardView view;
@@ -164,9 +170,11 @@ public final class Applier {
     return new Applier(view, entry).apply(false);
   }
 
-  /**  Returns the changes that a split entry makes to the store copy that becomes the child shard.
- * @param view the parent's state before the entry
- */
+  /**
+   * Returns the changes that a split entry makes to the store copy that becomes the child shard.
+   *
+   * @param view the parent's state before the entry
+   */
   public static Changes applyInChild(ShardView view, Entry entry) {
     return new Applier(view, entry).apply(true).changes();
   }
@@ -260,8 +268,7 @@ public final class Applier {
     return state;
   }
 
-  /**  Returns the updates to an index of subjects with pending removals.
- */
+  /** Returns the updates to an index of subjects with pending removals. */
   private Map<Subject, Boolean> removals(Predicate<SubjectState> hasRemoval) {
     // The rows of a removal from before feature level 3 do not match its converted state.
     Set<Subject> rewritten =
@@ -474,8 +481,7 @@ public final class Applier {
     return new Outcome(ids, reused.stream().mapToInt(Integer::intValue).toArray());
   }
 
-  /**  Returns the message's ID, or {@link Outcome#unexpected}.
- */
+  /** Returns the message's ID, or {@link Outcome#unexpected}. */
   private long append(NewMessage message) {
     Subject subject = message.subject();
     if (message.expectedLastId() != NewMessage.ANY_HEAD) {
@@ -512,7 +518,7 @@ public final class Applier {
     keep(
         subject,
         appended,
-        limits.obeyed(subject, enforced(settings), appended, state.kept().publishedBytes()));
+        limits.enforce(subject, enforced(settings), appended, state.kept().publishedBytes()));
     backlog.addMessage(subject, state, id, frame.length);
     return id;
   }
@@ -542,8 +548,7 @@ public final class Applier {
         : answer(reserve(reserve.subject(), reserve.count()));
   }
 
-  /**  Returns the last reserved ID.
- */
+  /** Returns the last reserved ID. */
   private long reserve(Subject subject, int count) {
     SubjectState state = beforeNextId(subject);
     long lastId = reserveUpTo(subject, state, Math.addExact(state.lastId(), count)).lastId();
@@ -551,8 +556,10 @@ public final class Applier {
     return lastId;
   }
 
-  /**  Returns the state from which the next ID is assigned. After a restore, its head is advanced past the skipped IDs.
- */
+  /**
+   * Returns the state from which the next ID is assigned. After a restore, its head is advanced
+   * past the skipped IDs.
+   */
   private SubjectState beforeNextId(Subject subject) {
     SubjectState state = subject(subject).createdAt(nowMillis);
     long usedId = state.highestUsedId(subject, retention);
@@ -666,7 +673,7 @@ public final class Applier {
     } else if (before.maxAgeSeconds() == 0 || maxAge < before.maxAgeSeconds()) {
       aging.put(subject, state.lastId());
     }
-    keep(subject, state, limits.obeyed(subject, enforced(effective), state));
+    keep(subject, state, limits.enforce(subject, enforced(effective), state));
     return set(subject, after);
   }
 
@@ -717,7 +724,7 @@ public final class Applier {
             retention,
             nowMillis);
     SubjectState after =
-        limits.obeyed(
+        limits.enforce(
             subject, own.orElse(policy.limits()), limits.purged(subject, state, plan.upToId()));
     if (after.firstId() > state.firstId()) {
       keep(subject, state, backlog.addSubject(subject, after));
@@ -761,8 +768,7 @@ public final class Applier {
         getsOwnFloor ? SubjectPattern.only(subject) : policy.subjects(), prefix, id);
   }
 
-  /**  Removes all messages of a subject from the store. The subject state provides their totals.
- */
+  /** Removes all messages of a subject from the store. The subject state provides their totals. */
   private void removeAll(Subject subject, SubjectState state) {
     SubjectState.Stored stored = state.stored();
     removed.add(
@@ -820,8 +826,7 @@ public final class Applier {
     return new Outcome(new long[] {id}, new int[0]);
   }
 
-  /**  Adds a reserved run, replacing the shorter run that it extends, if any.
- */
+  /** Adds a reserved run, replacing the shorter run that it extends, if any. */
   private void add(ReservedRange run) {
     reserved.put(new RangeStart(run.subject(), run.fromId()), run);
   }
@@ -889,14 +894,17 @@ public final class Applier {
     return Outcome.NO_IDS;
   }
 
-  /**  Returns whether the shard has run without an archive. A shard with an archive opens at level 1.
- */
+  /**
+   * Returns whether the shard has run without an archive. A shard with an archive opens at level 1.
+   */
   private boolean isEmbedded() {
     return !backlog.isOpen() && view.level() >= FeatureLevel.ISOLATION;
   }
 
-  /**  Returns whether this log has not assigned any ID yet, meaning that all existing subjects were adopted.
- */
+  /**
+   * Returns whether this log has not assigned any ID yet, meaning that all existing subjects were
+   * adopted.
+   */
   private boolean isUntouched() {
     return !backlog.isOpen() && (lastSubjectNumber == 0 || backlog.hasIncarnation());
   }

@@ -9,8 +9,7 @@ import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.SubjectState;
 
-/**  One entry's changes to the archive backlog. Records nothing until the archive is open.
- */
+/** One entry's changes to the archive backlog. Records nothing until the archive is open. */
 final class Backlog {
   private final ShardView view;
   private final long logIndex;
@@ -32,8 +31,7 @@ final class Backlog {
     return state.open();
   }
 
-  /**  Returns the entry's additions, merged into as few runs as possible.
- */
+  /** Returns the entry's additions, merged into as few runs as possible. */
   List<BacklogRange> added() {
     return BacklogRange.joined(added);
   }
@@ -51,8 +49,10 @@ final class Backlog {
     }
   }
 
-  /**  Adds a subject without messages, so that the catalog stores its changed state. Returns the state, updated to record the pending catalog write.
- */
+  /**
+   * Adds a subject without messages, so that the catalog stores its changed state. Returns the
+   * state, updated to record the pending catalog write.
+   */
   SubjectState addSubject(Subject subject, SubjectState after) {
     if (!isOpen()) {
       return after;
@@ -103,8 +103,10 @@ final class Backlog {
     return state.incarnation().number() != 0;
   }
 
-  /**  Removes the runs up to an index and returns them. Returns an empty list if they were already removed.
- */
+  /**
+   * Removes the runs up to an index and returns them. Returns an empty list if they were already
+   * removed.
+   */
   List<BacklogRange> archivedUpTo(long upToIndex) {
     boolean isNew = upToIndex > state.archivedIndex() && upToIndex < logIndex;
     if (!isOpen() || !isNew) {

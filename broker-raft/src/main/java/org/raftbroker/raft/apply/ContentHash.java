@@ -15,8 +15,7 @@ import org.raftbroker.message.NewMessage;
  * enough, because a client that constructs a collision harms only itself.
  */
 final class ContentHash {
-  /**  W3C trace context is per attempt, so it differs when a publish is retried.
- */
+  /** W3C trace context is per attempt, so it differs when a publish is retried. */
   private static final Set<String> TRACE_HEADERS = Set.of("traceparent", "tracestate", "baggage");
 
   private final CRC32 high = new CRC32();
@@ -40,8 +39,9 @@ final class ContentHash {
     return hash.high.getValue() << 32 | hash.low.getValue();
   }
 
-  /**  Hashes a part and its length, so that shifting bytes between adjacent parts changes the hash.
- */
+  /**
+   * Hashes a part and its length, so that shifting bytes between adjacent parts changes the hash.
+   */
   private void add(ByteString part) {
     add(part.size());
     ChecksumOutput.update(high, part);

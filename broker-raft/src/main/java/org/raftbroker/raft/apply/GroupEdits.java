@@ -22,11 +22,12 @@ import org.raftbroker.storage.GroupChanges.Wakeup;
 import org.raftbroker.storage.GroupChanges.WorkerKey;
 import org.raftbroker.storage.GroupView;
 
-/**  A view of the group rows, overlaid with one entry's changes so far. The returned groups carry their progress from before the entry; {@link #counts} has the current progress.
+/**
+ * A view of the group rows, overlaid with one entry's changes so far. The returned groups carry
+ * their progress from before the entry; {@link #counts} has the current progress.
  */
 final class GroupEdits implements GroupView {
-  /**  Minimum number of a cursor's failure reasons for which a range delete is used.
- */
+  /** Minimum number of a cursor's failure reasons for which a range delete is used. */
   private static final int MIN_RANGE_REASONS = 8;
 
   final Map<ReasonKey, Optional<String>> reasons = new LinkedHashMap<>();
@@ -46,8 +47,7 @@ final class GroupEdits implements GroupView {
   private final Map<Subject, List<Group>> groupsBySubject = new HashMap<>();
   private final Map<CursorKey, Optional<Pending>> storedPending = new HashMap<>();
 
-  /**  A group's mutable {@link Progress} while an entry is being applied.
- */
+  /** A group's mutable {@link Progress} while an entry is being applied. */
   static final class Counts {
     long backlog;
     long settled;
@@ -79,8 +79,7 @@ final class GroupEdits implements GroupView {
     return replaced.containsKey(name) ? replaced.get(name).orElse(null) : view.group(name);
   }
 
-  /**  Replaces a group and its progress. Null deletes the group.
- */
+  /** Replaces a group and its progress. Null deletes the group. */
   void replace(String name, @Nullable Group group) {
     replaced.put(name, Optional.ofNullable(group));
     counts.remove(name);
@@ -153,9 +152,11 @@ final class GroupEdits implements GroupView {
     reasons.put(new ReasonKey(group.epoch(), subject, id), Optional.ofNullable(reason));
   }
 
-  /**  Deletes failure reasons in constant memory: a purge can affect a thousand reasons per group.
- * @param ids ascending, and including every failed ID between the first and the last
- */
+  /**
+   * Deletes failure reasons in constant memory: a purge can affect a thousand reasons per group.
+   *
+   * @param ids ascending, and including every failed ID between the first and the last
+   */
   void deleteReasons(Group group, Subject subject, List<Long> ids) {
     if (ids.size() < MIN_RANGE_REASONS) {
       ids.forEach(id -> setReason(group, subject, id, null));
@@ -166,8 +167,7 @@ final class GroupEdits implements GroupView {
         new GroupChanges.ReasonRange(group.epoch(), subject, ids.get(0), ids.get(ids.size() - 1)));
   }
 
-  /**  Deletes the resent dead letters in a range of IDs.
- */
+  /** Deletes the resent dead letters in a range of IDs. */
   void dropResent(Group group, Subject subject, long fromId, long toId) {
     if (fromId <= toId) {
       resent.add(new Resent(new CursorKey(group.epoch(), subject), fromId, toId, null));
@@ -180,8 +180,10 @@ final class GroupEdits implements GroupView {
     return changed == null ? view.deadLetter(group, subject, id) : changed.orElse(null);
   }
 
-  /**  Replaces a dead letter and returns the previous value. After a seek, a message can be dead-lettered again.
- */
+  /**
+   * Replaces a dead letter and returns the previous value. After a seek, a message can be
+   * dead-lettered again.
+   */
   @Nullable LogDeadLetter replaceDeadLetter(
       Group group, Subject subject, long id, @Nullable LogDeadLetter after) {
     LogDeadLetter before = deadLetter(group, subject, id);

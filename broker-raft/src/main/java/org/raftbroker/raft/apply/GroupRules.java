@@ -26,19 +26,19 @@ import org.raftbroker.storage.GroupChanges.Resent;
 import org.raftbroker.storage.GroupChanges.WorkerKey;
 import org.raftbroker.storage.SubjectState;
 
-/**  Computes the effects of group commands for one entry.
- */
+/** Computes the effects of group commands for one entry. */
 record GroupRules(
     GroupEdits edits, PendingWork work, Subjects subjects, HashRange range, long nowMillis) {
 
   /** The subjects, with the changes that the entry has made. */
   interface Subjects {
-    /**  Returns a subject's state, or an initial state with number 0 for a new subject. Has no side effects.
- */
+    /**
+     * Returns a subject's state, or an initial state with number 0 for a new subject. Has no side
+     * effects.
+     */
     SubjectState state(Subject subject);
 
-    /**  Reserves a subject's next ID, and returns it.
- */
+    /** Reserves a subject's next ID, and returns it. */
     long reserveId(Subject subject);
 
     Map<Subject, SubjectState> changed();
@@ -137,8 +137,9 @@ record GroupRules(
     return result;
   }
 
-  /**  Sets the due time, unless a purge or publish has invalidated it since the leader computed it.
- */
+  /**
+   * Sets the due time, unless a purge or publish has invalidated it since the leader computed it.
+   */
   private StepResult schedule(Group group, Step step, Cursor cursor, SubjectState state) {
     boolean isCurrent =
         !cursor.isRemoved(cursor.firstId(), state.firstId())
@@ -196,8 +197,11 @@ record GroupRules(
     return StepResult.APPLIED;
   }
 
-  /**  Resends a dead letter under a newly reserved ID. That ID is above all IDs that the group's workers have seen, as exactly-once effects require, and carries no message for other groups or subscribers.
- */
+  /**
+   * Resends a dead letter under a newly reserved ID. That ID is above all IDs that the group's
+   * workers have seen, as exactly-once effects require, and carries no message for other groups or
+   * subscribers.
+   */
   private StepResult resend(Group group, Subject subject, LogDeadLetter letter, Cursor cursor) {
     boolean staysInPlace = cursor.isStoppedBy(letter.getId());
     long id = staysInPlace ? letter.getId() : subjects.reserveId(subject);

@@ -10,16 +10,21 @@ import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.SubjectState;
 
-/**  Determines how many IDs a recovery skips. It assumes that, since the recovery point, no subject has used more than {@code minIds}, or twice as many IDs as its earlier rate suggests.
+/**
+ * Determines how many IDs a recovery skips. It assumes that, since the recovery point, no subject
+ * has used more than {@code minIds}, or twice as many IDs as its earlier rate suggests.
+ *
  * @param minIds the number of IDs that every subject skips
  * @param followsRates false if the operator has chosen the number
- * @param earlierTotal the highest {@code Retention.skippedIds} that another recovery has reached since the recovery point; this recovery continues above it
+ * @param earlierTotal the highest {@code Retention.skippedIds} that another recovery has reached
+ *     since the recovery point; this recovery continues above it
  */
 public record IdSkip(long minIds, boolean followsRates, long earlierTotal) {
   private static final int RATE_FACTOR = 2;
 
-  /**  Rates are averaged over at least an hour, so that a burst is not mistaken for a steady rate.
- */
+  /**
+   * Rates are averaged over at least an hour, so that a burst is not mistaken for a steady rate.
+   */
   private static final long RATE_WINDOW_MILLIS = 3_600_000;
 
   /** Beyond this many busy subjects, all subjects skip more IDs. */
@@ -27,8 +32,10 @@ public record IdSkip(long minIds, boolean followsRates, long earlierTotal) {
 
   private static final int PAGE_SUBJECTS = 1_000;
 
-  /**  Computes a shard's recovery record for the given recovery point and wall-clock time. Scans all subjects of the shard.
- */
+  /**
+   * Computes a shard's recovery record for the given recovery point and wall-clock time. Scans all
+   * subjects of the shard.
+   */
   public Recovery decide(ShardView view, long pointMillis, long timeMillis, boolean isDrill) {
     long offset = Math.max(0, earlierTotal - view.retention().skippedIds());
     long skippedIds = offset + minIds;

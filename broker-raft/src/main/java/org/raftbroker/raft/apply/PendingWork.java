@@ -20,11 +20,17 @@ import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.SubjectState;
 
-/**  Keeps the pending-work index and group backlogs consistent with the subjects while one entry is applied. A subject is in a group's index while its cursor has a backlog, and the group's backlog is the sum of its cursors' backlogs. Subjects that predate a group are indexed on their next publish, or when the group's scan reaches them.
+/**
+ * Keeps the pending-work index and group backlogs consistent with the subjects while one entry is
+ * applied. A subject is in a group's index while its cursor has a backlog, and the group's backlog
+ * is the sum of its cursors' backlogs. Subjects that predate a group are indexed on their next
+ * publish, or when the group's scan reaches them.
  */
 final class PendingWork {
-  /**  The number of subjects scanned per entry, which takes a few milliseconds. Must be identical on all replicas.
- */
+  /**
+   * The number of subjects scanned per entry, which takes a few milliseconds. Must be identical on
+   * all replicas.
+   */
   static final int SEARCHED_SUBJECTS = 2_000;
 
   private final ShardView view;
@@ -60,9 +66,11 @@ final class PendingWork {
     }
   }
 
-  /**  Adds a subject to the index if it has work.
- * @param lastDueMillis a lower bound on the due time of the subject's last message
- */
+  /**
+   * Adds a subject to the index if it has work.
+   *
+   * @param lastDueMillis a lower bound on the due time of the subject's last message
+   */
   private void enter(
       Group group, Subject subject, SubjectState before, SubjectState after, long lastDueMillis) {
     Cursor cursor = edits.cursor(group, subject);
@@ -82,8 +90,10 @@ final class PendingWork {
     wake(group, subject);
   }
 
-  /**  Advances a new cursor past the IDs that precede the group's start, and returns whether the cursor changed. If finding the boundary requires the archive, this is left to the leader.
- */
+  /**
+   * Advances a new cursor past the IDs that precede the group's start, and returns whether the
+   * cursor changed. If finding the boundary requires the archive, this is left to the leader.
+   */
   boolean start(Group group, Subject subject, Cursor cursor, SubjectState state) {
     long startMillis = group.startMillis();
     if (!cursor.isEmpty() || (startMillis == 0 && state.lastId() == 0)) {
@@ -99,8 +109,10 @@ final class PendingWork {
     return cursor.isStarted();
   }
 
-  /**  Records that a subject's first ID has advanced. Cursors are unchanged, because a worker may still settle a removed message; the leader skips the remaining IDs.
- */
+  /**
+   * Records that a subject's first ID has advanced. Cursors are unchanged, because a worker may
+   * still settle a removed message; the leader skips the remaining IDs.
+   */
   void removed(Subject subject, SubjectState before, SubjectState after) {
     long lastId = Math.min(after.firstId() - 1, before.head().messageId());
     Map<Long, Long> reserved = reservedIdsByCursor(subject, before, lastId);
@@ -170,8 +182,7 @@ final class PendingWork {
     return state.lastId() - state.firstId() + 1 > state.kept().messages();
   }
 
-  /**  Returns how many of the subject's own messages in a range of IDs a cursor has not settled.
- */
+  /** Returns how many of the subject's own messages in a range of IDs a cursor has not settled. */
   long unsettledMessages(
       Subject subject, SubjectState state, Cursor cursor, long fromId, long toId) {
     long firstId = Math.max(fromId, Math.max(state.firstId(), cursor.firstId()));
@@ -181,8 +192,7 @@ final class PendingWork {
     return Math.max(0, cursor.unsettled(firstId, lastId) - reserved);
   }
 
-  /**  Marks a subject as due, so that the leader examines it immediately.
- */
+  /** Marks a subject as due, so that the leader examines it immediately. */
   void makeDue(Group group, Subject subject) {
     Pending pending = edits.pending(group, subject);
     if (pending == null || pending.dueMillis() > nowMillis) {
@@ -198,9 +208,11 @@ final class PendingWork {
     }
   }
 
-  /**  Continues a group's scan for pending work, within this entry's budget.
- * @param changed the subject states changed by this entry, which are not in the view yet
- */
+  /**
+   * Continues a group's scan for pending work, within this entry's budget.
+   *
+   * @param changed the subject states changed by this entry, which are not in the view yet
+   */
   void search(Group group, Map<Subject, SubjectState> changed) {
     GroupEdits.Counts counts = edits.counts(group);
     if (counts.searchedName == null) {
@@ -234,8 +246,7 @@ final class PendingWork {
     woken.putIfAbsent(new CursorKey(group.epoch(), subject), group);
   }
 
-  /**  Returns the wakeups for the leader, given the subject states after the entry.
- */
+  /** Returns the wakeups for the leader, given the subject states after the entry. */
   List<Wakeup> wakeups(
       Function<Subject, @Nullable SubjectState> states, Collection<Subject> forgotten) {
     List<Wakeup> wakeups = new ArrayList<>(woken.size());

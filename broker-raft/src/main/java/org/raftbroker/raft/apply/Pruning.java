@@ -12,16 +12,20 @@ import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.SplitState;
 import org.raftbroker.storage.SubjectState;
 
-/**  Deletes one entry's worth of the foreign subjects that a split left behind. Neither the archive nor the groups' totals are affected, because these subjects still exist in another shard.
+/**
+ * Deletes one entry's worth of the foreign subjects that a split left behind. Neither the archive
+ * nor the groups' totals are affected, because these subjects still exist in another shard.
+ *
  * @param delete deletes the rows of a foreign subject that belong to no group
  */
 record Pruning(ShardView view, GroupEdits edits, Function<Subject, SubjectState> delete) {
-  /**  The number of subjects examined per entry, which takes a few milliseconds. Must be identical on all replicas.
- */
+  /**
+   * The number of subjects examined per entry, which takes a few milliseconds. Must be identical on
+   * all replicas.
+   */
   private static final int SUBJECTS = 1_000;
 
-  /**  The number of dead letters examined per entry. They are read with their bodies.
- */
+  /** The number of dead letters examined per entry. They are read with their bodies. */
   private static final int DEAD_LETTERS = 256;
 
   /** From feature level 3 on, a step also ends after this many cursors or dead-letter bytes. */
@@ -39,8 +43,7 @@ record Pruning(ShardView view, GroupEdits edits, Function<Subject, SubjectState>
     return split.prunedUpTo(from.group().isEmpty() ? subjects(from) : deadLetters(from));
   }
 
-  /**  Returns whether the archive backlog may still refer to foreign subjects.
- */
+  /** Returns whether the archive backlog may still refer to foreign subjects. */
   private boolean hasBacklogOf(SplitState split) {
     return !view.backlog(-1, 1, 1).stream().allMatch(run -> run.logIndex() > split.logIndex());
   }
@@ -106,8 +109,9 @@ record Pruning(ShardView view, GroupEdits edits, Function<Subject, SubjectState>
         : new SplitState.Pruned(group.name(), last.getSubject(), last.getId());
   }
 
-  /**  Returns the start position of the next group that has dead letters, or null if there is none.
- */
+  /**
+   * Returns the start position of the next group that has dead letters, or null if there is none.
+   */
   private SplitState.@Nullable Pruned groupAfter(String name) {
     return view.groups(name, Integer.MAX_VALUE).stream()
         .filter(group -> group.progress().deadLetters() > 0)

@@ -28,7 +28,9 @@ import org.raftbroker.storage.SubjectState;
 import org.raftbroker.storage.SubjectState.Gap;
 import org.raftbroker.storage.VersionedMap;
 
-/**  Computes the changes that a disaster recovery makes to a store before it becomes a replica. These changes never pass through a log. Free of side effects; each instance computes one write.
+/**
+ * Computes the changes that a disaster recovery makes to a store before it becomes a replica. These
+ * changes never pass through a log. Free of side effects; each instance computes one write.
  */
 public final class RecoveryRules {
   /** The catalog does not distinguish gaps from reservations, so shorter runs count as reserved. */
@@ -139,8 +141,7 @@ public final class RecoveryRules {
     return changes();
   }
 
-  /**  Returns an adopted subject whose longest reserved runs are converted to gaps.
- */
+  /** Returns an adopted subject whose longest reserved runs are converted to gaps. */
   static SubjectState withGaps(
       SubjectState adopted, SubjectState before, List<ReservedRange> reserved) {
     List<Gap> gaps =

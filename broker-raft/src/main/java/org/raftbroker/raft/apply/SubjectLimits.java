@@ -13,7 +13,9 @@ import org.raftbroker.storage.Changes.SizeMark;
 import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.SubjectState;
 
-/**  Advances the first IDs of subjects to enforce limits and purges, for one entry. Reads no messages, because the messages to remove may be archived and may number in the millions.
+/**
+ * Advances the first IDs of subjects to enforce limits and purges, for one entry. Reads no
+ * messages, because the messages to remove may be archived and may number in the millions.
  */
 final class SubjectLimits {
   private final ShardView view;
@@ -35,9 +37,11 @@ final class SubjectLimits {
     marks.add(new SizeMark(subject, id, publishedBytes));
   }
 
-  /**  Enforces the limits after an append. {@code bytesBefore} is the total size of all earlier frames.
- */
-  SubjectState obeyed(
+  /**
+   * Enforces the limits after an append. {@code bytesBefore} is the total size of all earlier
+   * frames.
+   */
+  SubjectState enforce(
       Subject subject, SubjectSettings limits, SubjectState state, long bytesBefore) {
     long bytes = state.kept().publishedBytes();
     boolean isMarked = bytes / SizeMark.BYTES != bytesBefore / SizeMark.BYTES;
@@ -50,12 +54,11 @@ final class SubjectLimits {
   }
 
   /** Enforces the limits after they were changed. */
-  SubjectState obeyed(Subject subject, SubjectSettings limits, SubjectState state) {
+  SubjectState enforce(Subject subject, SubjectSettings limits, SubjectState state) {
     return withinBytes(subject, limits, withoutExcess(subject, limits, state));
   }
 
-  /**  Returns the state without the messages up to an ID.
- */
+  /** Returns the state without the messages up to an ID. */
   SubjectState purged(Subject subject, SubjectState state, long upToId) {
     long toId = Math.min(upToId, state.lastId());
     if (toId < state.firstId()) {
@@ -84,8 +87,7 @@ final class SubjectLimits {
         limits.maxMessages());
   }
 
-  /**  Returns the ID after the first {@code messages} messages at or after {@code fromId}.
- */
+  /** Returns the ID after the first {@code messages} messages at or after {@code fromId}. */
   private long afterMessages(Subject subject, long fromId, long messages) {
     long id = fromId;
     long left = messages;
@@ -100,8 +102,7 @@ final class SubjectLimits {
     }
   }
 
-  /**  Removes messages up to the last size mark that still retains at least the byte limit.
- */
+  /** Removes messages up to the last size mark that still retains at least the byte limit. */
   private SubjectState withinBytes(Subject subject, SubjectSettings limits, SubjectState state) {
     if (limits.maxBytes() == 0) {
       return state;
@@ -112,8 +113,7 @@ final class SubjectLimits {
     return mark == null ? state : purged(subject, state, mark.id());
   }
 
-  /**  Like {@link ShardView#nextReservedRun}, but includes this entry's reservations.
- */
+  /** Like {@link ShardView#nextReservedRun}, but includes this entry's reservations. */
   private @Nullable ReservedRange nextReservedRun(Subject subject, long fromId) {
     ReservedRange first = view.nextReservedRun(subject, fromId);
     for (ReservedRange run : newRuns.apply(subject)) {
@@ -125,8 +125,7 @@ final class SubjectLimits {
     return first;
   }
 
-  /**  Like {@link ShardView#reservedIds}, but includes this entry's reservations.
- */
+  /** Like {@link ShardView#reservedIds}, but includes this entry's reservations. */
   private long reservedIds(Subject subject, long fromId, long toId) {
     SubjectState before = view.subject(subject);
     long headBefore = before == null ? 0 : before.lastId();

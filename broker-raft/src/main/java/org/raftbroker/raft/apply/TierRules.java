@@ -13,11 +13,12 @@ import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.SubjectState;
 
-/**  Computes one entry's changes to the replicated archive metadata: which messages exist only in the archive, and which have been removed from it. All subjects must have a {@link SubjectState.Tier}.
+/**
+ * Computes one entry's changes to the replicated archive metadata: which messages exist only in the
+ * archive, and which have been removed from it. All subjects must have a {@link SubjectState.Tier}.
  */
 final class TierRules {
-  /**  Maximum number of ranges that one command skips. Must be identical on all replicas.
- */
+  /** Maximum number of ranges that one command skips. Must be identical on all replicas. */
   private static final int MAX_SKIPPED_RANGES = 1_024;
 
   private final ShardView view;

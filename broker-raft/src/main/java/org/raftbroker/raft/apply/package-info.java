@@ -1,4 +1,6 @@
-/**  The deterministic state machine logic that applies committed entries and assigns IDs. No I/O, no clock, no threads, no logging.
+/**
+ * The deterministic state machine logic that applies committed entries and assigns IDs. No I/O, no
+ * clock, no threads, no logging.
  */
 @NullMarked
 package org.raftbroker.raft.apply;

@@ -5,7 +5,9 @@ import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.storage.Archive;
 import org.raftbroker.storage.Catalog;
 
-/**  Dependencies shared by a node's archivers.
+/**
+ * Dependencies shared by a node's archivers.
+ *
  * @param lastBackupMillis the latest time that a backup can restore; 0 if there is no backup
  * @param localBudgetBytes the current limit on message bytes kept on the node's disk
  */

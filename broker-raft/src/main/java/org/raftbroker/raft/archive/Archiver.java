@@ -7,7 +7,10 @@ import java.util.concurrent.TimeUnit;
 import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.time.BackgroundTasks;
 
-/**  Keeps the archive and the catalog up to date for all shards that this node leads, using one thread per shard. 
+/**
+ * Keeps the archive and the catalog up to date for all shards that this node leads, using one
+ * thread per shard.
+ *
  * <p>Only the thread that owns the node may call {@link #start} and {@link #close}.
  */
 public final class Archiver implements AutoCloseable {
@@ -49,20 +52,22 @@ public final class Archiver implements AutoCloseable {
     }
   }
 
-  /**  Returns the status of each shard. Thread-safe.
- */
+  /** Returns the status of each shard. Thread-safe. */
   public List<ArchiveStatus> status() {
     return tiers.stream().map(ShardTier::status).toList();
   }
 
-  /**  Returns the archive problems of all shards, or an empty list if there are none. Thread-safe.
- */
+  /**
+   * Returns the archive problems of all shards, or an empty list if there are none. Thread-safe.
+   */
   public List<String> problems() {
     return tiers.stream().flatMap(tier -> tier.problems().stream()).toList();
   }
 
-  /**  Stops the threads. A running step is aborted at its next blocking call, and the next leader repeats it.
- */
+  /**
+   * Stops the threads. A running step is aborted at its next blocking call, and the next leader
+   * repeats it.
+   */
   @Override
   public void close() {
     closing.countDown();

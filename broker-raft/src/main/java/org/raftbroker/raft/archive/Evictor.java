@@ -12,14 +12,22 @@ import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.SubjectState;
 
-/**  Evicts archived messages from the nodes' disks, but only after reading each message back from the archive. It cycles through a shard's subjects and evicts their oldest messages: <ol> <li>messages that are older than the local retention and that no group needs; <li>newer messages too, while the shard exceeds its disk budget; <li>messages that a group still needs, if a full pass did not free enough space. </ol> 
+/**
+ * Evicts archived messages from the nodes' disks, but only after reading each message back from the
+ * archive. It cycles through a shard's subjects and evicts their oldest messages:
+ *
+ * <ol>
+ *   <li>messages that are older than the local retention and that no group needs;
+ *   <li>newer messages too, while the shard exceeds its disk budget;
+ *   <li>messages that a group still needs, if a full pass did not free enough space.
+ * </ol>
+ *
  * <p>An instance is used for one leadership term, on one thread. Its methods block.
  */
 final class Evictor {
   private static final int SUBJECTS_PER_STEP = 1_000;
 
-  /**  The pause after a pass, as a multiple of the time that the pass spent looking for work.
- */
+  /** The pause after a pass, as a multiple of the time that the pass spent looking for work. */
   private static final int PAUSE_FACTOR = 30;
 
   private final ReplicatedShard shard;
@@ -66,8 +74,7 @@ final class Evictor {
     return StepResult.CAUGHT_UP;
   }
 
-  /**  Builds the eviction command. Excludes expired messages, which were not verified.
- */
+  /** Builds the eviction command. Excludes expired messages, which were not verified. */
   private Evict eviction(LocalBatch.Run run) {
     long nowMillis = context.nowMillis();
     List<StoredMessage> verified =
@@ -97,8 +104,10 @@ final class Evictor {
     return batch;
   }
 
-  /**  Estimates the size of the messages starting at an ID; the store may still have earlier messages.
- */
+  /**
+   * Estimates the size of the messages starting at an ID; the store may still have earlier
+   * messages.
+   */
   private static long remainingBytes(SubjectState state, long fromId) {
     SubjectState.Stored stored = state.stored();
     long messages = Math.min(stored.messages(), state.lastId() - fromId + 1);

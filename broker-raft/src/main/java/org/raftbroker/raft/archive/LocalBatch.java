@@ -31,8 +31,7 @@ final class LocalBatch {
   private final List<Run> runs = new ArrayList<>();
   private int bytes;
 
-  /**  All local messages in an ID range. IDs without a message are reserved or have expired.
- */
+  /** All local messages in an ID range. IDs without a message are reserved or have expired. */
   record Run(Subject subject, long fromId, long toId, List<StoredMessage> messages) {}
 
   LocalBatch(ShardReader reader) {
@@ -51,9 +50,11 @@ final class LocalBatch {
     return bytes;
   }
 
-  /**  Adds as much of a non-empty range as fits.
- * @return the last ID that was added; less than {@code toId} only if the batch is full
- */
+  /**
+   * Adds as much of a non-empty range as fits.
+   *
+   * @return the last ID that was added; less than {@code toId} only if the batch is full
+   */
   long add(Subject subject, long fromId, long toId) {
     List<StoredMessage> messages = new ArrayList<>();
     long nextId = fromId;
@@ -74,8 +75,9 @@ final class LocalBatch {
     return lastId;
   }
 
-  /**  Returns the unexpired messages that are missing from the archive or differ in content. Blocks.
- */
+  /**
+   * Returns the unexpired messages that are missing from the archive or differ in content. Blocks.
+   */
   List<StoredMessage> missingFrom(Archive archive, long nowMillis) {
     List<CompletableFuture<List<StoredMessage>>> comparisons =
         runs.stream()

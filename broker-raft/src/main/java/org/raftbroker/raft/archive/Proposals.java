@@ -11,8 +11,7 @@ import org.raftbroker.raft.command.Command;
 
 /** Lets archivers change a shard through its log. Blocks. */
 record Proposals(ReplicatedShard shard, Waiter waiter) {
-  /**  Far longer than a normal commit. After this timeout, another leader may have taken over.
- */
+  /** Far longer than a normal commit. After this timeout, another leader may have taken over. */
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
   /** Returns once this replica has applied the command, or throws {@link NotProposedException}. */

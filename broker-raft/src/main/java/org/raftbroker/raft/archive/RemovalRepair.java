@@ -38,8 +38,7 @@ final class RemovalRepair {
     this.subjects = new SubjectCursor(reader);
   }
 
-  /**  Returns false when the pass is complete. A failed step can be retried.
- */
+  /** Returns false when the pass is complete. A failed step can be retried. */
   boolean step() {
     for (int i = 0; i < SUBJECTS_PER_STEP && ranges.size() < CONCURRENT_RANGES; i++) {
       KnownSubject known = subjects.current();
@@ -57,8 +56,10 @@ final class RemovalRepair {
     return !ranges.isEmpty() || subjects.current() != null;
   }
 
-  /**  The oldest rows have no index entry, so a search starts at each position where such rows are likely to exist.
- */
+  /**
+   * The oldest rows have no index entry, so a search starts at each position where such rows are
+   * likely to exist.
+   */
   private void addRanges(Subject subject, SubjectState state) {
     long toId = state.archiveRemovedId();
     long firstUsedId = state.archivedId() - state.archived().messages() + 1;
@@ -79,8 +80,9 @@ final class RemovalRepair {
         .anyMatch(recovery -> recovery.timeMillis() > windowStartMillis);
   }
 
-  /**  Reads before deleting, because most ranges need no tombstones. Returns the rest of the range.
- */
+  /**
+   * Reads before deleting, because most ranges need no tombstones. Returns the rest of the range.
+   */
   private CompletableFuture<Range> repair(Range range) {
     Archive archive = context.archive();
     long nowMillis = Math.max(reader.lastTimeMillis(), context.nowMillis());

@@ -30,8 +30,15 @@ import org.raftbroker.storage.SubjectState;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Detects that the archive is behind a shard's log, and backfills it from the local copies. The same scan populates a new archive and detects lost evicted messages. 
- * <p>The archive stores a checkpoint, which the {@link ShardArchiver} writes with each step. If the checkpoint is missing or older than the log's archived index, the scan verifies all local copies and evicted ranges, and repeats removals. The checkpoint is rewritten only after a scan that leaves nothing missing, so a new leader rescans rather than overlooking a loss. 
+/**
+ * Detects that the archive is behind a shard's log, and backfills it from the local copies. The
+ * same scan populates a new archive and detects lost evicted messages.
+ *
+ * <p>The archive stores a checkpoint, which the {@link ShardArchiver} writes with each step. If the
+ * checkpoint is missing or older than the log's archived index, the scan verifies all local copies
+ * and evicted ranges, and repeats removals. The checkpoint is rewritten only after a scan that
+ * leaves nothing missing, so a new leader rescans rather than overlooking a loss.
+ *
  * <p>An instance is used for one leadership term, on one thread. Its methods block.
  */
 final class Resynchronizer {
@@ -48,8 +55,7 @@ final class Resynchronizer {
     LOCAL_COPIES,
     EVICTED_RANGES,
     REMOVED_MESSAGES,
-    /**  The scan is complete, but its writes are not durable yet, or messages are lost.
- */
+    /** The scan is complete, but its writes are not durable yet, or messages are lost. */
     CONFIRMING
   }
 
@@ -101,8 +107,9 @@ final class Resynchronizer {
         unlistedLostMessages + lost.stream().mapToLong(LostRange::messages).sum());
   }
 
-  /**  Starts a scan if the archive is behind. Must be called before a new checkpoint hides the gap.
- */
+  /**
+   * Starts a scan if the archive is behind. Must be called before a new checkpoint hides the gap.
+   */
   void check() {
     if (phase != Phase.IN_SYNC) {
       if (lacksSample()) {
@@ -129,8 +136,9 @@ final class Resynchronizer {
         && isLive(reader.message(expected.subject, expected.id));
   }
 
-  /**  Chooses a sample for an idle shard: an archived message of the next subject with a local copy.
- */
+  /**
+   * Chooses a sample for an idle shard: an archived message of the next subject with a local copy.
+   */
   private void chooseSample() {
     if (subjects.current() == null) {
       subjects = new SubjectCursor(reader);
@@ -190,9 +198,11 @@ final class Resynchronizer {
     }
   }
 
-  /**  Compares local copies with the archive, and rewrites the missing messages.
- * @return whether the archive had all of them
- */
+  /**
+   * Compares local copies with the archive, and rewrites the missing messages.
+   *
+   * @return whether the archive had all of them
+   */
   boolean verify(LocalBatch batch) {
     // Take the timestamp before reading the first IDs, so that a later purge's delete overrides the
     // repair.
@@ -215,8 +225,10 @@ final class Resynchronizer {
     return false;
   }
 
-  /**  Returns whether all data currently readable from the archive is durable, including a previous leader's repairs.
- */
+  /**
+   * Returns whether all data currently readable from the archive is durable, including a previous
+   * leader's repairs.
+   */
   boolean areRepairsDurable() {
     if (lastRepair == null || archive.durability(lastRepair) == Durability.LOST) {
       lastRepair =
@@ -225,9 +237,11 @@ final class Resynchronizer {
     return archive.durability(lastRepair) == Durability.DURABLE;
   }
 
-  /**  Runs one step.
- * @param mayRemove false unless it is certain that no restored cluster needs the removed messages
- */
+  /**
+   * Runs one step.
+   *
+   * @param mayRemove false unless it is certain that no restored cluster needs the removed messages
+   */
   StepResult step(boolean mayRemove) throws InterruptedException {
     return switch (phase) {
       case IN_SYNC -> {
@@ -329,8 +343,10 @@ final class Resynchronizer {
         : archive.readIntact(query.subject(), query.fromId(), query.toId(), READ_BYTES);
   }
 
-  /**  Returns the command that records which of the unchecked IDs exist in the archive. A gap may be expired or lost, so it stays readable in case a repair brings it back.
- */
+  /**
+   * Returns the command that records which of the unchecked IDs exist in the archive. A gap may be
+   * expired or lost, so it stays readable in case a repair brings it back.
+   */
   private static Evict record(ArchiveQuery query, MessageRange response) {
     List<EvictedRange> ranges = new ArrayList<>();
     long id = query.fromId();

@@ -38,27 +38,34 @@ import org.raftbroker.storage.TakeoverException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Copies one shard's backlog to the archive, oldest first. It writes messages to the archive and, once they are durable there, subjects to the catalog. Then it records that in the log; below feature level 3, this entry also deletes the local copies. It also removes messages from the archive that a purge or a limit made unreadable. An instance is used for one leadership term, on one thread. Its methods block. 
- * <p>Its in-memory state is disposable. The starting point is part of the shard's state, and what a step writes depends only on the log, so any node can repeat it, any number of times. A step may therefore stop anywhere, and two leaders may briefly run concurrently.
+/**
+ * Copies one shard's backlog to the archive, oldest first. It writes messages to the archive and,
+ * once they are durable there, subjects to the catalog. Then it records that in the log; below
+ * feature level 3, this entry also deletes the local copies. It also removes messages from the
+ * archive that a purge or a limit made unreadable. An instance is used for one leadership term, on
+ * one thread. Its methods block.
+ *
+ * <p>Its in-memory state is disposable. The starting point is part of the shard's state, and what a
+ * step writes depends only on the log, so any node can repeat it, any number of times. A step may
+ * therefore stop anywhere, and two leaders may briefly run concurrently.
  */
 final class ShardArchiver {
-  /**  Heap usage of a run and its last message in an unsettled step, excluding the subject name.
- */
+  /** Heap usage of a run and its last message in an unsettled step, excluding the subject name. */
   private static final int RUN_BYTES = 250;
 
-  /**  Heap budget, across all shards, for steps that are waiting for the archive to fsync.
- */
+  /** Heap budget, across all shards, for steps that are waiting for the archive to fsync. */
   private static final long MAX_UNSETTLED_BYTES = Runtime.getRuntime().maxMemory() / 8;
 
-  /**  Maximum number of subjects from which one step removes messages. A step costs about two log entries.
- */
+  /**
+   * Maximum number of subjects from which one step removes messages. A step costs about two log
+   * entries.
+   */
   private static final int MAX_REMOVALS = 4_096;
 
   /** A step starts no further removals after this time, because copying waits for it. */
   private static final long REMOVAL_STEP_NANOS = TimeUnit.SECONDS.toNanos(3);
 
-  /**  Each removal scans a partition, so higher concurrency would delay reads.
- */
+  /** Each removal scans a partition, so higher concurrency would delay reads. */
   private static final int CONCURRENT_REMOVALS = 16;
 
   /** How soon an idle shard notices that the catalog has lost transactions. */
@@ -66,8 +73,9 @@ final class ShardArchiver {
 
   private static final Logger log = LoggerFactory.getLogger(ShardArchiver.class);
 
-  /**  Maximum number of bytes that one read of the store holds in addition to the step's messages.
- */
+  /**
+   * Maximum number of bytes that one read of the store holds in addition to the step's messages.
+   */
   private static final long MAX_READ_BYTES = 1024 * 1024;
 
   private final ReplicatedShard shard;
@@ -98,8 +106,7 @@ final class ShardArchiver {
     }
   }
 
-  /**  The data that one step wrote to the archive, covering a range of log entries.
- */
+  /** The data that one step wrote to the archive, covering a range of log entries. */
   private record Written(
       long afterIndex,
       long upToIndex,
@@ -124,8 +131,7 @@ final class ShardArchiver {
     this.range = reader.split().range();
   }
 
-  /**  Runs one step; throws an {@link ArchiveException} if the archive or the catalog fails.
- */
+  /** Runs one step; throws an {@link ArchiveException} if the archive or the catalog fails. */
   StepResult step() throws InterruptedException {
     ArchiveState state = reader.archive();
     if (!state.open()) {
@@ -256,9 +262,12 @@ final class ShardArchiver {
     return full ? StepResult.MORE : StepResult.CAUGHT_UP;
   }
 
-  /**  Records the oldest written step in the catalog and in the log. Waits until the step is durable in the archive.
- * @return false if no step can be settled now
- */
+  /**
+   * Records the oldest written step in the catalog and in the log. Waits until the step is durable
+   * in the archive.
+   *
+   * @return false if no step can be settled now
+   */
   private boolean settle(ArchiveState state) throws InterruptedException {
     Written step = written.peek();
     if (step == null) {
@@ -289,8 +298,10 @@ final class ShardArchiver {
     return true;
   }
 
-  /**  Returns, for each subject of the given messages, the lowest ID at which reads and removals can start.
- */
+  /**
+   * Returns, for each subject of the given messages, the lowest ID at which reads and removals can
+   * start.
+   */
   static ToLongFunction<Subject> startIds(ShardReader reader, List<StoredMessage> messages) {
     Map<Subject, Long> startIds = new HashMap<>();
     for (StoredMessage message : messages) {
@@ -358,8 +369,10 @@ final class ShardArchiver {
         Math.max(reader.lastTimeMillis(), context.nowMillis()));
   }
 
-  /**  Returns the last removable ID, excluding messages that may still be written or that a backup depends on.
- */
+  /**
+   * Returns the last removable ID, excluding messages that may still be written or that a backup
+   * depends on.
+   */
   private long lastRemovableId(KnownSubject known) {
     SubjectState state = known.state();
     long lastId = Math.min(state.firstId() - 1, state.archivedId());
@@ -442,8 +455,7 @@ final class ShardArchiver {
         .orElse(lastTimeMillis);
   }
 
-  /**  Returns a subject's state after the given runs are archived.
- */
+  /** Returns a subject's state after the given runs are archived. */
   private ArchivedSubject archived(
       Subject subject, List<BacklogRange> runs, @Nullable LastMessage last) {
     SubjectState before = reader.subject(subject);
@@ -461,8 +473,10 @@ final class ShardArchiver {
         : CatalogPages.toRow(known, reader.retention(), last.id(), last.checksum());
   }
 
-  /**  Returns the entire reserved run that ends with the given range, so that the run is stored as one row.
- */
+  /**
+   * Returns the entire reserved run that ends with the given range, so that the run is stored as
+   * one row.
+   */
   private ReservedRange reservedUpTo(BacklogRange run) {
     ReservedRange whole = reader.reservedRange(run.subject(), run.fromId());
     return new ReservedRange(

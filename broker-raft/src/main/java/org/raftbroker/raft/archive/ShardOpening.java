@@ -23,8 +23,7 @@ import org.slf4j.LoggerFactory;
 record ShardOpening(ReplicatedShard shard, ArchiveContext context) {
   private static final Logger log = LoggerFactory.getLogger(ShardOpening.class);
 
-  /**  Opens the shard completely, or throws an {@link ArchiveException} with the reason.
- */
+  /** Opens the shard completely, or throws an {@link ArchiveException} with the reason. */
   void open() throws InterruptedException {
 
     Incarnation incarnation = shard.reader().archive().incarnation();

@@ -17,11 +17,13 @@ import org.raftbroker.storage.StoreException;
 import org.raftbroker.time.BackgroundTask;
 import org.raftbroker.time.BackgroundTasks;
 
-/**  Runs the archive tasks of one shard in turn, while this node leads it: copying, resynchronization and eviction. Each has its own backoff, so a failing database delays only the tasks that need it. One thread calls {@link #step}; any thread may read the status.
+/**
+ * Runs the archive tasks of one shard in turn, while this node leads it: copying, resynchronization
+ * and eviction. Each has its own backoff, so a failing database delays only the tasks that need it.
+ * One thread calls {@link #step}; any thread may read the status.
  */
 public final class ShardTier {
-  /**  The polling interval for new work and leadership changes.
- */
+  /** The polling interval for new work and leadership changes. */
   private static final long POLL_MILLIS = 200;
 
   private static final long MAX_RETRY_MILLIS = 10_000;
@@ -42,8 +44,7 @@ public final class ShardTier {
   private long nextRequestNanos;
   private volatile ArchiveStatus status;
 
-  /**  The leader's in-memory state, which is discarded after an election or a split.
- */
+  /** The leader's in-memory state, which is discarded after an election or a split. */
   private record Term(
       long number,
       HashRange range,
@@ -102,8 +103,9 @@ public final class ShardTier {
         : leading.resynchronizer.step(leading.archiver.isOwner());
   }
 
-  /**  Requests a resynchronization. Works on any node, because the leader monitors the checkpoint.
- */
+  /**
+   * Requests a resynchronization. Works on any node, because the leader monitors the checkpoint.
+   */
   private void requestResynchronization() {
     if (context.nanoTime() - nextRequestNanos >= 0 && !isDrill()) {
       ArchiveException.join(
@@ -165,8 +167,7 @@ public final class ShardTier {
     return status;
   }
 
-  /**  Returns the shard's operator-facing problems, or an empty list if it is healthy.
- */
+  /** Returns the shard's operator-facing problems, or an empty list if it is healthy. */
   public List<String> problems() {
     List<String> problems = new ArrayList<>();
     tasks.stream()

@@ -6,7 +6,9 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
-/**  The archiver thread's clock and its means of waiting for the log. The simulator provides its own implementation.
+/**
+ * The archiver thread's clock and its means of waiting for the log. The simulator provides its own
+ * implementation.
  */
 public interface Waiter {
   Waiter SYSTEM =

@@ -20,40 +20,39 @@ import org.raftbroker.storage.Incarnation;
 
 /** A change to one shard; every replica applies the commands of the Raft log in the same order. */
 public sealed interface Command {
-  /**  Maximum encoded size of a submission, excluding its command payload.
- */
+  /** Maximum encoded size of a submission, excluding its command payload. */
   int OVERHEAD_BYTES = 64;
 
-  /**  The encoded size of a run of IDs.
- */
+  /** The encoded size of a run of IDs. */
   int ID_RUN_BYTES = 24;
 
-  /**  Returns an upper bound on the command's size in the log, which is also accurate enough for memory accounting.
- */
+  /**
+   * Returns an upper bound on the command's size in the log, which is also accurate enough for
+   * memory accounting.
+   */
   default int weight() {
     return OVERHEAD_BYTES;
   }
 
-  /**  Returns the number of messages that the command publishes.
- */
+  /** Returns the number of messages that the command publishes. */
   default int messageCount() {
     return 0;
   }
 
-  /**  Returns the minimum feature level that the command requires.
- */
+  /** Returns the minimum feature level that the command requires. */
   default int minLevel() {
     return FeatureLevel.FIRST;
   }
 
-  /**  Returns whether a shard with the given hash range may apply the command. If not, the command arrived after a split.
- */
+  /**
+   * Returns whether a shard with the given hash range may apply the command. If not, the command
+   * arrived after a split.
+   */
   default boolean isWithin(HashRange range) {
     return true;
   }
 
-  /**  Assigns each message the next ID of its subject.
- */
+  /** Assigns each message the next ID of its subject. */
   record AppendBatch(List<NewMessage> messages) implements Command {
     public AppendBatch {
       messages = List.copyOf(messages);
@@ -80,8 +79,7 @@ public sealed interface Command {
     }
   }
 
-  /**  Applies commands in order, and returns one result per command.
- */
+  /** Applies commands in order, and returns one result per command. */
   record CommandBatch(List<SingleCommand> commands) implements Command {
     public CommandBatch {
       commands = List.copyOf(commands);
@@ -98,12 +96,13 @@ public sealed interface Command {
     }
   }
 
-  /**  A command that any node can submit, and whose result is a single number.
- */
+  /** A command that any node can submit, and whose result is a single number. */
   sealed interface SingleCommand extends Command {}
 
-  /**  Replaces the cluster map if its version is {@code basedOnVersion}. Returns the new version, or 0 on a version conflict.
- */
+  /**
+   * Replaces the cluster map if its version is {@code basedOnVersion}. Returns the new version, or
+   * 0 on a version conflict.
+   */
   record ReplaceClusterMap(long basedOnVersion, ByteString map) implements SingleCommand {
     @Override
     public int weight() {
@@ -111,21 +110,25 @@ public sealed interface Command {
     }
   }
 
-  /**  Raises the shard's feature level for all later entries. Returns the level, which never decreases.
- */
+  /**
+   * Raises the shard's feature level for all later entries. Returns the level, which never
+   * decreases.
+   */
   record RaiseLevel(int level) implements SingleCommand {}
 
-  /**  Splits the shard after this entry, unless it has already been split. Each voter creates its replica of the new shard from its own store.
- * @param range the shard's hash range before the split
- * @param voters Raft addresses by member ID
- */
+  /**
+   * Splits the shard after this entry, unless it has already been split. Each voter creates its
+   * replica of the new shard from its own store.
+   *
+   * @param range the shard's hash range before the split
+   * @param voters Raft addresses by member ID
+   */
   record SplitShard(HashRange range, Map<String, String> voters) implements Command {
     public SplitShard {
       voters = Map.copyOf(voters);
     }
 
-    /**  Returns whether this command splits a store with the given hash range.
- */
+    /** Returns whether this command splits a store with the given hash range. */
     public boolean splits(HashRange stored) {
       return range.modulus() >= stored.modulus();
     }
@@ -141,8 +144,10 @@ public sealed interface Command {
     }
   }
 
-  /**  Confirms that the child shard of the last split is running, and deletes a batch of foreign subjects.
- */
+  /**
+   * Confirms that the child shard of the last split is running, and deletes a batch of foreign
+   * subjects.
+   */
   record PruneSubjects() implements Command {
     @Override
     public int minLevel() {
@@ -150,8 +155,7 @@ public sealed interface Command {
     }
   }
 
-  /**  A command that changes one subject and returns one of its IDs.
- */
+  /** A command that changes one subject and returns one of its IDs. */
   sealed interface SubjectCommand extends SingleCommand {
     Subject subject();
 
@@ -166,8 +170,10 @@ public sealed interface Command {
     }
   }
 
-  /**  Reserves the next {@code count} IDs of a subject. Returns the last reserved ID, or 0 if too many IDs are unarchived.
- */
+  /**
+   * Reserves the next {@code count} IDs of a subject. Returns the last reserved ID, or 0 if too
+   * many IDs are unarchived.
+   */
   record ReserveIds(Subject subject, int count) implements SubjectCommand {
     public ReserveIds {
       if (count < 1) {
@@ -176,24 +182,29 @@ public sealed interface Command {
     }
   }
 
-  /**  Creates a subject. Returns its next ID, or 0 if it already exists.
- */
+  /** Creates a subject. Returns its next ID, or 0 if it already exists. */
   record CreateSubject(Subject subject, SettingsChange settings) implements SubjectCommand {}
 
-  /**  Updates a subject's settings. Returns its next ID, or 0 if the subject is unknown.
- */
+  /** Updates a subject's settings. Returns its next ID, or 0 if the subject is unknown. */
   record UpdateSubject(Subject subject, SettingsChange settings) implements SubjectCommand {}
 
-  /**  Makes messages up to an ID unreadable, or all existing ones if the ID is above the head. Returns the first ID that can still be read; 0 if the subject does not exist.
- */
+  /**
+   * Makes messages up to an ID unreadable, or all existing ones if the ID is above the head.
+   * Returns the first ID that can still be read; 0 if the subject does not exist.
+   */
   record PurgeSubject(Subject subject, long upToId) implements SubjectCommand {}
 
-  /**  Deletes a subject. Its IDs are never reused. Returns the next ID, or 0 if the subject does not exist.
- */
+  /**
+   * Deletes a subject. Its IDs are never reused. Returns the next ID, or 0 if the subject does not
+   * exist.
+   */
   record DeleteSubject(Subject subject) implements SubjectCommand {}
 
-  /**  Creates, updates or (if null) deletes a group, provided that its revision is {@code basedOnRevision}. The start time is capped at the log time. Returns 1 on success, or 0 on a revision conflict.
- */
+  /**
+   * Creates, updates or (if null) deletes a group, provided that its revision is {@code
+   * basedOnRevision}. The start time is capped at the log time. Returns 1 on success, or 0 on a
+   * revision conflict.
+   */
   record ReplaceGroup(String name, long basedOnRevision, @Nullable Group group) implements Command {
     @Override
     public int weight() {
@@ -201,8 +212,10 @@ public sealed interface Command {
     }
   }
 
-  /**  Applies steps to a group if its epoch still matches. Returns one number per step: 0 if the step is rejected, the message ID for a resend, and 1 otherwise.
- */
+  /**
+   * Applies steps to a group if its epoch still matches. Returns one number per step: 0 if the step
+   * is rejected, the message ID for a resend, and 1 otherwise.
+   */
   record AdvanceGroup(String name, long epoch, List<Step> steps) implements Command {
     public AdvanceGroup {
       steps = List.copyOf(steps);
@@ -214,9 +227,13 @@ public sealed interface Command {
     }
   }
 
-  /**  Records that a worker may hold leases of a group that still has this epoch, so that the next leader waits for it.
- * @param generation increases each time the worker connects; {@link #LEFT} if the worker no longer holds leases
- */
+  /**
+   * Records that a worker may hold leases of a group that still has this epoch, so that the next
+   * leader waits for it.
+   *
+   * @param generation increases each time the worker connects; {@link #LEFT} if the worker no
+   *     longer holds leases
+   */
   record RegisterWorker(String name, long epoch, long session, long generation) implements Command {
     public static final long LEFT = -1;
 
@@ -226,8 +243,10 @@ public sealed interface Command {
     }
   }
 
-  /**  Replaces the retention policies with a newer version. Returns 1 on success, or 0 if the version is not newer.
- */
+  /**
+   * Replaces the retention policies with a newer version. Returns 1 on success, or 0 if the version
+   * is not newer.
+   */
   record ReplaceRetention(long version, List<RetentionPolicy> policies, boolean isPaused)
       implements SingleCommand {
     public ReplaceRetention {
@@ -245,9 +264,11 @@ public sealed interface Command {
     }
   }
 
-  /**  Enforces the retention policies of the given subjects.
- * @param tenantPrefixes the prefixes of their tenants, which scope the ID floors
- */
+  /**
+   * Enforces the retention policies of the given subjects.
+   *
+   * @param tenantPrefixes the prefixes of their tenants, which scope the ID floors
+   */
   record ApplyRetention(List<Subject> subjects, List<String> tenantPrefixes) implements Command {
     public ApplyRetention {
       subjects = List.copyOf(subjects);
@@ -272,17 +293,25 @@ public sealed interface Command {
     }
   }
 
-  /**  Removes up to {@code maxRows} expired messages, expired keys, and unreadable messages each. Also continues the groups' scans for pre-existing work.
- */
+  /**
+   * Removes up to {@code maxRows} expired messages, expired keys, and unreadable messages each.
+   * Also continues the groups' scans for pre-existing work.
+   */
   record Expire(int maxRows) implements Command {}
 
-  /**  Skips every ID that a restored shard may have assigned after its backup: from the next entry on, IDs are above that entry's time in microseconds. A fixed offset would reuse IDs if the same backup is restored twice.
- */
+  /**
+   * Skips every ID that a restored shard may have assigned after its backup: from the next entry
+   * on, IDs are above that entry's time in microseconds. A fixed offset would reuse IDs if the same
+   * backup is restored twice.
+   */
   record SkipIds() implements Command {}
 
-  /**  Adopts subjects from the archive before it is opened; already known subjects are adopted again. Has an effect only if {@link OpenArchive} would take effect.
- * @param incarnation set by the first such command, and ignored afterwards
- */
+  /**
+   * Adopts subjects from the archive before it is opened; already known subjects are adopted again.
+   * Has an effect only if {@link OpenArchive} would take effect.
+   *
+   * @param incarnation set by the first such command, and ignored afterwards
+   */
   record AdoptSubjects(Incarnation incarnation, List<AdoptedSubject> subjects) implements Command {
     public AdoptSubjects {
       subjects = List.copyOf(subjects);
@@ -301,22 +330,27 @@ public sealed interface Command {
     }
   }
 
-  /**  A subject that a new log starts from.
- * @param reserved in ascending ID order; a run that ends at the head can still grow
- * @param continued whether this only adds {@code reserved} to a subject that was adopted before: a subject can have more runs than one log entry can hold
- */
+  /**
+   * A subject that a new log starts from.
+   *
+   * @param reserved in ascending ID order; a run that ends at the head can still grow
+   * @param continued whether this only adds {@code reserved} to a subject that was adopted before:
+   *     a subject can have more runs than one log entry can hold
+   */
   record AdoptedSubject(ArchivedSubject known, List<ReservedRange> reserved, boolean continued) {
     public AdoptedSubject {
       reserved = List.copyOf(reserved);
     }
   }
 
-  /**  Opens the archive. From then on, IDs may be assigned, and everything that gets an ID must be archived. Takes effect once per log. Below feature level 3, the log must not have assigned any ID yet.
- */
+  /**
+   * Opens the archive. From then on, IDs may be assigned, and everything that gets an ID must be
+   * archived. Takes effect once per log. Below feature level 3, the log must not have assigned any
+   * ID yet.
+   */
   record OpenArchive(long incarnation) implements Command {}
 
-  /**  Records that the unreadable messages up to this ID are removed from the archive as well.
- */
+  /** Records that the unreadable messages up to this ID are removed from the archive as well. */
   record MarkRemoved(Subject subject, long upToId) implements Command {
     @Override
     public int weight() {
@@ -327,9 +361,14 @@ public sealed interface Command {
   /** Removes everything up to this log index from the backlog, because it is in the archive. */
   record MarkArchived(long upToIndex) implements Command {}
 
-  /**  Lets replicas delete their copies of a subject's oldest local messages, which the leader has verified in the archive. Also records the ranges of messages that were deleted from the store without a recorded range. Has no effect unless it continues where the subject's previous eviction ended.
- * @param ranges the messages among these IDs, in ID order
- */
+  /**
+   * Lets replicas delete their copies of a subject's oldest local messages, which the leader has
+   * verified in the archive. Also records the ranges of messages that were deleted from the store
+   * without a recorded range. Has no effect unless it continues where the subject's previous
+   * eviction ended.
+   *
+   * @param ranges the messages among these IDs, in ID order
+   */
   record Evict(Subject subject, long fromId, long toId, List<EvictedRange> ranges)
       implements Command {
     public Evict {
@@ -349,8 +388,10 @@ public sealed interface Command {
     }
   }
 
-  /**  Skips evicted messages that the archive has lost, so that readers continue after them. Returns how many messages it has skipped; one command skips a limited number of ranges.
- */
+  /**
+   * Skips evicted messages that the archive has lost, so that readers continue after them. Returns
+   * how many messages it has skipped; one command skips a limited number of ranges.
+   */
   record SkipLost(Subject subject, long fromId, long toId) implements SubjectCommand {
     @Override
     public int minLevel() {

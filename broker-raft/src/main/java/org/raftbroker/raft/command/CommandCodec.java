@@ -70,7 +70,10 @@ import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.Outcome;
 
-/**  Encodes and decodes the log entries defined in {@code log.proto}. Rejects fields and commands that a newer version wrote, and never skips them: a replica that skips a command diverges from the others.
+/**
+ * Encodes and decodes the log entries defined in {@code log.proto}. Rejects fields and commands
+ * that a newer version wrote, and never skips them: a replica that skips a command diverges from
+ * the others.
  */
 public final class CommandCodec {
   private CommandCodec() {}
@@ -101,8 +104,7 @@ public final class CommandCodec {
     }
   }
 
-  /**  Returns the leader timestamp of an encoded entry, even if a newer version wrote it.
- */
+  /** Returns the leader timestamp of an encoded entry, even if a newer version wrote it. */
   public static long leaderTimeMillis(ByteBuffer bytes) throws IOException {
     return parse(bytes).getLeaderTimeMillis();
   }
@@ -253,9 +255,10 @@ public final class CommandCodec {
     return proto.build();
   }
 
-  /** 
- * @param subjects the subjects decoded from this entry so far, so that messages can share instances
- */
+  /**
+   * @param subjects the subjects decoded from this entry so far, so that messages can share
+   *     instances
+   */
   private static Command command(LogSubmission proto, Map<String, Subject> subjects) {
     return switch (proto.getCommandCase()) {
       case APPEND_BATCH -> appendBatch(known(proto.getAppendBatch()), subjects);

@@ -16,8 +16,10 @@ public record Entry(long term, long logIndex, long leaderTimeMillis, List<Submis
     submissions = List.copyOf(submissions);
   }
 
-  /**  Returns the command in this entry that splits a store with the given hash range, or null if there is none.
- */
+  /**
+   * Returns the command in this entry that splits a store with the given hash range, or null if
+   * there is none.
+   */
   public Command.@Nullable SplitShard split(HashRange stored) {
     for (Submission submission : submissions) {
       if (submission.command() instanceof Command.SplitShard split && split.splits(stored)) {

@@ -17,23 +17,23 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
-/**  Monitors the data directory's disk: its free space, and how long it takes to write and fsync a small file. That probe is the same on every node, regardless of its role and load, so nodes can compare their disks. Two dedicated threads access the disk; the accessors never block.
+/**
+ * Monitors the data directory's disk: its free space, and how long it takes to write and fsync a
+ * small file. That probe is the same on every node, regardless of its role and load, so nodes can
+ * compare their disks. Two dedicated threads access the disk; the accessors never block.
  */
 public final class Disk implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(Disk.class);
 
   private static final long PERIOD_MILLIS = 1_000;
 
-  /**  The interval for measuring free space when it is close to the reserve.
- */
+  /** The interval for measuring free space when it is close to the reserve. */
   private static final long MIN_PERIOD_MILLIS = 50;
 
-  /**  An upper bound on the rate at which a node fills its disk: 2 GB per second.
- */
+  /** An upper bound on the rate at which a node fills its disk: 2 GB per second. */
   private static final long MAX_BYTES_PER_MILLI = 2_000_000;
 
-  /**  The number of recent probes to keep. A disk or process pause delays only a few of them.
- */
+  /** The number of recent probes to keep. A disk or process pause delays only a few of them. */
   private static final int PROBES = 5;
 
   private final Path probeFile;
@@ -51,8 +51,7 @@ public final class Disk implements AutoCloseable {
   private volatile long fastestMillis;
   private volatile long probeSteps; // odd during a probe
 
-  /**  Measures the disk of an existing directory. If it is full, deletes the ballast immediately.
- */
+  /** Measures the disk of an existing directory. If it is full, deletes the ballast immediately. */
   public Disk(Path directory, DiskConfig config) throws IOException {
     this.probeFile = directory.resolve("probe");
     this.store = Files.getFileStore(directory);
@@ -60,7 +59,7 @@ public final class Disk implements AutoCloseable {
     this.ballast = new Ballast(directory.resolve("ballast"), budget);
 
     try {
-      measure(Ballast.PATIENCE_MILLIS);
+      measure(Ballast.TIMEOUT_MILLIS);
     } catch (IOException e) {
       log.atWarn().setCause(e).log("cannot measure the disk or adjust the ballast; retrying");
     }
@@ -130,20 +129,20 @@ public final class Disk implements AutoCloseable {
     return isLow;
   }
 
-  /**  Returns the typical latency of recent probes.
- */
+  /** Returns the typical latency of recent probes. */
   public long typicalMillis() {
     return typicalMillis;
   }
 
-  /**  Returns the minimum latency of recent probes.
- */
+  /** Returns the minimum latency of recent probes. */
   public long fastestMillis() {
     return fastestMillis;
   }
 
-  /**  Reports to a stall detector whether a probe is in progress, and whether it is still the same probe.
- */
+  /**
+   * Reports to a stall detector whether a probe is in progress, and whether it is still the same
+   * probe.
+   */
   public void report(Stall stall) {
     long step = probeSteps;
     stall.observe(step % 2 == 1, step);

@@ -3,15 +3,19 @@ package org.raftbroker.raft.health;
 import static org.raftbroker.config.ConfigSection.GIB;
 import static org.raftbroker.config.ConfigSection.MIB;
 
-/**  The allocation of a node's disk space. Everything that is still written after publishes are rejected must fit into the reserve: in-flight publishes, the write buffers and one compaction. On disks of 20 GiB or more, these bounds are above the defaults for one shard, and have no effect. Free of side effects.
+/**
+ * The allocation of a node's disk space. Everything that is still written after publishes are
+ * rejected must fit into the reserve: in-flight publishes, the write buffers and one compaction. On
+ * disks of 20 GiB or more, these bounds are above the defaults for one shard, and have no effect.
+ * Free of side effects.
+ *
  * @param reserveBytes free space below which the disk counts as low
  */
 public record DiskBudget(long totalBytes, long reserveBytes) {
   private static final long MIN_RESERVE_BYTES = 96L * MIB;
   private static final long MAX_RESERVE_BYTES = 2 * GIB;
 
-  /**  Enough to flush the stores' write buffers, after which a purge frees more space.
- */
+  /** Enough to flush the stores' write buffers, after which a purge frees more space. */
   private static final long MAX_BALLAST_BYTES = 64L * MIB;
 
   /**
@@ -25,20 +29,20 @@ public record DiskBudget(long totalBytes, long reserveBytes) {
         config.reserveBytes() > 0 ? config.reserveBytes() : Math.min(tenth, totalBytes / 4));
   }
 
-  /**  Returns the free space at which a disk is no longer considered low. It exceeds the reserve, to prevent flapping.
- */
+  /**
+   * Returns the free space at which a disk is no longer considered low. It exceeds the reserve, to
+   * prevent flapping.
+   */
   static long resumeBytes(long reserveBytes) {
     return reserveBytes + reserveBytes / 8;
   }
 
-  /**  Returns the maximum size of a shard's log between snapshots, which also limits its journal.
- */
+  /** Returns the maximum size of a shard's log between snapshots, which also limits its journal. */
   public long logBytes(int shards) {
     return Math.max(MIB, totalBytes / 32 / shards);
   }
 
-  /**  Returns the maximum size of unacknowledged messages per shard on this node.
- */
+  /** Returns the maximum size of unacknowledged messages per shard on this node. */
   public long pendingBytes(int shards) {
     return Math.max(MIB, reserveBytes / 16 / shards);
   }
@@ -51,9 +55,8 @@ public record DiskBudget(long totalBytes, long reserveBytes) {
     return freeBytes < 2 * reserveBytes ? 0 : totalBytes / 2;
   }
 
-  /**  Returns the space available for one compaction.
- */
-  public long mergeBytes() {
+  /** Returns the space available for one compaction. */
+  public long compactionBytes() {
     return reserveBytes / 2;
   }
 

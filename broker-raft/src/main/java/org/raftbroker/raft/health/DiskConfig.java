@@ -5,8 +5,11 @@ import static org.raftbroker.config.ConfigSection.MIB;
 
 import org.raftbroker.config.ConfigSection;
 
-/**  Settings for the data directory's disk. YAML section {@code disk}.
- * @param reserveBytes free space below which publishes are rejected; 16 MiB to 16 TiB. The default, 0, lets {@link DiskBudget} choose it
+/**
+ * Settings for the data directory's disk. YAML section {@code disk}.
+ *
+ * @param reserveBytes free space below which publishes are rejected; 16 MiB to 16 TiB. The default,
+ *     0, lets {@link DiskBudget} choose it
  */
 public record DiskConfig(long reserveBytes) {
   public static final DiskConfig DEFAULT = new DiskConfig(0);

@@ -2,7 +2,9 @@ package org.raftbroker.raft.health;
 
 import org.raftbroker.proto.cluster.HealthReport;
 
-/**  A replica's health report to its leader.
+/**
+ * A replica's health report to its leader.
+ *
  * @param isLow whether its disk has reached the reserve
  * @param delayMillis its write latency, or the duration of the current stall
  * @param reachesLeader whether its node can forward publishes to the leader
@@ -15,18 +17,18 @@ public record Health(
     long delayMillis,
     boolean reachesLeader,
     boolean wantsToLead) {
-  /**  The latencies of identical disks differ by less than this factor, even under load.
- */
+  /** The latencies of identical disks differ by less than this factor, even under load. */
   private static final long MUCH_SLOWER = 5;
 
-  /**  Returns whether this replica's write latency is much lower than {@code millis}.
- */
+  /** Returns whether this replica's write latency is much lower than {@code millis}. */
   public boolean isMuchFasterThan(long millis) {
     return MUCH_SLOWER * delayMillis < millis;
   }
 
-  /**  Returns whether the disk is well above its reserve. The margin matters because identical disks reach the reserve at the same time.
- */
+  /**
+   * Returns whether the disk is well above its reserve. The margin matters because identical disks
+   * reach the reserve at the same time.
+   */
   boolean hasRoom() {
     return freeBytes > reserveBytes + reserveBytes / 2;
   }

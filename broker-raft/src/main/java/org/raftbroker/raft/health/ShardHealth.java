@@ -9,9 +9,16 @@ import java.util.stream.Stream;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 
-/**  The leader's view of the health of a shard's voters, and the decisions derived from it. Free of side effects. 
- * <p>A leader steps down only if the healthier followers form a majority without it. Leadership therefore does not move when all nodes have the same problem, or when the quorum needs the leader's disk anyway.
- * @param slowMillis the duration of the leader's stall, or its minimum write latency over the last few seconds; 0 if negligible
+/**
+ * The leader's view of the health of a shard's voters, and the decisions derived from it. Free of
+ * side effects.
+ *
+ * <p>A leader steps down only if the healthier followers form a majority without it. Leadership
+ * therefore does not move when all nodes have the same problem, or when the quorum needs the
+ * leader's disk anyway.
+ *
+ * @param slowMillis the duration of the leader's stall, or its minimum write latency over the last
+ *     few seconds; 0 if negligible
  * @param followers the other voters that have reported recently
  * @param voters the number of voters, including the leader and unresponsive followers
  */
@@ -21,28 +28,22 @@ public record ShardHealth(
     followers = Map.copyOf(followers);
   }
 
-  /**  The reason for a leadership transfer.
- */
+  /** The reason for a leadership transfer. */
   public enum Cause {
-    /**  The leader is stalled, or its disk is much slower than its followers' disks.
- */
+    /** The leader is stalled, or its disk is much slower than its followers' disks. */
     SLOW,
-    /**  The leader's disk has reached the reserve.
- */
+    /** The leader's disk has reached the reserve. */
     LOW_ON_SPACE,
-    /**  Other nodes cannot forward publishes to the leader.
- */
+    /** Other nodes cannot forward publishes to the leader. */
     UNREACHABLE,
     /** Nothing is wrong, but another replica is the preferred leader. */
     NOT_PREFERRED
   }
 
-  /**  A reason to transfer leadership, and the candidate successors in order of preference.
- */
+  /** A reason to transfer leadership, and the candidate successors in order of preference. */
   public record HandOver(Cause cause, List<String> successors) {}
 
-  /**  Returns the leadership transfer that should take place, if any.
- */
+  /** Returns the leadership transfer that should take place, if any. */
   public Optional<HandOver> handOver() {
     return toMajority(Cause.SLOW, one -> one.isMuchFasterThan(slowMillis))
         .or(() -> toMajority(Cause.LOW_ON_SPACE, one -> leader.isLow() && one.hasRoom()))
@@ -68,8 +69,10 @@ public record ShardHealth(
         : Optional.of(new HandOver(cause, successors));
   }
 
-  /**  Returns the error for publishes if a required disk has reached its reserve: either the leader's disk, or a disk that is needed for a majority.
- */
+  /**
+   * Returns the error for publishes if a required disk has reached its reserve: either the leader's
+   * disk, or a disk that is needed for a majority.
+   */
   public Optional<BrokerException> diskFull() {
     if (leader.isLow()) {
       return Optional.of(diskFull(leaderId, leader));
@@ -92,8 +95,11 @@ public record ShardHealth(
             memberId, disk.freeBytes(), DiskBudget.resumeBytes(disk.reserveBytes())));
   }
 
-  /**  Returns whether to pause replication to a follower, because entries would fill its disk and the other voters form a majority without it. This leaves the follower enough space to receive a snapshot after a purge.
- */
+  /**
+   * Returns whether to pause replication to a follower, because entries would fill its disk and the
+   * other voters form a majority without it. This leaves the follower enough space to receive a
+   * snapshot after a purge.
+   */
   public boolean holdsBack(String followerId) {
     Health follower = followers.get(followerId);
     return follower != null && follower.isNearlyFull() && isMajority(one -> !one.isNearlyFull());

@@ -1,6 +1,9 @@
 package org.raftbroker.raft.health;
 
-/**  Measures how long work has made no progress. It counts observations instead of reading a clock, so a process-wide pause, after which everything appears late, counts as a single observation. Not thread-safe.
+/**
+ * Measures how long work has made no progress. It counts observations instead of reading a clock,
+ * so a process-wide pause, after which everything appears late, counts as a single observation. Not
+ * thread-safe.
  */
 public final class Stall {
   private final long periodMillis;
@@ -15,8 +18,7 @@ public final class Stall {
     this.periodMillis = periodMillis;
   }
 
-  /**  Records whether work is pending; {@code position} changes whenever the work makes progress.
- */
+  /** Records whether work is pending; {@code position} changes whenever the work makes progress. */
   public void observe(boolean isPending, long position) {
     millis = wasPending && isPending && position == this.position ? millis + periodMillis : 0;
     this.wasPending = isPending;

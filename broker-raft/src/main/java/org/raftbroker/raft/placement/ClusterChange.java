@@ -8,14 +8,15 @@ import org.raftbroker.message.Layout;
 import org.raftbroker.message.Reason;
 import org.raftbroker.raft.placement.ClusterMember.State;
 
-/**  Cluster map changes that operators can request. Free of side effects. 
+/**
+ * Cluster map changes that operators can request. Free of side effects.
+ *
  * <p>An invalid change is rejected with a {@link BrokerException} that gives the reason.
  */
 public final class ClusterChange {
   private ClusterChange() {}
 
-  /**  Moves all replicas off a member, which remains in the cluster.
- */
+  /** Moves all replicas off a member, which remains in the cluster. */
   public static ClusterMap drain(ClusterMap map, String memberId) {
     return withoutUse(map, memberId, State.DRAINING, "drained");
   }
@@ -59,10 +60,12 @@ public final class ClusterChange {
     return moved;
   }
 
-  /**  Requests the splits that double the shard count. Idempotent.
- * @param first the initial shard count
- * @param shards the target shard count
- */
+  /**
+   * Requests the splits that double the shard count. Idempotent.
+   *
+   * @param first the initial shard count
+   * @param shards the target shard count
+   */
   public static ClusterMap split(ClusterMap map, int first, int shards) {
     int count = map.placements().size();
     if (shards == Math.max(count, map.targetShards())) {

@@ -11,11 +11,16 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.Layout;
 
-/**  The cluster's members and replica placement. The map describes the desired state; the Raft groups converge on it step by step, and report their own progress.
+/**
+ * The cluster's members and replica placement. The map describes the desired state; the Raft groups
+ * converge on it step by step, and report their own progress.
+ *
  * @param replicas the replication factor, if there are enough members; at least 1
  * @param members by ID
- * @param placements by shard: the members that should have a replica, without duplicates; the first is the preferred leader
- * @param accessPolicy keys, permissions and tenants, which every node needs, too; not interpreted here
+ * @param placements by shard: the members that should have a replica, without duplicates; the first
+ *     is the preferred leader
+ * @param accessPolicy keys, permissions and tenants, which every node needs, too; not interpreted
+ *     here
  * @param id the cluster's ID; empty until the first node has registered
  * @param backupMillis the latest time that a backup can restore; 0 if none was made
  * @param targetShards the shard count to reach by splitting; 0 if no shard was ever split
@@ -41,8 +46,7 @@ public record ClusterMap(
     placements = placements.stream().map(List::copyOf).toList();
   }
 
-  /**  Returns a map with no replicas placed yet.
- */
+  /** Returns a map with no replicas placed yet. */
   public static ClusterMap of(int replicas, int shards, Collection<ClusterMember> firstMembers) {
     SortedMap<String, ClusterMember> members = new TreeMap<>();
     firstMembers.forEach(member -> members.put(member.id(), member));
@@ -61,14 +65,14 @@ public record ClusterMap(
         UnknownFields.NONE);
   }
 
-  /**  Returns the members that should have a replica of a shard; the first is the preferred leader.
- */
+  /**
+   * Returns the members that should have a replica of a shard; the first is the preferred leader.
+   */
   public List<String> placement(int shard) {
     return placements.get(shard);
   }
 
-  /**  Returns a shard's placement, or its parent's placement if the shard is newer than this map.
- */
+  /** Returns a shard's placement, or its parent's placement if the shard is newer than this map. */
   public List<String> likelyPlacement(int shard, Layout layout) {
     return shard < placements.size()
         ? placement(shard)
@@ -88,8 +92,7 @@ public record ClusterMap(
     return placements.stream().anyMatch(placement -> placement.contains(memberId));
   }
 
-  /**  Returns the IDs of the members that may have replicas, in ascending order.
- */
+  /** Returns the IDs of the members that may have replicas, in ascending order. */
   public List<String> activeMembers() {
     return members.values().stream()
         .filter(member -> member.state() == ClusterMember.State.ACTIVE)
@@ -97,8 +100,10 @@ public record ClusterMap(
         .toList();
   }
 
-  /**  Returns the highest feature level that all members support, or 0 if any member has never registered.
- */
+  /**
+   * Returns the highest feature level that all members support, or 0 if any member has never
+   * registered.
+   */
   public int commonLevel() {
     return members.values().stream().mapToInt(ClusterMember::supportedLevel).min().orElse(0);
   }
@@ -115,8 +120,10 @@ public record ClusterMap(
     return withMembers(changed);
   }
 
-  /**  Replaces the members. A change of the common level resets the upgrade timer, so that each level gets the full rollback window.
- */
+  /**
+   * Replaces the members. A change of the common level resets the upgrade timer, so that each level
+   * gets the full rollback window.
+   */
   private ClusterMap withMembers(SortedMap<String, ClusterMember> changed) {
     ClusterMap map =
         new ClusterMap(
@@ -173,8 +180,11 @@ public record ClusterMap(
         unknown);
   }
 
-  /**  Returns the map extended to every shard of a layout. New shards are placed on the members where they were created. A doubling that has started will be completed, even if the cluster was restored to a point in the middle of it.
- */
+  /**
+   * Returns the map extended to every shard of a layout. New shards are placed on the members where
+   * they were created. A doubling that has started will be completed, even if the cluster was
+   * restored to a point in the middle of it.
+   */
   public ClusterMap withShards(Layout layout) {
     return layout.count() <= placements.size()
         ? this
@@ -281,8 +291,10 @@ public record ClusterMap(
         unknown);
   }
 
-  /**  Returns this recovered cluster's map with the fields that it inherits from the previous cluster's map.
- */
+  /**
+   * Returns this recovered cluster's map with the fields that it inherits from the previous
+   * cluster's map.
+   */
   public ClusterMap inheriting(ClusterMap earlier) {
     return new ClusterMap(
         replicas,

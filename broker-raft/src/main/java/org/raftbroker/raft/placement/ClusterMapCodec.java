@@ -8,8 +8,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import org.raftbroker.proto.cluster.ShardPlacement;
 
-/**  Encodes and decodes the cluster map. Thread-safe.
- */
+/** Encodes and decodes the cluster map. Thread-safe. */
 public final class ClusterMapCodec {
   private ClusterMapCodec() {}
 
@@ -17,8 +16,7 @@ public final class ClusterMapCodec {
     return toProto(map).toByteString();
   }
 
-  /**  Decodes a cluster map. Throws if the bytes were not produced by {@link #encode}.
- */
+  /** Decodes a cluster map. Throws if the bytes were not produced by {@link #encode}. */
   public static ClusterMap decode(ByteString bytes) {
     try {
       return fromProto(org.raftbroker.proto.cluster.ClusterMap.parseFrom(bytes));

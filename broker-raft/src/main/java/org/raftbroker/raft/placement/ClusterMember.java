@@ -1,6 +1,8 @@
 package org.raftbroker.raft.placement;
 
-/**  A member, as recorded in the cluster map.
+/**
+ * A member, as recorded in the cluster map.
+ *
  * @param grpc address for clients and peers, as {@code host:port}
  * @param raft address for Raft traffic
  * @param http address of the metrics and health endpoints
@@ -20,15 +22,12 @@ public record ClusterMember(
     int supportedLevel,
     boolean hasArchive) {
 
-  /**  A member's lifecycle state.
- */
+  /** A member's lifecycle state. */
   public enum State {
     ACTIVE,
-    /**  The member's replicas are moved away, but it remains in the cluster.
- */
+    /** The member's replicas are moved away, but it remains in the cluster. */
     DRAINING,
-    /**  The member's replicas are moved away, and it is then removed from the map.
- */
+    /** The member's replicas are moved away, and it is then removed from the map. */
     LEAVING
   }
 

@@ -2,8 +2,7 @@ package org.raftbroker.raft.placement;
 
 import org.raftbroker.message.Layout;
 
-/**  Explains to an operator why a member has no replica. Free of side effects.
- */
+/** Explains to an operator why a member has no replica. Free of side effects. */
 public final class EmptyMember {
 
   private EmptyMember() {}

@@ -5,27 +5,33 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Reason;
 
-/**  The cluster's {@link FeatureLevel} and the progress of an upgrade.
+/**
+ * The cluster's {@link FeatureLevel} and the progress of an upgrade.
+ *
  * @param level the level that all shards and the archive have reached; its features may be used
- * @param target the level that every member must support; above {@code level} while an upgrade is being finalized
- * @param supportedSinceMillis when the finalization timer started because all members support a level above {@code target}; 0 if the timer is not running
+ * @param target the level that every member must support; above {@code level} while an upgrade is
+ *     being finalized
+ * @param supportedSinceMillis when the finalization timer started because all members support a
+ *     level above {@code target}; 0 if the timer is not running
  * @param finalizeAtMillis when the cluster will finalize automatically; 0 if that is not scheduled
  */
 public record Levels(int level, int target, long supportedSinceMillis, long finalizeAtMillis) {
-  /**  Returns the levels of a new cluster, which needs no rollback window and finalizes immediately.
- */
+  /**
+   * Returns the levels of a new cluster, which needs no rollback window and finalizes immediately.
+   */
   public static Levels ofNewCluster() {
     return new Levels(FeatureLevel.FIRST, FeatureLevel.supported(), 0, 0);
   }
 
-  /**  Returns whether this binary may be a member.
- */
+  /** Returns whether this binary may be a member. */
   public boolean isSupported() {
     return target <= FeatureLevel.supported();
   }
 
-  /**  Returns an error if a command that requires the given level cannot be used yet, or null otherwise.
- */
+  /**
+   * Returns an error if a command that requires the given level cannot be used yet, or null
+   * otherwise.
+   */
   public @Nullable BrokerException refusal(int needed) {
     if (needed > target) {
       return FeatureLevel.tooLow(needed, level);

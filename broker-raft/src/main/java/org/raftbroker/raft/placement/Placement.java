@@ -12,8 +12,13 @@ import java.util.NavigableSet;
 import java.util.Objects;
 import java.util.TreeSet;
 
-/**  Computes the replica placement of all shards. Deterministic: the same map gives the same result on every node. 
- * <p>Any two active members differ by at most one in their number of replicas, and also in the number of shards that they should lead, if the replicas allow it. Existing replicas move only as much as that requires. Each instance computes one placement.
+/**
+ * Computes the replica placement of all shards. Deterministic: the same map gives the same result
+ * on every node.
+ *
+ * <p>Any two active members differ by at most one in their number of replicas, and also in the
+ * number of shards that they should lead, if the replicas allow it. Existing replicas move only as
+ * much as that requires. Each instance computes one placement.
  */
 public final class Placement {
   private final Map<String, NavigableSet<Integer>> shardsByMember = new HashMap<>();
@@ -73,8 +78,10 @@ public final class Placement {
     return made;
   }
 
-  /**  Returns the leader followed by the other members sorted by ID, so that a reordering does not count as a change.
- */
+  /**
+   * Returns the leader followed by the other members sorted by ID, so that a reordering does not
+   * count as a change.
+   */
   private static List<String> ordered(String leader, List<String> placement) {
     List<String> ordered = new ArrayList<>(placement);
     Collections.sort(ordered);
@@ -205,8 +212,7 @@ public final class Placement {
     return false;
   }
 
-  /**  One link of a chain: the shard gets a new leader.
- */
+  /** One link of a chain: the shard gets a new leader. */
   private record Shift(int shard, String from, String to) {}
 
   private Map<String, List<Integer>> shardsByLeader() {

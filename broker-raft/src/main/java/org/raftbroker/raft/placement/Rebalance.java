@@ -7,15 +7,23 @@ import java.util.Set;
 import java.util.function.IntPredicate;
 import java.util.stream.IntStream;
 
-/**  Moves the current placement towards the desired placement, one cluster map change at a time. Free of side effects. 
- * <p>Preferred leaders change immediately, because that moves no data. Only a limited number of shards move replicas at the same time. If the node that makes the changes fails, its successor finds everything that it needs in the map and in the Raft groups themselves.
+/**
+ * Moves the current placement towards the desired placement, one cluster map change at a time. Free
+ * of side effects.
+ *
+ * <p>Preferred leaders change immediately, because that moves no data. Only a limited number of
+ * shards move replicas at the same time. If the node that makes the changes fails, its successor
+ * finds everything that it needs in the map and in the Raft groups themselves.
  */
 public final class Rebalance {
   private Rebalance() {}
 
-  /**  Returns the map after the next change, or the same map if no change is needed or possible yet.
- * @param isSettled whether a shard's voters exactly match its placement; called only when the result matters
- */
+  /**
+   * Returns the map after the next change, or the same map if no change is needed or possible yet.
+   *
+   * @param isSettled whether a shard's voters exactly match its placement; called only when the
+   *     result matters
+   */
   public static ClusterMap next(ClusterMap map, int maxMoves, IntPredicate isSettled) {
     if (map.paused()) {
       return map;
@@ -23,7 +31,7 @@ public final class Rebalance {
     List<List<String>> placements = new ArrayList<>(Placement.of(map));
     List<Integer> misplaced = misplaced(map, placements);
     if (misplaced.isEmpty()) {
-      return withoutWhoLeft(map.withPlacements(placements), isSettled);
+      return withoutDepartedMembers(map.withPlacements(placements), isSettled);
     }
     Set<Integer> moving = new HashSet<>();
     for (int shard = 0; shard < placements.size(); shard++) {
@@ -43,7 +51,7 @@ public final class Rebalance {
     return map.withPlacements(placements);
   }
 
-  private static ClusterMap withoutWhoLeft(ClusterMap map, IntPredicate isSettled) {
+  private static ClusterMap withoutDepartedMembers(ClusterMap map, IntPredicate isSettled) {
     List<String> leaving =
         map.members().values().stream()
             .filter(member -> member.state() == ClusterMember.State.LEAVING)
@@ -61,8 +69,7 @@ public final class Rebalance {
     return changed;
   }
 
-  /**  Returns the shards whose replicas differ from the desired placement, in ascending order.
- */
+  /** Returns the shards whose replicas differ from the desired placement, in ascending order. */
   public static List<Integer> misplaced(ClusterMap map) {
     return misplaced(map, Placement.of(map));
   }

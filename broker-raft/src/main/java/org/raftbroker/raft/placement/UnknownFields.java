@@ -5,7 +5,9 @@ import java.util.HashMap;
 import java.util.Map;
 import org.raftbroker.proto.cluster.ClusterMap;
 
-/**  Cluster map fields that were added by newer versions. A node preserves them when it updates the map.
+/**
+ * Cluster map fields that were added by newer versions. A node preserves them when it updates the
+ * map.
  */
 public record UnknownFields(
     UnknownFieldSet ofMap,

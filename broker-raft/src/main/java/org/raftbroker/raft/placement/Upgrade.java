@@ -6,15 +6,20 @@ import java.util.stream.Collectors;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 
-/**  Decides when an upgrade is finalized, which closes the rollback window. Free of side effects. 
- * <p>All members are considered, including those that are down. A majority is not enough, because the remaining members could never rejoin.
+/**
+ * Decides when an upgrade is finalized, which closes the rollback window. Free of side effects.
+ *
+ * <p>All members are considered, including those that are down. A majority is not enough, because
+ * the remaining members could never rejoin.
  */
 public final class Upgrade {
   private Upgrade() {}
 
-  /**  Sets the target to the highest level that all members support.
- * @throws BrokerException if only some members support a higher level than the target
- */
+  /**
+   * Sets the target to the highest level that all members support.
+   *
+   * @throws BrokerException if only some members support a higher level than the target
+   */
   public static ClusterMap finalized(ClusterMap map) {
     int common = map.commonLevel();
     if (common > map.levels().target()) {
@@ -36,9 +41,13 @@ public final class Upgrade {
             .formatted(highest, behind));
   }
 
-  /**  Starts the timer once all members support a higher level, and finalizes when it expires. A shorter setting, for example on a new leader, restarts the timer, because the rollback window must not close without notice.
- * @param finalizeAfter zero turns the timer off
- */
+  /**
+   * Starts the timer once all members support a higher level, and finalizes when it expires. A
+   * shorter setting, for example on a new leader, restarts the timer, because the rollback window
+   * must not close without notice.
+   *
+   * @param finalizeAfter zero turns the timer off
+   */
   public static ClusterMap timed(ClusterMap map, Duration finalizeAfter, long nowMillis) {
     Levels levels = map.levels();
     if (map.commonLevel() <= levels.target()) {

@@ -36,7 +36,11 @@ import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Reads replicas for backups without ever blocking the cluster. A checkpoint pins files that the store would otherwise delete, so it is released when its reader disappears or half of the disk reserve is used. Checkpoints and the log are read on separate threads, so that a large copy does not delay log reads.
+/**
+ * Reads replicas for backups without ever blocking the cluster. A checkpoint pins files that the
+ * store would otherwise delete, so it is released when its reader disappears or half of the disk
+ * reserve is used. Checkpoints and the log are read on separate threads, so that a large copy does
+ * not delay log reads.
  */
 final class BackupReader implements BackupSource, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(BackupReader.class);
@@ -44,8 +48,10 @@ final class BackupReader implements BackupSource, AutoCloseable {
   private static final Duration UNREAD_LIMIT = Duration.ofMinutes(10);
   private static final Duration CHECK_PERIOD = Duration.ofSeconds(2);
 
-  /**  A log time that is further in the future comes from a faulty clock. A backup with that timestamp would wait until that time, and then prune all other backups.
- */
+  /**
+   * A log time that is further in the future comes from a faulty clock. A backup with that
+   * timestamp would wait until that time, and then prune all other backups.
+   */
   private static final Duration MAX_SKEW = Duration.ofSeconds(20);
 
   private static final int MAX_CHECKPOINTS_OF_SHARD = 4;
@@ -95,8 +101,7 @@ final class BackupReader implements BackupSource, AutoCloseable {
     return caughtUp(shard).thenCompose(replica -> on(fileThread, () -> take(replica, count)));
   }
 
-  /**  Returns the hash range that a backup with the given shard count expects of a replica.
- */
+  /** Returns the hash range that a backup with the given shard count expects of a replica. */
   private HashRange expected(RatisReplica replica, int count) {
     Layout layout = shards.layout();
     if (count == 0 && layout.count() > layout.first()) {
@@ -173,8 +178,11 @@ final class BackupReader implements BackupSource, AutoCloseable {
     }
   }
 
-  /**  Tags files by their metadata, as rsync does, without reading them. Names alone are not sufficient, because stores on other disks and later stores on this disk reuse names for different content.
- */
+  /**
+   * Tags files by their metadata, as rsync does, without reading them. Names alone are not
+   * sufficient, because stores on other disks and later stores on this disk reuse names for
+   * different content.
+   */
   private List<File> files(Path checkpoint, int shard) throws IOException {
     List<File> files = new ArrayList<>();
     try (Stream<Path> all = Files.list(checkpoint)) {

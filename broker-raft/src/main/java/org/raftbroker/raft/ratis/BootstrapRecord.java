@@ -16,8 +16,14 @@ import java.util.stream.IntStream;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Layout;
 
-/**  Records how a disk joined its cluster: at bootstrap, or later. The record is written before the first vote. A node without a record must not vote until all initial members agree that the cluster is new, because a voter that has lost acknowledged entries could cause the others to lose them too. 
- * <p>It also stores the cluster's ID, feature level and shards, so that a node knows them before it opens a store or a connection. Thread-safe.
+/**
+ * Records how a disk joined its cluster: at bootstrap, or later. The record is written before the
+ * first vote. A node without a record must not vote until all initial members agree that the
+ * cluster is new, because a voter that has lost acknowledged entries could cause the others to lose
+ * them too.
+ *
+ * <p>It also stores the cluster's ID, feature level and shards, so that a node knows them before it
+ * opens a store or a connection. Thread-safe.
  */
 final class BootstrapRecord {
   private static final String STATE = "state";
@@ -99,20 +105,20 @@ final class BootstrapRecord {
     return state == State.UNDECIDED;
   }
 
-  /**  Returns the cluster's ID; empty while it is unknown.
- */
+  /** Returns the cluster's ID; empty while it is unknown. */
   String clusterId() {
     return clusterId;
   }
 
-  /**  Returns the cluster's initial disks, or empty if this disk was added later.
- */
+  /** Returns the cluster's initial disks, or empty if this disk was added later. */
   SortedMap<String, String> firstDisks() {
     return firstDisks;
   }
 
-  /**  Returns a shard's initial voters, or an empty list if the shard was not bootstrapped on this disk.
- */
+  /**
+   * Returns a shard's initial voters, or an empty list if the shard was not bootstrapped on this
+   * disk.
+   */
   synchronized List<String> firstVoters(int shard) {
     return firstVoters.getOrDefault(shard, List.of());
   }
@@ -126,15 +132,19 @@ final class BootstrapRecord {
     return Layout.of(firstShards).atLeast(firstVoters.isEmpty() ? 0 : firstVoters.lastKey() + 1);
   }
 
-  /**  Returns whether this disk has had a replica of the child shard, or is set to receive one.
- */
+  /** Returns whether this disk has had a replica of the child shard, or is set to receive one. */
   synchronized boolean hasHad(int child) {
     return firstVoters.containsKey(child);
   }
 
-  /**  Records how this disk obtains its first replica of a child shard. Returns false if that has already been decided. A disk clones the replica from the parent at most once, and never after it has had a replica, because the clone would lack the earlier votes and entries.
- * @param voters the initial voters and their Raft addresses if the replica is staged; empty if it must be copied from other nodes
- */
+  /**
+   * Records how this disk obtains its first replica of a child shard. Returns false if that has
+   * already been decided. A disk clones the replica from the parent at most once, and never after
+   * it has had a replica, because the clone would lack the earlier votes and entries.
+   *
+   * @param voters the initial voters and their Raft addresses if the replica is staged; empty if it
+   *     must be copied from other nodes
+   */
   synchronized boolean claim(int child, Map<String, String> voters) throws IOException {
     if (hasHad(child)) {
       return false;
@@ -154,15 +164,16 @@ final class BootstrapRecord {
     return true;
   }
 
-  /**  Returns the shards whose bootstrap on this disk may not have completed.
- */
+  /** Returns the shards whose bootstrap on this disk may not have completed. */
   List<Integer> pending() {
     return List.copyOf(pending);
   }
 
-  /**  Records that the cluster is new, and that this disk is one of its initial disks.
- * @param firstVotersByShard only those shards that have a replica here
- */
+  /**
+   * Records that the cluster is new, and that this disk is one of its initial disks.
+   *
+   * @param firstVotersByShard only those shards that have a replica here
+   */
   synchronized void bootstrap(
       SortedMap<String, String> disks,
       SortedMap<Integer, List<String>> firstVotersByShard,
@@ -177,8 +188,10 @@ final class BootstrapRecord {
     write(State.BOOTSTRAPPED, ClusterId.of(disks), firstLevel);
   }
 
-  /**  Returns the recovery plan from which the cluster was bootstrapped, or an empty string if there is none or this disk joined later.
- */
+  /**
+   * Returns the recovery plan from which the cluster was bootstrapped, or an empty string if there
+   * is none or this disk joined later.
+   */
   String restorePoint() {
     return restorePoint;
   }
@@ -206,16 +219,17 @@ final class BootstrapRecord {
     write(State.JOINED, clusterId, level);
   }
 
-  /**  Records the cluster ID, and the feature level that a binary must support to use this disk.
- */
+  /** Records the cluster ID, and the feature level that a binary must support to use this disk. */
   synchronized void belongsTo(String id, int neededLevel) throws IOException {
     if (!id.equals(clusterId) || neededLevel > level) {
       write(state, id, Math.max(level, neededLevel));
     }
   }
 
-  /**  Records that a shard has created its log on this disk; if the log is missing later, data was lost.
- */
+  /**
+   * Records that a shard has created its log on this disk; if the log is missing later, data was
+   * lost.
+   */
   synchronized void started(int shard) throws IOException {
     if (pending.remove(shard)) {
       write(state, clusterId, level);

@@ -5,14 +5,16 @@ import java.util.SortedMap;
 import java.util.UUID;
 import java.util.stream.Collectors;
 
-/**  The ID that distinguishes clusters with the same name and addresses.
- */
+/** The ID that distinguishes clusters with the same name and addresses. */
 public final class ClusterId {
   private ClusterId() {}
 
-  /**  Derives the cluster ID from the initial disks. Disk names are random and agreed on by the initial members, so each member computes the same ID before its first vote.
- * @param firstDisks disk names by member ID
- */
+  /**
+   * Derives the cluster ID from the initial disks. Disk names are random and agreed on by the
+   * initial members, so each member computes the same ID before its first vote.
+   *
+   * @param firstDisks disk names by member ID
+   */
   public static String of(SortedMap<String, String> firstDisks) {
     String disks =
         firstDisks.entrySet().stream()

@@ -20,8 +20,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * All files that a node keeps on disk. One process uses the directory at a time. It is permanently
- * bound to one node, cluster and initial shard count, because its files depend on all
- * three.
+ * bound to one node, cluster and initial shard count, because its files depend on all three.
  *
  * <pre>
  * node.properties   the owner of the data, and the name of this disk
@@ -41,8 +40,7 @@ import org.slf4j.LoggerFactory;
 public final class DataDirectory implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(DataDirectory.class);
 
-  /**  The directory entries that a node overwrites or deletes.
- */
+  /** The directory entries that a node overwrites or deletes. */
   private static final List<String> OWN_ENTRIES =
       List.of(
           "raft",
@@ -130,8 +128,11 @@ public final class DataDirectory implements AutoCloseable {
     }
   }
 
-  /**  Denies other users access. The group of a setgid directory keeps its access, because Kubernetes grants a pod's {@code fsGroup} access that way. A shared directory such as /tmp is not changed; there, and in a directory owned by another user, the launcher's umask protects the files.
- */
+  /**
+   * Denies other users access. The group of a setgid directory keeps its access, because Kubernetes
+   * grants a pod's {@code fsGroup} access that way. A shared directory such as /tmp is not changed;
+   * there, and in a directory owned by another user, the launcher's umask protects the files.
+   */
   private static void makePrivate(Path root) throws IOException {
     int mode = (Integer) Files.getAttribute(root, "unix:mode");
     int denied = (mode & SETGID) == 0 ? GROUP_ACCESS | OTHER_ACCESS : OTHER_ACCESS;
@@ -198,26 +199,24 @@ public final class DataDirectory implements AutoCloseable {
     return found;
   }
 
-  /**  Returns the directory's random name; a node that lost its disk returns with a different name.
- */
+  /**
+   * Returns the directory's random name; a node that lost its disk returns with a different name.
+   */
   public String disk() {
     return name;
   }
 
-  /**  Returns the space budget of the directory's disk.
- */
+  /** Returns the space budget of the directory's disk. */
   public DiskBudget budget() {
     return disk.budget();
   }
 
-  /**  Returns the ID of the cluster that the data belongs to; empty while it is unknown.
- */
+  /** Returns the ID of the cluster that the data belongs to; empty while it is unknown. */
   public String clusterId() {
     return bootstrap.clusterId();
   }
 
-  /**  Returns the feature level that a binary must support to use this disk.
- */
+  /** Returns the feature level that a binary must support to use this disk. */
   public int level() {
     return bootstrap.level();
   }

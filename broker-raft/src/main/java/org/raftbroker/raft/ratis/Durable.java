@@ -10,13 +10,11 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.Properties;
 
-/**  Utilities for making file system changes durable and for reading properties files.
- */
+/** Utilities for making file system changes durable and for reading properties files. */
 final class Durable {
   private Durable() {}
 
-  /**  Reads a properties file. Returns empty properties if the file does not exist.
- */
+  /** Reads a properties file. Returns empty properties if the file does not exist. */
   static Properties read(Path file) throws IOException {
     Properties properties = new Properties();
     if (Files.exists(file)) {
@@ -27,8 +25,7 @@ final class Durable {
     return properties;
   }
 
-  /**  Writes a properties file, atomically replacing any existing file.
- */
+  /** Writes a properties file, atomically replacing any existing file. */
   static void write(Path file, Properties properties, String comment) throws IOException {
     Path directory = file.toAbsolutePath().getParent();
     if (directory == null) {
@@ -44,8 +41,10 @@ final class Durable {
     sync(directory);
   }
 
-  /**  Fsyncs a file or directory. Fsyncing a directory makes file creations, renames and deletions in it durable.
- */
+  /**
+   * Fsyncs a file or directory. Fsyncing a directory makes file creations, renames and deletions in
+   * it durable.
+   */
   static void sync(Path path) throws IOException {
     try (FileChannel channel = FileChannel.open(path, StandardOpenOption.READ)) {
       channel.force(true);

@@ -6,8 +6,13 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.concurrent.ThreadLocalRandom;
 
-/**  Hides runs of zeros in log entries. If power fails during an fsync, a sector that did not reach the disk reads as zeros. Because a masked entry never contains an all-zero sector, {@link LogScan} can distinguish such a hole from corruption of data that was fsynced. 
- * <p>A masked entry is an 8-byte seed, followed by the entry XORed with the sequence that the seed generates (xorshift; Marsaglia 2003). This is not encryption.
+/**
+ * Hides runs of zeros in log entries. If power fails during an fsync, a sector that did not reach
+ * the disk reads as zeros. Because a masked entry never contains an all-zero sector, {@link
+ * LogScan} can distinguish such a hole from corruption of data that was fsynced.
+ *
+ * <p>A masked entry is an 8-byte seed, followed by the entry XORed with the sequence that the seed
+ * generates (xorshift; Marsaglia 2003). This is not encryption.
  */
 final class EntryMask {
   private static final VarHandle LONG =

@@ -16,7 +16,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
-/**  Moves a shard's leadership to the most suitable replica. A leader transfers leadership when {@link ShardHealth} calls for it. The preferred leader requests leadership once it has been healthy for a while, because only that replica knows that it is not about to shut down. 
+/**
+ * Moves a shard's leadership to the most suitable replica. A leader transfers leadership when
+ * {@link ShardHealth} calls for it. The preferred leader requests leadership once it has been
+ * healthy for a while, because only that replica knows that it is not about to shut down.
+ *
  * <p>One thread calls {@link #check}, which does not block. Transfers run on other threads.
  */
 final class Leadership {
@@ -24,30 +28,40 @@ final class Leadership {
 
   static final long PERIOD_MILLIS = 250;
 
-  /**  How long the preferred leader remains a follower before it requests leadership, so that any election has finished.
- */
+  /**
+   * How long the preferred leader remains a follower before it requests leadership, so that any
+   * election has finished.
+   */
   private static final long FOLLOW_MILLIS = 2_000;
 
-  /**  How long a replica that had to step down must be healthy before it requests leadership again. Doubles each time.
- */
+  /**
+   * How long a replica that had to step down must be healthy before it requests leadership again.
+   * Doubles each time.
+   */
   private static final long FIRST_REST_MILLIS = 10_000;
 
   private static final long MAX_REST_MILLIS = 16 * 60_000;
 
   private static final long RETRY_MILLIS = 1_000;
 
-  /**  The backoff for non-urgent transfers after a timeout, because a timed-out transfer has delayed publishes.
- */
+  /**
+   * The backoff for non-urgent transfers after a timeout, because a timed-out transfer has delayed
+   * publishes.
+   */
   private static final long RETRY_AFTER_TIMEOUT_MILLIS = 15_000;
 
-  /**  How long a transfer may take before heartbeats are suspended. A transfer needs Ratis locks, which may be held by a thread that is blocked on a hung disk.
- */
+  /**
+   * How long a transfer may take before heartbeats are suspended. A transfer needs Ratis locks,
+   * which may be held by a thread that is blocked on a hung disk.
+   */
   private static final long MUTE_AFTER_MILLIS = 1_500;
 
   private static final long REACH_MILLIS = 1_000;
 
-  /**  Ratis aborts a transfer after one second. This timeout covers transfers whose completion it never reports.
- */
+  /**
+   * Ratis aborts a transfer after one second. This timeout covers transfers whose completion it
+   * never reports.
+   */
   private static final long MAX_TRANSFER_SECONDS = 5;
 
   private final RatisReplica replica;
@@ -83,8 +97,7 @@ final class Leadership {
     this.handOvers = handOvers;
   }
 
-  /**  Checks the replica's health and acts on the result. Must be called once per period.
- */
+  /** Checks the replica's health and acts on the result. Must be called once per period. */
   void check() throws TimeoutException {
     ShardHealth health = replica.health.check();
     if (replica.group.isLeader()) {
@@ -105,14 +118,14 @@ final class Leadership {
       gaveWay = false;
       restMillis = Math.max(FIRST_REST_MILLIS, Math.min(2 * restMillis, MAX_REST_MILLIS));
     }
-    replica.health.isMuted = false;
+    replica.health.heartbeatsSuspended = false;
     stalledMillis = 0;
-    boolean isWell =
+    boolean isHealthy =
         replica.serves()
             && replica.group.leaderId() != null
             && replica.health.impairment() == null
             && !health.leader().isLow();
-    wellMillis = isWell ? wellMillis + PERIOD_MILLIS : 0;
+    wellMillis = isHealthy ? wellMillis + PERIOD_MILLIS : 0;
     // A new leader serves only after it has applied everything that was committed before. A newly
     // added replica may have a complete log long before its store has caught up.
     boolean keepsUp = replica.appliedIndex() >= committedBefore;
@@ -125,10 +138,10 @@ final class Leadership {
     replica.health.wantsToLead = false;
     if (!replica.health.isStalled()) {
       stalledMillis = 0;
-      replica.health.isMuted = false;
+      replica.health.heartbeatsSuspended = false;
     }
     if (nextNanos.isDone()) { // an ongoing transfer may succeed even if its cause is gone
-      gaveWay = replica.health.isMuted;
+      gaveWay = replica.health.heartbeatsSuspended;
     }
     health.handOver().ifPresent(this::begin);
   }
@@ -137,7 +150,7 @@ final class Leadership {
     gaveWay |= wanted.cause() != Cause.NOT_PREFERRED;
     if (wanted.cause() == Cause.SLOW && replica.health.isStalled()) {
       stalledMillis += PERIOD_MILLIS;
-      replica.health.isMuted = stalledMillis > MUTE_AFTER_MILLIS;
+      replica.health.heartbeatsSuspended = stalledMillis > MUTE_AFTER_MILLIS;
     }
     if (nextNanos.isDone()
         && (wanted.cause() != cause || System.nanoTime() - nextNanos.join() >= 0)) {
@@ -149,8 +162,10 @@ final class Leadership {
     }
   }
 
-  /**  Transfers leadership to the first successor that accepts. Returns the delay before the next attempt.
- */
+  /**
+   * Transfers leadership to the first successor that accepts. Returns the delay before the next
+   * attempt.
+   */
   private long handOver(HandOver wanted) {
     long pauseMillis = RETRY_MILLIS;
     for (String successor : wanted.successors()) {

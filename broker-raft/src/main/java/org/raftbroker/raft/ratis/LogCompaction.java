@@ -9,19 +9,26 @@ import org.raftbroker.raft.health.Disk;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 
-/**  Bounds the disk usage of a replica. It takes a snapshot when the log has grown, and purges the preceding log entries. Deleted messages occupy space in three places: the store's files, the snapshot's hard links to them, and the log. So a store that has shrunk is compacted, and a snapshot follows. 
- * <p>One thread calls {@link #limitLog}, and another thread calls {@link #compactStore}. Both block.
+/**
+ * Bounds the disk usage of a replica. It takes a snapshot when the log has grown, and purges the
+ * preceding log entries. Deleted messages occupy space in three places: the store's files, the
+ * snapshot's hard links to them, and the log. So a store that has shrunk is compacted, and a
+ * snapshot follows.
+ *
+ * <p>One thread calls {@link #limitLog}, and another thread calls {@link #compactStore}. Both
+ * block.
  */
 final class LogCompaction {
 
-  /**  The minimum amount of reclaimable space that justifies a snapshot or a log purge.
- */
+  /** The minimum amount of reclaimable space that justifies a snapshot or a log purge. */
   private static final long MIN_BYTES = 4L << 20;
 
   private static final long MIN_BYTES_IF_LOW = 128L << 10;
 
-  /**  A snapshot is replaced once the files that only it pins reach the store size divided by this value.
- */
+  /**
+   * A snapshot is replaced once the files that only it pins reach the store size divided by this
+   * value.
+   */
   private static final long STORE_PER_PINNED = 16;
 
   /** A busy shard takes snapshots more often anyway. */
@@ -43,14 +50,17 @@ final class LogCompaction {
     this.disk = disk;
   }
 
-  /**  Compacts part of the store, once no snapshot pins the files that the previous compaction replaced.
- */
+  /**
+   * Compacts part of the store, once no snapshot pins the files that the previous compaction
+   * replaced.
+   */
   void compactStore() {
     RocksShardStore store = replica.reader.store();
     if (store == null || !replica.isIntact() || holdsGarbage) {
       return;
     }
-    long roomBytes = Math.max(1, Math.min(disk.budget().mergeBytes() / 2, disk.freeBytes() / 4));
+    long roomBytes =
+        Math.max(1, Math.min(disk.budget().compactionBytes() / 2, disk.freeBytes() / 4));
     try {
       if (store.compact(disk.isLow(), roomBytes)) {
         holdsGarbage = true;
@@ -61,8 +71,7 @@ final class LogCompaction {
     }
   }
 
-  /**  Takes the replica out of service, so that it is repaired or reopened.
- */
+  /** Takes the replica out of service, so that it is repaired or reopened. */
   private void stopIfBroken(@Nullable RocksShardStore store, StoreException failure) {
     if (failure.isDamage()) {
       replica.damaged(failure);
@@ -71,8 +80,9 @@ final class LogCompaction {
     }
   }
 
-  /**  Takes a snapshot if one is due; {@code config} holds this replica's share of the node's budget.
- */
+  /**
+   * Takes a snapshot if one is due; {@code config} holds this replica's share of the node's budget.
+   */
   void limitLog(RaftConfig config) throws IOException {
     ShardStateMachine machine = replica.stateMachine();
     RaftServer.Division division = replica.group.running();
@@ -109,8 +119,12 @@ final class LogCompaction {
         || machine.entriesSinceSnapshot.get() >= config.snapshotEveryEntries();
   }
 
-  /**  Returns whether the snapshot must wait because a follower is being sent the latest snapshot, or the log after it. A new snapshot would remove both, and the follower would keep starting over as long as clients publish. The wait ends when the log has grown to a quarter of the free disk space, or the disk has reached its reserve.
- */
+  /**
+   * Returns whether the snapshot must wait because a follower is being sent the latest snapshot, or
+   * the log after it. A new snapshot would remove both, and the follower would keep starting over
+   * as long as clients publish. The wait ends when the log has grown to a quarter of the free disk
+   * space, or the disk has reached its reserve.
+   */
   private boolean isWaitingForFollower(ShardStateMachine machine, RaftConfig config) {
     return (machine.snapshotsBeingSent.get() > 0 || followerLag() > config.keepEntries())
         && machine.bytesSinceSnapshot.get() < disk.freeBytes() / 4
@@ -137,8 +151,11 @@ final class LogCompaction {
     droppableIndex = firstKept(machine.snapshotIndex(), config);
   }
 
-  /**  Returns the index of the first entry to keep. A limited number of entries is kept for returning followers, bounded by a quarter of the snapshot interval in bytes and by the snapshot's size. For a backup that tails the log, only the quarter-interval bound applies.
- */
+  /**
+   * Returns the index of the first entry to keep. A limited number of entries is kept for returning
+   * followers, bounded by a quarter of the snapshot interval in bytes and by the snapshot's size.
+   * For a backup that tails the log, only the quarter-interval bound applies.
+   */
   private long firstKept(long snapshotIndex, RaftConfig config) throws IOException {
     long storeBytes = Math.max(MIN_BYTES, replica.reader.extent().diskBytes());
     long byBytes =

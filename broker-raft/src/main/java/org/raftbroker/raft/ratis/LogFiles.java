@@ -18,8 +18,14 @@ import org.raftbroker.raft.ratis.LogScan.Ending;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Repairs a replica's log files after a crash, before Ratis opens them. Ratis fsyncs file contents but not directory entries, and treats every checksum mismatch as corruption, even in preallocated space. A power failure can leave a torn last entry, a complete segment under its old name, and files that had already been deleted. 
- * <p>Fsynced data is never removed unless a snapshot covers it. Corruption is left for Ratis to reject.
+/**
+ * Repairs a replica's log files after a crash, before Ratis opens them. Ratis fsyncs file contents
+ * but not directory entries, and treats every checksum mismatch as corruption, even in preallocated
+ * space. A power failure can leave a torn last entry, a complete segment under its old name, and
+ * files that had already been deleted.
+ *
+ * <p>Fsynced data is never removed unless a snapshot covers it. Corruption is left for Ratis to
+ * reject.
  */
 final class LogFiles {
   private static final Logger log = LoggerFactory.getLogger(LogFiles.class);
@@ -39,19 +45,23 @@ final class LogFiles {
     this.groupDirectory = groupDirectory;
   }
 
-  /**  A log segment file.
- * @param last index of its last entry; one before {@code first} if it has none
- * @param lastTerm -1 if it was not read
- */
+  /**
+   * A log segment file.
+   *
+   * @param last index of its last entry; one before {@code first} if it has none
+   * @param lastTerm -1 if it was not read
+   */
   record Segment(Path file, long first, long last, long lastTerm) {}
 
   /** The range of entries in the log. */
   private record Extent(long firstIndex, TermIndex last) {}
 
-  /**  Repairs the log as far as possible.
- * @param snapshotIndex index of the replica's latest snapshot; -1 if it has none
- * @return term of the last entry; 0 if there is none, or if the end of the log is corrupt
- */
+  /**
+   * Repairs the log as far as possible.
+   *
+   * @param snapshotIndex index of the replica's latest snapshot; -1 if it has none
+   * @return term of the last entry; 0 if there is none, or if the end of the log is corrupt
+   */
   long repair(long snapshotIndex) throws IOException {
     List<Segment> segments = segments();
     for (int i = 0; i < segments.size(); i++) {
@@ -70,11 +80,14 @@ final class LogFiles {
     return extent == null ? 0 : extent.last.getTerm();
   }
 
-  /**  Checks that the log and the store together contain every entry. Ratis applies an entry only after its fsync, so a crash never leaves a store that is ahead of its log.
- * @param snapshotIndex index of the replica's latest snapshot; -1 if it has none
- * @param appliedIndex index of the last entry in the store, not below the snapshot index
- * @throws CorruptedFileException if entries are missing
- */
+  /**
+   * Checks that the log and the store together contain every entry. Ratis applies an entry only
+   * after its fsync, so a crash never leaves a store that is ahead of its log.
+   *
+   * @param snapshotIndex index of the replica's latest snapshot; -1 if it has none
+   * @param appliedIndex index of the last entry in the store, not below the snapshot index
+   * @throws CorruptedFileException if entries are missing
+   */
   void requireWhole(long snapshotIndex, long appliedIndex) throws CorruptedFileException {
     if (damaged) {
       return; // Ratis will reject it
@@ -95,8 +108,10 @@ final class LogFiles {
     return new CorruptedFileException(groupDirectory.toFile(), what);
   }
 
-  /**  Removes the log if the snapshot is newer than its last entry, because Ratis could not append to it.
- */
+  /**
+   * Removes the log if the snapshot is newer than its last entry, because Ratis could not append to
+   * it.
+   */
   void dropIfBehind(long snapshotIndex) throws IOException {
     if (extent != null && extent.last.getIndex() < snapshotIndex) {
       for (Segment segment : segments()) {
@@ -106,16 +121,20 @@ final class LogFiles {
     }
   }
 
-  /**  Removes the oldest segments until the segments that end before the snapshot index total at most {@code keptBytes}.
- */
+  /**
+   * Removes the oldest segments until the segments that end before the snapshot index total at most
+   * {@code keptBytes}.
+   */
   void shorten(long snapshotIndex, long keptBytes) throws IOException {
     for (Segment old : endingBefore(firstWithin(snapshotIndex, keptBytes))) {
       Files.delete(old.file);
     }
   }
 
-  /**  Returns the first entry to keep, so that the segments that end before the snapshot index total at most {@code keptBytes}.
- */
+  /**
+   * Returns the first entry to keep, so that the segments that end before the snapshot index total
+   * at most {@code keptBytes}.
+   */
   long firstWithin(long snapshotIndex, long keptBytes) throws IOException {
     List<Segment> old = endingBefore(snapshotIndex);
     long bytes = 0;
@@ -128,8 +147,11 @@ final class LogFiles {
     return 0;
   }
 
-  /**  Returns the index up to which to purge the log now, or -1 if no segment ends before {@code index}. Log writes stall while segments are deleted, so each step deletes only ten segments or a tenth of them, whichever is more.
- */
+  /**
+   * Returns the index up to which to purge the log now, or -1 if no segment ends before {@code
+   * index}. Log writes stall while segments are deleted, so each step deletes only ten segments or
+   * a tenth of them, whichever is more.
+   */
   long nextToDrop(long index) throws IOException {
     List<Segment> old = endingBefore(index);
     int files = Math.min(old.size(), Math.max(DROPPED_FILES, old.size() / DROPPED_FILES));
@@ -140,8 +162,7 @@ final class LogFiles {
     return segments().stream().takeWhile(one -> 0 <= one.last && one.last < index).toList();
   }
 
-  /**  Returns the log segments, oldest first.
- */
+  /** Returns the log segments, oldest first. */
   List<Segment> segments() throws IOException {
     List<Segment> segments = new ArrayList<>();
     Path current = groupDirectory.resolve("current");
@@ -171,8 +192,7 @@ final class LogFiles {
     return open.matches() ? new Segment(file, Long.parseLong(open.group(1)), -1, -1) : null;
   }
 
-  /**  Returns the segment without entries that were never fsynced, or null if it is corrupt.
- */
+  /** Returns the segment without entries that were never fsynced, or null if it is corrupt. */
   private static @Nullable Segment repaired(Segment open, boolean isLast) throws IOException {
     LogScan scan = LogScan.of(Files.readAllBytes(open.file));
     if (scan.ending() == Ending.DAMAGED) {
@@ -196,8 +216,11 @@ final class LogFiles {
     return new Segment(closed, open.first, last, scan.lastTerm());
   }
 
-  /**  Truncates and fsyncs a file; Ratis itself deletes files without entries. The fsync is always needed: entries that a killed process wrote but did not fsync can still be read, and are treated as durable from now on.
- */
+  /**
+   * Truncates and fsyncs a file; Ratis itself deletes files without entries. The fsync is always
+   * needed: entries that a killed process wrote but did not fsync can still be read, and are
+   * treated as durable from now on.
+   */
   private static void cut(Path file, int end) throws IOException {
     try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
       channel.truncate(end);
@@ -205,8 +228,7 @@ final class LogFiles {
     }
   }
 
-  /**  Deletes the segments before a gap. A snapshot covers their entries and the gap itself.
- */
+  /** Deletes the segments before a gap. A snapshot covers their entries and the gap itself. */
   private static void dropBeforeGap(List<Segment> segments, long snapshotIndex) throws IOException {
     for (int i = segments.size() - 1; i > 0; i--) {
       long first = segments.get(i).first;

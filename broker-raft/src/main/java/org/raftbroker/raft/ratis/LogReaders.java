@@ -2,7 +2,9 @@ package org.raftbroker.raft.ratis;
 
 import java.util.concurrent.TimeUnit;
 
-/**  Tracks the lowest log index that backups have recently read. A reader that is a few seconds behind would otherwise lose its position at each snapshot. Thread-safe.
+/**
+ * Tracks the lowest log index that backups have recently read. A reader that is a few seconds
+ * behind would otherwise lose its position at each snapshot. Thread-safe.
  */
 final class LogReaders {
   private static final long PERIOD_NANOS = TimeUnit.SECONDS.toNanos(15);
@@ -17,8 +19,10 @@ final class LogReaders {
     current = Math.min(current, index);
   }
 
-  /**  Returns the first entry that a reader may still need, or {@code Long.MAX_VALUE} if there is none.
- */
+  /**
+   * Returns the first entry that a reader may still need, or {@code Long.MAX_VALUE} if there is
+   * none.
+   */
   synchronized long firstNeeded() {
     advance();
     return Math.min(current, previous);

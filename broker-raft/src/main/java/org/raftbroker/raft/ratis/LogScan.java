@@ -11,15 +11,24 @@ import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.thirdparty.com.google.protobuf.InvalidProtocolBufferException;
 import org.jspecify.annotations.Nullable;
 
-/**  The result of scanning a log segment: its entries and the state of its tail. Free of side effects. 
- * <p>The file has an 8-byte header; then for each entry its length as a varint, its bytes, and a CRC32C of both; then zeros, because Ratis preallocates space. An fsync makes everything before it durable, and nothing is acknowledged before its fsync. So entries after the last fsync may be truncated, and after a power failure any of their sectors may be missing, in any order: "All File Systems Are Not Created Equal" (Pillai et al., OSDI 2014) describes how. Anything else that does not match its checksum is corruption.
+/**
+ * The result of scanning a log segment: its entries and the state of its tail. Free of side
+ * effects.
+ *
+ * <p>The file has an 8-byte header; then for each entry its length as a varint, its bytes, and a
+ * CRC32C of both; then zeros, because Ratis preallocates space. An fsync makes everything before it
+ * durable, and nothing is acknowledged before its fsync. So entries after the last fsync may be
+ * truncated, and after a power failure any of their sectors may be missing, in any order: "All File
+ * Systems Are Not Created Equal" (Pillai et al., OSDI 2014) describes how. Anything else that does
+ * not match its checksum is corruption.
+ *
  * @param entries number of complete entries at the beginning
  * @param lastTerm term of the last complete entry; 0 if there is none
- * @param end the byte offset at which the complete entries end; if the tail is torn, the remainder was never fsynced
+ * @param end the byte offset at which the complete entries end; if the tail is torn, the remainder
+ *     was never fsynced
  */
 record LogScan(int entries, long lastTerm, int end, Ending ending) {
-  /**  The state of a segment's tail.
- */
+  /** The state of a segment's tail. */
   enum Ending {
     /** Nothing follows the last complete entry. */
     WHOLE,
@@ -29,8 +38,7 @@ record LogScan(int entries, long lastTerm, int end, Ending ending) {
     DAMAGED
   }
 
-  /**  The unit that a disk writes atomically.
- */
+  /** The unit that a disk writes atomically. */
   private static final int SECTOR_BYTES = 512;
 
   private static final byte[] EMPTY_SECTOR = new byte[SECTOR_BYTES];
@@ -89,8 +97,12 @@ record LogScan(int entries, long lastTerm, int end, Ending ending) {
     return Arrays.equals(file, from, to, EMPTY_SECTOR, 0, to - from);
   }
 
-  /**  Returns whether a broken entry is the last one and is truncated. A corrupt length can make a complete entry look the same, but then its checksum is present, or complete entries follow. A flipped bit that clears the very last byte cannot be distinguished from truncation. {@link LogFiles} detects that case if the store has applied the entry.
- */
+  /**
+   * Returns whether a broken entry is the last one and is truncated. A corrupt length can make a
+   * complete entry look the same, but then its checksum is present, or complete entries follow. A
+   * flipped bit that clears the very last byte cannot be distinguished from truncation. {@link
+   * LogFiles} detects that case if the store has applied the entry.
+   */
   private static boolean isCutOff(byte[] file, int at, @Nullable Frame frame, int written) {
     return (frame == null || frame.end > written)
         && !isWholeButForItsLength(file, at, written)

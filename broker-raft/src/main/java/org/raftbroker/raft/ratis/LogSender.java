@@ -35,19 +35,25 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
-/**  Replicates the log to one follower, or sends a snapshot if the required entries have been purged. It sends one request at a time, each with all available entries, on a dedicated thread and connection. Each entry costs two thread hand-offs: one to send it, and one to learn that it is written. 
- * <p>It reports the commit index to the follower promptly, either with the next entry or separately after a short delay, so the follower's subscribers need not wait for a heartbeat. Ratis would write an additional log entry after each commit for that, which costs every node a second fsync.
+/**
+ * Replicates the log to one follower, or sends a snapshot if the required entries have been purged.
+ * It sends one request at a time, each with all available entries, on a dedicated thread and
+ * connection. Each entry costs two thread hand-offs: one to send it, and one to learn that it is
+ * written.
+ *
+ * <p>It reports the commit index to the follower promptly, either with the next entry or separately
+ * after a short delay, so the follower's subscribers need not wait for a heartbeat. Ratis would
+ * write an additional log entry after each commit for that, which costs every node a second fsync.
  */
 final class LogSender extends LogAppenderBase {
   private static final Logger log = LoggerFactory.getLogger(LogSender.class);
 
   private static final int MAX_ENTRIES = 1_024;
 
-  private static final long MIN_PATIENCE_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
-  private static final long MAX_PATIENCE_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
+  private static final long MIN_TIMEOUT_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
+  private static final long MAX_TIMEOUT_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
-  /**  Short, because a starting node accepts connections a moment after it has rejected one.
- */
+  /** Short, because a starting node accepts connections a moment after it has rejected one. */
   private static final long RETRY_MILLIS = 100;
 
   private static final long BUSY_HEALTH_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
@@ -80,7 +86,7 @@ final class LogSender extends LogAppenderBase {
     try {
       while (isRunning()) {
         try {
-          if (health().isMuted) {
+          if (health().heartbeatsSuspended) {
             // Without heartbeats, the followers elect another leader.
             Thread.sleep(RETRY_MILLIS);
             continue;
@@ -110,8 +116,10 @@ final class LogSender extends LogAppenderBase {
     return stateMachine().replica.health;
   }
 
-  /**  Polls the follower's health if a poll is due. Polls are more frequent while entries are filling its disk.
- */
+  /**
+   * Polls the follower's health if a poll is due. Polls are more frequent while entries are filling
+   * its disk.
+   */
   private void askForHealth() throws IOException {
     long period = lastWrittenNanos - askedNanos > 0 ? BUSY_HEALTH_NANOS : IDLE_HEALTH_NANOS;
     if (System.nanoTime() - askedNanos < period) {
@@ -134,8 +142,11 @@ final class LogSender extends LogAppenderBase {
     return !isHeldBack && super.hasAppendEntries();
   }
 
-  /**  Returns the snapshot to send to a follower whose replication is paused, provided that the snapshot is new to the follower and fits on its disk twice. After a purge, the snapshot replaces the follower's larger store.
- */
+  /**
+   * Returns the snapshot to send to a follower whose replication is paused, provided that the
+   * snapshot is new to the follower and fits on its disk twice. After a purge, the snapshot
+   * replaces the follower's larger store.
+   */
   private @Nullable SnapshotInfo snapshotThatFits() {
     return stateMachine().getLatestSnapshot() instanceof VerifiedSnapshot latest
             && latest.getIndex() >= getFollower().getNextIndex()
@@ -168,9 +179,13 @@ final class LogSender extends LogAppenderBase {
     handle(reply, entries == 0 ? RaftLog.INVALID_LOG_INDEX : request.getEntries(0).getIndex());
   }
 
-  /**  Returns the next entries for the follower, or a heartbeat, or null if there are no entries, or if they were removed from the log meanwhile. 
- * <p>Overrides the Ratis implementation, which permanently stops sending entries after a failed read. A snapshot may remove the file that is being read at any time.
- */
+  /**
+   * Returns the next entries for the follower, or a heartbeat, or null if there are no entries, or
+   * if they were removed from the log meanwhile.
+   *
+   * <p>Overrides the Ratis implementation, which permanently stops sending entries after a failed
+   * read. A snapshot may remove the file that is being read at any time.
+   */
   @Override
   public @Nullable AppendEntriesRequestProto newAppendEntriesRequest(long callId, boolean heartbeat)
       throws RaftLogIOException {
@@ -192,8 +207,10 @@ final class LogSender extends LogAppenderBase {
     return getLeaderState().newAppendEntriesRequestProto(follower, entries, previous, callId);
   }
 
-  /**  Reads entries until a request is full, or half of the time until the next heartbeat has elapsed.
- */
+  /**
+   * Reads entries until a request is full, or half of the time until the next heartbeat has
+   * elapsed.
+   */
   private List<LogEntryProto> read(long first) throws RaftLogIOException {
     long halfMillis = getHeartbeatWaitTimeMs() / 2;
     List<LogEntryProto> entries = new ArrayList<>();
@@ -308,13 +325,15 @@ final class LogSender extends LogAppenderBase {
     }
   }
 
-  /**  Sets how long to wait for another entry on which to piggyback the commit index: twice the gap before the previous entry. Under load, the next entry arrives soon.
- */
+  /**
+   * Sets how long to wait for another entry on which to piggyback the commit index: twice the gap
+   * before the previous entry. Under load, the next entry arrives soon.
+   */
   private void expectNextEntry(long pauseNanos) {
-    long wanted = pauseNanos > MAX_PATIENCE_NANOS ? 0 : 2 * pauseNanos;
+    long wanted = pauseNanos > MAX_TIMEOUT_NANOS ? 0 : 2 * pauseNanos;
     lastWrittenNanos = System.nanoTime();
     patientUntilNanos =
-        lastWrittenNanos + Math.min(Math.max(wanted, MIN_PATIENCE_NANOS), MAX_PATIENCE_NANOS);
+        lastWrittenNanos + Math.min(Math.max(wanted, MIN_TIMEOUT_NANOS), MAX_TIMEOUT_NANOS);
   }
 
   /** Returns whether the commit index should be reported without an entry. */
@@ -324,8 +343,7 @@ final class LogSender extends LogAppenderBase {
         && System.nanoTime() - patientUntilNanos >= 0;
   }
 
-  /**  Waits until there is something to send. A wake-up before the wait begins is not lost.
- */
+  /** Waits until there is something to send. A wake-up before the wait begins is not lost. */
   private void rest() {
     while (isRunning() && !shouldSendAppendEntries()) {
       // Read this first: a commit wakes the sender only after the piggyback delay has expired.
@@ -338,8 +356,7 @@ final class LogSender extends LogAppenderBase {
     }
   }
 
-  /**  Wakes the sender if there is something to send; most calls from Ratis are spurious.
- */
+  /** Wakes the sender if there is something to send; most calls from Ratis are spurious. */
   @Override
   public void notifyLogAppender() {
     if (shouldSendAppendEntries() || isReportDue()) {

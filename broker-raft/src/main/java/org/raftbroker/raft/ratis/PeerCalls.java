@@ -8,8 +8,7 @@ import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.raftbroker.raft.rpc.RpcConnection;
 import org.raftbroker.tls.NodeCredentials;
 
-/**  Calls to the Raft ports of other nodes. Thread-safe; blocks.
- */
+/** Calls to the Raft ports of other nodes. Thread-safe; blocks. */
 record PeerCalls(RaftPeers peers, NodeCredentials credentials) {
   RpcConnection connect(RaftPeerId id) throws IOException {
     RaftPeer peer = peers.get(id);
@@ -19,9 +18,11 @@ record PeerCalls(RaftPeers peers, NodeCredentials credentials) {
     return RpcConnection.open(id.toString(), peer.getAddress(), credentials);
   }
 
-  /**  Calls a node over a new connection. Intended for infrequent calls. A rejection is thrown as an {@link IOException}.
- */
-  byte[] ask(RaftPeerId id, RaftMethod method, MessageLite request, long patienceMillis)
+  /**
+   * Calls a node over a new connection. Intended for infrequent calls. A rejection is thrown as an
+   * {@link IOException}.
+   */
+  byte[] ask(RaftPeerId id, RaftMethod method, MessageLite request, long timeoutMillis)
       throws IOException {
     long begin = System.nanoTime();
     try (RpcConnection connection = connect(id)) {
@@ -29,10 +30,10 @@ record PeerCalls(RaftPeers peers, NodeCredentials credentials) {
           method.number,
           request.toByteArray(),
           () -> {
-            if (System.nanoTime() - begin > patienceMillis * 1_000_000) {
+            if (System.nanoTime() - begin > timeoutMillis * 1_000_000) {
               throw new UncheckedIOException(
                   new IOException(
-                      id + " did not answer " + method + "; ms waited: " + patienceMillis));
+                      id + " did not answer " + method + "; ms waited: " + timeoutMillis));
             }
           });
     } catch (UncheckedIOException e) {

@@ -6,7 +6,8 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 
-/**  Tracks a replica's applied index, and lets callers wait for an entry to be applied. Thread-safe.
+/**
+ * Tracks a replica's applied index, and lets callers wait for an entry to be applied. Thread-safe.
  */
 final class Progress {
   private final Executor answers;

@@ -7,7 +7,9 @@ import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
 import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.command.Submission;
 
-/**  An entry to append, in both encoded and decoded form, so that the leader does not have to decode it.
+/**
+ * An entry to append, in both encoded and decoded form, so that the leader does not have to decode
+ * it.
  */
 record Proposal(long leaderTimeMillis, List<Submission> submissions, ByteString content)
     implements Message {

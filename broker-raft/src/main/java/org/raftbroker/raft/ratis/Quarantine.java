@@ -6,29 +6,29 @@ import java.nio.file.Path;
 import java.util.Properties;
 import org.jspecify.annotations.Nullable;
 
-/**  An on-disk marker that records that a replica is corrupt or new, and how far its rebuild has progressed. While the marker exists, the replica must not participate with its existing data, because a voter that has lost acknowledged entries could cause the others to lose them too.
+/**
+ * An on-disk marker that records that a replica is corrupt or new, and how far its rebuild has
+ * progressed. While the marker exists, the replica must not participate with its existing data,
+ * because a voter that has lost acknowledged entries could cause the others to lose them too.
  */
 record Quarantine(Path file) {
-  /**  The steps of a rebuild. Each step is completed before it is recorded.
- */
+  /** The steps of a rebuild. Each step is completed before it is recorded. */
   enum Step {
-    /**  The files are untouched, and the other replicas still count this replica as a voter.
- */
+    /** The files are untouched, and the other replicas still count this replica as a voter. */
     FOUND,
-    /**  The other replicas have removed this replica from the voters.
- */
+    /** The other replicas have removed this replica from the voters. */
     LEFT,
-    /**  The replica restarts empty, and votes only after the leader has brought it up to date.
- */
+    /** The replica restarts empty, and votes only after the leader has brought it up to date. */
     REJOINING
   }
 
-  /**  The marker's content. {@code isNew} is true for a new replica, which had no data that could be corrupt.
- */
+  /**
+   * The marker's content. {@code isNew} is true for a new replica, which had no data that could be
+   * corrupt.
+   */
   record Mark(Step step, String why, boolean isNew) {}
 
-  /**  Returns the marker, or null if the replica is not quarantined.
- */
+  /** Returns the marker, or null if the replica is not quarantined. */
   @Nullable Mark mark() throws IOException {
     if (!Files.exists(file)) {
       return null;
@@ -56,14 +56,12 @@ record Quarantine(Path file) {
     Files.deleteIfExists(file);
   }
 
-  /**  Returns the directory for files that are awaiting deletion.
- */
-  Path rubbish() {
+  /** Returns the directory for files that are awaiting deletion. */
+  Path trash() {
     return file.resolveSibling(file.getFileName() + ".rubbish");
   }
 
-  /**  Returns the directory in which corrupt files are preserved.
- */
+  /** Returns the directory in which corrupt files are preserved. */
   Path keptFiles() {
     return file.resolveSibling(file.getFileName() + ".files-" + System.currentTimeMillis());
   }

@@ -36,7 +36,9 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 
-/**  A handle to a shard's Raft group in the local Ratis server. Issues requests to Ratis, and exposes its view of the leader, voters and followers. Thread-safe.
+/**
+ * A handle to a shard's Raft group in the local Ratis server. Issues requests to Ratis, and exposes
+ * its view of the leader, voters and followers. Thread-safe.
  */
 final class RaftGroupHandle {
   /** Within this time another replica becomes the leader, or the old leader resumes. */
@@ -45,8 +47,7 @@ final class RaftGroupHandle {
   /** Longer than an election takes with the default timeout. */
   private static final long ELECTION_MILLIS = 5_000;
 
-  /**  Longer than a JVM pause, but shorter than a user is willing to wait.
- */
+  /** Longer than a JVM pause, but shorter than a user is willing to wait. */
   private static final long IN_TOUCH_MILLIS = 5_000;
 
   private static final long POLL_NANOS = 5_000_000;
@@ -64,15 +65,15 @@ final class RaftGroupHandle {
     this.id = id(cluster, shard);
   }
 
-  /**  Returns a group's ID, which is the same on every node and never changes.
- */
+  /** Returns a group's ID, which is the same on every node and never changes. */
   static RaftGroupId id(String cluster, int shard) {
     return RaftGroupId.valueOf(
         UUID.nameUUIDFromBytes(("raftbroker/" + cluster + "/" + shard).getBytes(UTF_8)));
   }
 
-  /**  Starts the local member of the group. If no voters are given, it learns them from the leader.
- */
+  /**
+   * Starts the local member of the group. If no voters are given, it learns them from the leader.
+   */
   void add(List<RaftPeer> voters) throws IOException {
     RaftClientReply reply =
         server
@@ -86,8 +87,7 @@ final class RaftGroupHandle {
     started = true;
   }
 
-  /**  Stops the local member of the group, if any, and keeps its files.
- */
+  /** Stops the local member of the group, if any, and keeps its files. */
   void remove() {
     started = false;
     if (exists()) {
@@ -99,8 +99,7 @@ final class RaftGroupHandle {
     }
   }
 
-  /**  Returns whether the group accepts entries, which happens some time after it is created.
- */
+  /** Returns whether the group accepts entries, which happens some time after it is created. */
   boolean isStarted() {
     return started;
   }
@@ -120,8 +119,7 @@ final class RaftGroupHandle {
     return state.isClosingOrClosed() || state == LifeCycle.State.EXCEPTION;
   }
 
-  /**  Returns the Ratis division, or null if the group is not running on this node.
- */
+  /** Returns the Ratis division, or null if the group is not running on this node. */
   RaftServer.@Nullable Division running() {
     RaftServer.Division division = division();
     return division != null && division.getInfo().getLifeCycleState().isRunning() ? division : null;
@@ -153,15 +151,16 @@ final class RaftGroupHandle {
     return leader == null ? null : leader.toString();
   }
 
-  /**  Returns the commit index known to this node, or -1 before the first commit.
- */
+  /** Returns the commit index known to this node, or -1 before the first commit. */
   long committedIndex() {
     RaftServer.Division division = running();
     return division == null ? -1 : division.getRaftLog().getLastCommittedIndex();
   }
 
-  /**  Returns the voters known to this node, sorted by ID, or an empty list if there is no local replica.
- */
+  /**
+   * Returns the voters known to this node, sorted by ID, or an empty list if there is no local
+   * replica.
+   */
   List<String> voters() {
     RaftServer.Division division = division();
     return division == null
@@ -199,10 +198,12 @@ final class RaftGroupHandle {
     return reply.getMessage();
   }
 
-  /**  Transfers leadership to another replica.
- * @param toMemberId null for the follower that responded most recently
- * @return the new leader's ID; fails with {@link Reason#TRANSFER_FAILED}
- */
+  /**
+   * Transfers leadership to another replica.
+   *
+   * @param toMemberId null for the follower that responded most recently
+   * @return the new leader's ID; fails with {@link Reason#TRANSFER_FAILED}
+   */
   CompletableFuture<String> transferLeadership(@Nullable String toMemberId) {
     if (!leads()) {
       String leader = leaderId();
@@ -237,8 +238,9 @@ final class RaftGroupHandle {
     }
   }
 
-  /**  Starts an election immediately, unless the log or the term has advanced past the given entry.
- */
+  /**
+   * Starts an election immediately, unless the log or the term has advanced past the given entry.
+   */
   void campaign(TermIndex lastEntry) throws IOException {
     var unused =
         server.startLeaderElection(
@@ -260,8 +262,10 @@ final class RaftGroupHandle {
     return new BrokerException(Reason.TRANSFER_FAILED, why);
   }
 
-  /**  Gives up leadership, even during a membership change. Blocks for at most a few seconds. Check the group's leader afterwards to see whether it succeeded.
- */
+  /**
+   * Gives up leadership, even during a membership change. Blocks for at most a few seconds. Check
+   * the group's leader afterwards to see whether it succeeded.
+   */
   void stepDown() throws IOException {
     if (handOver(liveliestFollower())) {
       return;
@@ -306,8 +310,7 @@ final class RaftGroupHandle {
         .orElse(null);
   }
 
-  /**  Returns whether a follower has responded recently; only the leader knows.
- */
+  /** Returns whether a follower has responded recently; only the leader knows. */
   boolean isInTouchWith(String memberId) {
     return followers().stream().anyMatch(f -> id(f).equals(memberId) && isInTouch(f));
   }
@@ -328,8 +331,10 @@ final class RaftGroupHandle {
             .orElse(Long.MAX_VALUE);
   }
 
-  /**  Returns the largest {@link #lag} among the matching responsive followers, or 0 if there are none.
- */
+  /**
+   * Returns the largest {@link #lag} among the matching responsive followers, or 0 if there are
+   * none.
+   */
   long largestLag(Predicate<String> among) {
     return followers().stream()
         .filter(follower -> isInTouch(follower) && among.test(id(follower)))

@@ -2,30 +2,23 @@ package org.raftbroker.raft.ratis;
 
 import java.io.IOException;
 
-/**  The RPC methods of the Raft port.
- */
+/** The RPC methods of the Raft port. */
 enum RaftMethod {
-  /**  Appends entries to a follower's log. An empty request is a heartbeat.
- */
+  /** Appends entries to a follower's log. An empty request is a heartbeat. */
   APPEND(1),
-  /**  Sends a snapshot chunk.
- */
+  /** Sends a snapshot chunk. */
   INSTALL(2),
   VOTE(3),
-  /**  Makes a follower start an election immediately, as part of a leadership transfer.
- */
+  /** Makes a follower start an election immediately, as part of a leadership transfer. */
   TIMEOUT_NOW(4),
-  /**  Requests a group's voters. Only the leader responds.
- */
+  /** Requests a group's voters. Only the leader responds. */
   DESCRIBE(5),
   /** Changes the voters of a group. */
   CONFIGURE(6),
-  /**  Requests a follower's health report.
- */
+  /** Requests a follower's health report. */
   HEALTH(8);
 
-  /**  The wire identifier, which is stable across versions.
- */
+  /** The wire identifier, which is stable across versions. */
   final int number;
 
   RaftMethod(int number) {

@@ -10,7 +10,9 @@ import org.apache.ratis.protocol.RaftPeerId;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.raft.placement.ClusterMap;
 
-/**  The members' Raft addresses, initially from the configuration and later from the cluster map. Thread-safe.
+/**
+ * The members' Raft addresses, initially from the configuration and later from the cluster map.
+ * Thread-safe.
  */
 final class RaftPeers {
   private final Map<String, RaftPeer> peerById = new ConcurrentSkipListMap<>();
@@ -28,14 +30,12 @@ final class RaftPeers {
     peerById.put(id, RaftPeer.newBuilder().setId(id).setAddress(address).build());
   }
 
-  /**  Adds Raft group members that appear in neither the configuration nor the cluster map.
- */
+  /** Adds Raft group members that appear in neither the configuration nor the cluster map. */
   void learnUnknown(Collection<RaftPeer> members) {
     members.forEach(member -> peerById.putIfAbsent(member.getId().toString(), member));
   }
 
-  /**  Adds unknown members, given their addresses by member ID.
- */
+  /** Adds unknown members, given their addresses by member ID. */
   void learnUnknown(Map<String, String> addressById) {
     addressById.forEach(
         (id, address) -> {
@@ -49,8 +49,7 @@ final class RaftPeers {
     return peerById.get(id.toString());
   }
 
-  /**  Returns the known peers with the given IDs, sorted by ID.
- */
+  /** Returns the known peers with the given IDs, sorted by ID. */
   List<RaftPeer> of(List<String> ids) {
     return all().stream().filter(peer -> ids.contains(peer.getId().toString())).toList();
   }

@@ -40,29 +40,36 @@ import org.raftbroker.proto.cluster.HealthReport;
 import org.raftbroker.proto.cluster.HealthRequest;
 import org.raftbroker.raft.rpc.RpcServer;
 
-/**  Handles peer requests on the Raft port. Only the methods listed here are exposed, because Ratis itself would let peers write to a log or remove it.
+/**
+ * Handles peer requests on the Raft port. Only the methods listed here are exposed, because Ratis
+ * itself would let peers write to a log or remove it.
  */
 final class RaftRequestHandler implements RpcServer.Answers {
   private static final byte[] DONE = {};
   private static final long CLOSED_CHECK_MILLIS = 1_000;
 
   private final RaftServer server;
-  private final CatchUpPace pace;
+  private final CatchUpThrottle pace;
   private final Predicate<RaftGroupId> started;
   private final Function<RaftGroupId, TermRecord> terms;
   private final Function<HealthRequest, HealthReport> health;
   private final ClientId clientId = ClientId.randomId();
 
-  /**  One lock per running group. A request from an old leader must be written completely before a request from the new leader is checked: if it were written later, it would overwrite entries that the new leader believes to be stored here. Installing a snapshot makes the log lose track of its pending writes.
- */
+  /**
+   * One lock per running group. A request from an old leader must be written completely before a
+   * request from the new leader is checked: if it were written later, it would overwrite entries
+   * that the new leader believes to be stored here. Installing a snapshot makes the log lose track
+   * of its pending writes.
+   */
   private final Map<RaftServer.Division, Object> writes =
       Collections.synchronizedMap(new WeakHashMap<>());
 
-  /**  Creates a handler that passes entries and snapshots only to groups that have {@code started}.
- */
+  /**
+   * Creates a handler that passes entries and snapshots only to groups that have {@code started}.
+   */
   RaftRequestHandler(
       RaftServer server,
-      CatchUpPace pace,
+      CatchUpThrottle pace,
       Predicate<RaftGroupId> started,
       Function<RaftGroupId, TermRecord> terms,
       Function<HealthRequest, HealthReport> health) {
@@ -91,8 +98,7 @@ final class RaftRequestHandler implements RpcServer.Answers {
     };
   }
 
-  /**  Rejects a request that impersonates another node.
- */
+  /** Rejects a request that impersonates another node. */
   private static void requireSender(String from, RaftRpcRequestProto header) throws IOException {
     String claimed = header.getRequestorId().toStringUtf8();
     if (!claimed.equals(from)) {
@@ -122,8 +128,10 @@ final class RaftRequestHandler implements RpcServer.Answers {
     }
   }
 
-  /**  Rejects a request for a group that has not started. Ratis would log a stack trace for entries, and a snapshot would make the start fail.
- */
+  /**
+   * Rejects a request for a group that has not started. Ratis would log a stack trace for entries,
+   * and a snapshot would make the start fail.
+   */
   private RaftGroupId startedGroup(RaftRpcRequestProto header) throws IOException {
     RaftGroupId group = ProtoUtils.toRaftGroupId(header.getRaftGroupId());
     if (!started.test(group)) {
@@ -136,8 +144,10 @@ final class RaftRequestHandler implements RpcServer.Answers {
     return writes.computeIfAbsent(division, key -> new Object());
   }
 
-  /**  Waits until entries are written. After a failure, and when it closes, the log does not complete all pending writes. The leader would wait forever, and send nothing to the restarted replica.
- */
+  /**
+   * Waits until entries are written. After a failure, and when it closes, the log does not complete
+   * all pending writes. The leader would wait forever, and send nothing to the restarted replica.
+   */
   private static MessageLite written(
       RaftServer.Division division, CompletableFuture<AppendEntriesReplyProto> reply)
       throws IOException {
@@ -169,8 +179,7 @@ final class RaftRequestHandler implements RpcServer.Answers {
     }
   }
 
-  /**  Handles a vote request. The vote is recorded before the candidate learns of it.
- */
+  /** Handles a vote request. The vote is recorded before the candidate learns of it. */
   private MessageLite vote(String from, RequestVoteRequestProto request) throws IOException {
     requireSender(from, request.getServerRequest());
     RequestVoteReplyProto vote = server.requestVote(request);

@@ -14,15 +14,20 @@ import org.apache.ratis.server.RaftServerConfigKeys.Snapshot;
 import org.apache.ratis.util.SizeInBytes;
 import org.apache.ratis.util.TimeDuration;
 
-/**  Translates our configuration into Ratis properties. Several of Ratis' defaults would break the broker's guarantees. So the safety-critical settings are set here, and checked again in the properties with which the server actually starts.
+/**
+ * Translates our configuration into Ratis properties. Several of Ratis' defaults would break the
+ * broker's guarantees. So the safety-critical settings are set here, and checked again in the
+ * properties with which the server actually starts.
  */
 final class RaftSettings {
-  /**  Maximum log entry size: the largest message or batch that any node's configuration allows, with its headers, names and framing. The same on every node, regardless of its own limits, because every node must be able to read entries proposed by any other node.
- */
+  /**
+   * Maximum log entry size: the largest message or batch that any node's configuration allows, with
+   * its headers, names and framing. The same on every node, regardless of its own limits, because
+   * every node must be able to read entries proposed by any other node.
+   */
   static final int MAX_ENTRY_BYTES = 9 << 20;
 
-  /**  Maximum size of a request between nodes: the entries plus Ratis' overhead.
- */
+  /** Maximum size of a request between nodes: the entries plus Ratis' overhead. */
   static final int MAX_REQUEST_BYTES = 2 * MAX_ENTRY_BYTES;
 
   /** Bytes that Ratis adds to an entry in the log: a length and a checksum. */
@@ -30,19 +35,24 @@ final class RaftSettings {
 
   private static final int CLOSED_SEGMENTS_IN_MEMORY = 1;
 
-  /**  Heap bytes per byte on disk for the smallest entries, each of which needs a few hundred bytes of objects. A limit based only on file size caused a node to run out of memory.
- */
+  /**
+   * Heap bytes per byte on disk for the smallest entries, each of which needs a few hundred bytes
+   * of objects. A limit based only on file size caused a node to run out of memory.
+   */
   private static final int HEAP_BYTES_PER_FILE_BYTE = 3;
 
   /** Heap bytes that Ratis needs for each entry, even if its file is no longer in memory. */
   private static final int HEAP_BYTES_PER_ENTRY = 110;
 
-  /**  Smaller segments would roll over too often.
- */
+  /** Smaller segments would roll over too often. */
   private static final int MIN_SEGMENT_BYTES = 256 << 10;
 
-  /**  Ratis preallocates this many zero bytes, or the size of an entry if that is larger. An fsync within preallocated space does not have to update the file size, which halves its latency. However, space whose zeros reach the disk before its entries is written twice, which delays the entry that triggered the preallocation.
- */
+  /**
+   * Ratis preallocates this many zero bytes, or the size of an entry if that is larger. An fsync
+   * within preallocated space does not have to update the file size, which halves its latency.
+   * However, space whose zeros reach the disk before its entries is written twice, which delays the
+   * entry that triggered the preallocation.
+   */
   private static final int PREALLOCATED_BYTES = 64 << 10;
 
   private static final int SNAPSHOT_CHUNK_BYTES = 1 << 20;
@@ -110,15 +120,20 @@ final class RaftSettings {
     return properties;
   }
 
-  /**  Returns the snapshot interval in entries. A snapshot lets Ratis release its per-entry memory, so the configured interval is reduced if that memory would exceed a quarter of the log memory budget.
- */
+  /**
+   * Returns the snapshot interval in entries. A snapshot lets Ratis release its per-entry memory,
+   * so the configured interval is reduced if that memory would exceed a quarter of the log memory
+   * budget.
+   */
   static int snapshotEveryEntries(RaftConfig config, int shards) {
     long share = config.logMemoryBytes() / 4 / HEAP_BYTES_PER_ENTRY / shards;
     return (int) Math.min(config.snapshotEveryEntries(), share);
   }
 
-  /**  Sets the segment size so that all cached segments fit in the memory budget. Applies to replicas that start afterwards.
- */
+  /**
+   * Sets the segment size so that all cached segments fit in the memory budget. Applies to replicas
+   * that start afterwards.
+   */
   static void divideMemory(RaftProperties properties, RaftConfig config, int shards) {
     long share =
         config.logMemoryBytes()

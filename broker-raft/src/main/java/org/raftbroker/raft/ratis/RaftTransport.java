@@ -27,19 +27,20 @@ import org.apache.ratis.server.leader.LogAppender;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.raftbroker.raft.rpc.RpcServer;
 
-/**  The transport for inbound and outbound Ratis RPCs. For log replication, each follower has its own {@link LogSender}; all other calls are rare. Thread-safe; blocks.
+/**
+ * The transport for inbound and outbound Ratis RPCs. For log replication, each follower has its own
+ * {@link LogSender}; all other calls are rare. Thread-safe; blocks.
  */
 final class RaftTransport implements RaftServerRpc {
-  /**  The response timeout. Elections time out sooner.
- */
-  private static final long PATIENCE_MILLIS = 5_000;
+  /** The response timeout. Elections time out sooner. */
+  private static final long TIMEOUT_MILLIS = 5_000;
 
   private final Settings settings;
   private final RpcServer port;
 
-  /** 
- * @param answers creates the request handler for a Ratis server
- */
+  /**
+   * @param answers creates the request handler for a Ratis server
+   */
   record Settings(
       InetSocketAddress address, PeerCalls calls, Function<RaftServer, RpcServer.Answers> answers) {
     Parameters toParameters() {
@@ -135,7 +136,7 @@ final class RaftTransport implements RaftServerRpc {
   private byte[] ask(RaftRpcRequestProto header, RaftMethod method, MessageLite request)
       throws IOException {
     RaftPeerId peer = RaftPeerId.valueOf(header.getReplyId());
-    return settings.calls.ask(peer, method, request, PATIENCE_MILLIS);
+    return settings.calls.ask(peer, method, request, TIMEOUT_MILLIS);
   }
 
   @Override

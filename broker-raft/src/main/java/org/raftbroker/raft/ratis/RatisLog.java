@@ -32,9 +32,12 @@ final class RatisLog implements ReplicatedLog {
   // When leaderlessMillis() first saw that there is no leader; 0 while there is one.
   private volatile long leaderlessSinceNanos;
 
-  /** 
- * @param answers the executor that completes failed proposals. Ratis completes them while it holds locks that a leader needs to step down, and the caller may propose the next entry immediately, which takes these locks as well: on Ratis' own thread, this caused a deadlock. Applied entries complete on the apply thread, which holds no lock
- */
+  /**
+   * @param answers the executor that completes failed proposals. Ratis completes them while it
+   *     holds locks that a leader needs to step down, and the caller may propose the next entry
+   *     immediately, which takes these locks as well: on Ratis' own thread, this caused a deadlock.
+   *     Applied entries complete on the apply thread, which holds no lock
+   */
   RatisLog(RatisReplica replica, LongSupplier stampMillis, Executor answers) {
     this.replica = replica;
     this.stampMillis = stampMillis;

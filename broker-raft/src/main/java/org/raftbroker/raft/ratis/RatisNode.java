@@ -48,7 +48,10 @@ import org.raftbroker.tls.NodeCredentials;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Hosts the replicas that the cluster map places on this node, in one Ratis server. A replica that cannot start is taken out of service without affecting the others. 
+/**
+ * Hosts the replicas that the cluster map places on this node, in one Ratis server. A replica that
+ * cannot start is taken out of service without affecting the others.
+ *
  * <p>Only the thread that owns the node may call {@link #start} and {@link #close}.
  */
 public final class RatisNode implements AutoCloseable {
@@ -71,14 +74,17 @@ public final class RatisNode implements AutoCloseable {
   private final ShardMaintenance maintenance;
 
   private final BackupReader backups;
-  final Scrub scrub;
+  final Scrubber scrub;
   private volatile ApplyListener listener = new ApplyListener() {};
   private volatile boolean closing;
 
-  /**  The node's configuration.
- * @param raftAddressById Raft addresses of the initial members and of this node, as {@code host:port}
- * @param shards the initial shard count
- */
+  /**
+   * The node's configuration.
+   *
+   * @param raftAddressById Raft addresses of the initial members and of this node, as {@code
+   *     host:port}
+   * @param shards the initial shard count
+   */
   public record Settings(
       String cluster,
       NodeCredentials credentials,
@@ -90,11 +96,12 @@ public final class RatisNode implements AutoCloseable {
       RaftConfig raft,
       GroupCommitConfig groupCommit) {}
 
-  /** 
- * @param clockMillis the clock used for expiration
- * @param stampMillis the timestamp for entries that this node proposes; throws while the time is unknown
- * @param archive the archive, or null if messages stay in the stores
- */
+  /**
+   * @param clockMillis the clock used for expiration
+   * @param stampMillis the timestamp for entries that this node proposes; throws while the time is
+   *     unknown
+   * @param archive the archive, or null if messages stay in the stores
+   */
   public RatisNode(
       Settings settings,
       DataDirectory data,
@@ -163,7 +170,7 @@ public final class RatisNode implements AutoCloseable {
 
     this.backups = new BackupReader(data, replicas, shards, clockMillis, scheduler);
     this.scrub =
-        new Scrub(
+        new Scrubber(
             settings.selfId,
             replicas,
             shards.map(shard -> shard),
@@ -172,8 +179,11 @@ public final class RatisNode implements AutoCloseable {
             scheduler);
   }
 
-  /**  Returns the map that drives replica moves, or null if there is none. A node gets no replica until it knows its cluster's ID, because it cannot reject the nodes of other clusters until then.
- */
+  /**
+   * Returns the map that drives replica moves, or null if there is none. A node gets no replica
+   * until it knows its cluster's ID, because it cannot reject the nodes of other clusters until
+   * then.
+   */
   private @Nullable ClusterMap mapToFollow() {
     ClusterMap map = wanted.get();
     String id = clusterId();
@@ -224,8 +234,8 @@ public final class RatisNode implements AutoCloseable {
 
   private RaftServer newServer(Settings settings, PeerCalls calls, RaftProperties properties)
       throws IOException {
-    CatchUpPace pace =
-        new CatchUpPace(
+    CatchUpThrottle pace =
+        new CatchUpThrottle(
             settings.raft.catchUpBytesPerSecond(), group -> has(group, RatisReplica::isArriving));
     RaftTransport.Settings transport =
         new RaftTransport.Settings(
@@ -284,14 +294,15 @@ public final class RatisNode implements AutoCloseable {
     return bootstrap.isUndecided();
   }
 
-  /**  Returns the cluster's ID; empty until {@link #bootstrap} or {@link #belongsTo} is called.
- */
+  /** Returns the cluster's ID; empty until {@link #bootstrap} or {@link #belongsTo} is called. */
   public String clusterId() {
     return bootstrap.clusterId();
   }
 
-  /**  Records the ID and the feature level of a map in which this node has registered. From then on, the node rejects other clusters, and older versions reject the disk.
- */
+  /**
+   * Records the ID and the feature level of a map in which this node has registered. From then on,
+   * the node rejects other clusters, and older versions reject the disk.
+   */
   public void belongsTo(ClusterMap map) throws IOException {
     bootstrap.belongsTo(map.id(), map.levels().target());
   }
@@ -301,17 +312,19 @@ public final class RatisNode implements AutoCloseable {
     return replicas.stream().noneMatch(RatisReplica::isOnDisk);
   }
 
-  /**  Returns the cluster's initial disks, or empty if this disk was added later.
- */
+  /** Returns the cluster's initial disks, or empty if this disk was added later. */
   public SortedMap<String, String> firstDisks() {
     return bootstrap.firstDisks();
   }
 
-  /**  Starts this node's initial replicas, as one of the initial members of a new cluster.
- * @param firstDisks the disks of all initial members, as agreed among them
- * @param placements by shard, the same on all initial members
- * @param restorePoint the recovery plan by which the replicas were staged; empty if they start empty
- */
+  /**
+   * Starts this node's initial replicas, as one of the initial members of a new cluster.
+   *
+   * @param firstDisks the disks of all initial members, as agreed among them
+   * @param placements by shard, the same on all initial members
+   * @param restorePoint the recovery plan by which the replicas were staged; empty if they start
+   *     empty
+   */
   public void bootstrap(
       SortedMap<String, String> firstDisks,
       List<List<String>> placements,
@@ -335,8 +348,10 @@ public final class RatisNode implements AutoCloseable {
     splits.clearStaging();
   }
 
-  /**  Returns the recovery plan from which the cluster was bootstrapped, or an empty string if there is none or this disk joined later.
- */
+  /**
+   * Returns the recovery plan from which the cluster was bootstrapped, or an empty string if there
+   * is none or this disk joined later.
+   */
   public String restorePoint() {
     return bootstrap.restorePoint();
   }
@@ -351,17 +366,19 @@ public final class RatisNode implements AutoCloseable {
     splits.clearStaging();
   }
 
-  /**  Starts reconciling the replicas with the given map. Thread-safe; does not block.
- */
+  /** Starts reconciling the replicas with the given map. Thread-safe; does not block. */
   public void follow(ClusterMap map) {
     peers.learn(map);
     wanted.set(map);
     shards.extendTo(map.placements().size());
   }
 
-  /**  Queries the local or remote leader for a shard's voters. Thread-safe; blocks for at most a few seconds.
- * @return null if a membership change is in progress or the voters cannot be determined
- */
+  /**
+   * Queries the local or remote leader for a shard's voters. Thread-safe; blocks for at most a few
+   * seconds.
+   *
+   * @return null if a membership change is in progress or the voters cannot be determined
+   */
   public @Nullable Set<String> settledVoters(int shard) {
     Voters.Known known = replicas.get(shard).voters.ask(null);
     return known == null || known.isChanging()
@@ -380,8 +397,7 @@ public final class RatisNode implements AutoCloseable {
     return Math.max(0, data.disk.freeBytes() - data.budget().reserveBytes());
   }
 
-  /**  Returns the current disk budget for local copies of archived messages, in bytes.
- */
+  /** Returns the current disk budget for local copies of archived messages, in bytes. */
   public long localCopyBytes() {
     return data.budget().localCopyBytes(data.disk.freeBytes());
   }
@@ -417,8 +433,7 @@ public final class RatisNode implements AutoCloseable {
     }
   }
 
-  /**  Stops accepting publishes, and waits for in-flight publishes.
- */
+  /** Stops accepting publishes, and waits for in-flight publishes. */
   public void drain(Duration timeout) {
     try {
       CompletableFuture.allOf(

@@ -28,7 +28,10 @@ import org.raftbroker.storage.rocksdb.RocksStores;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  The local replica of a shard, or a placeholder if there is none. Consists of a Ratis group, its state machine and its store. Thread-safe, except that only one thread at a time may start, move or delete the replica.
+/**
+ * The local replica of a shard, or a placeholder if there is none. Consists of a Ratis group, its
+ * state machine and its store. Thread-safe, except that only one thread at a time may start, move
+ * or delete the replica.
  */
 final class RatisReplica implements ReplicatedShard.Replica {
   private static final Logger logger = LoggerFactory.getLogger(RatisReplica.class);
@@ -101,8 +104,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
     return created;
   }
 
-  /**  Sets the apply listener to use once a replica exists.
- */
+  /** Sets the apply listener to use once a replica exists. */
   void listen(ApplyListener told) {
     this.listener = told;
   }
@@ -132,8 +134,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
     }
   }
 
-  /**  Replaces any existing data with a {@link StagedReplica}. Safe to retry after a crash.
- */
+  /** Replaces any existing data with a {@link StagedReplica}. Safe to retry after a crash. */
   private void takeStaged() throws IOException {
     quarantine.lift();
     SnapshotDirectory.deleteTree(logDirectory());
@@ -151,20 +152,17 @@ final class RatisReplica implements ReplicatedShard.Replica {
     return Files.exists(logDirectory()) || Files.exists(home.root());
   }
 
-  /**  Returns whether this is one of the shard's initial replicas, and has not started yet.
- */
+  /** Returns whether this is one of the shard's initial replicas, and has not started yet. */
   boolean isBootstrapping() {
     return bootstrap.pending().contains(number);
   }
 
-  /**  Returns whether this node has a replica, including a corrupt replica or a learner.
- */
+  /** Returns whether this node has a replica, including a corrupt replica or a learner. */
   boolean isHere() {
     return arrival != null || problem.text() != null || group.exists();
   }
 
-  /**  Returns whether the replica is a learner that needs a full copy of the data.
- */
+  /** Returns whether the replica is a learner that needs a full copy of the data. */
   boolean isArriving() {
     return arrival != null;
   }
@@ -174,8 +172,9 @@ final class RatisReplica implements ReplicatedShard.Replica {
     return problem.text() != null || group.isClosed();
   }
 
-  /**  Returns whether the replica is complete but has not yet applied the split of the given range.
- */
+  /**
+   * Returns whether the replica is complete but has not yet applied the split of the given range.
+   */
   boolean isBefore(HashRange split) {
     RocksShardStore store = reader.store();
     return store != null
@@ -183,8 +182,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
         && store.reader().split().range().modulus() <= split.modulus();
   }
 
-  /**  Starts adding a new, empty replica on this node.
- */
+  /** Starts adding a new, empty replica on this node. */
   void arrive() throws IOException {
     Quarantine.Mark mark = new Quarantine.Mark(Quarantine.Step.FOUND, "it is new here", true);
     quarantine.set(mark);
@@ -192,8 +190,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
     logger.atInfo().addKeyValue("shard", number).log("a new replica is arriving on this node");
   }
 
-  /**  Completes the catch-up, once the replica is up to date and has become a voter.
- */
+  /** Completes the catch-up, once the replica is up to date and has become a voter. */
   void arrived() throws IOException {
     quarantine.lift();
     arrival = null;
@@ -207,8 +204,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
     }
   }
 
-  /**  Deletes a replica that is no longer placed on this node and is not a voter.
- */
+  /** Deletes a replica that is no longer placed on this node and is not a voter. */
   void delete() throws IOException {
     // Write the marker first, so that files left by a crash are not mistaken for a corrupt replica.
     Quarantine.Mark mark =
@@ -224,8 +220,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
     logger.atInfo().addKeyValue("shard", number).log("replica deleted; other nodes have the shard");
   }
 
-  /**  Starts the group from the existing files, repairing them after a crash.
- */
+  /** Starts the group from the existing files, repairing them after a crash. */
   private void startGroup(List<RaftPeer> voters) throws IOException {
     logFiles = new LogFiles(logDirectory()); // an earlier log may have been set aside
     if (Files.exists(logDirectory())) {
@@ -265,8 +260,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
     return data.raft().resolve(group.id.getUuid().toString());
   }
 
-  /**  Takes the replica out of service, because its store was found corrupt. Thread-safe.
- */
+  /** Takes the replica out of service, because its store was found corrupt. Thread-safe. */
   void damaged(StoreException damage) {
     outOfService("shard " + number + " is damaged", damage);
   }
@@ -276,8 +270,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
     return isIntact() ? stores.tables(home.current()) : List.of();
   }
 
-  /**  Verifies an SST file, and takes the replica out of service if it is corrupt.
- */
+  /** Verifies an SST file, and takes the replica out of service if it is corrupt. */
   void verify(Path table) {
     try {
       stores.verify(table);
@@ -289,8 +282,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
     }
   }
 
-  /**  Takes the replica out of service after a fatal error. Thread-safe.
- */
+  /** Takes the replica out of service after a fatal error. Thread-safe. */
   void outOfService(String what, Throwable cause) {
     problem.report(what, cause);
     tellWhetherItServes();
@@ -314,8 +306,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
     }
   }
 
-  /**  Returns whether this replica is waiting for {@link ReplicaRecovery}.
- */
+  /** Returns whether this replica is waiting for {@link ReplicaRecovery}. */
   boolean isQuarantined() throws IOException {
     return quarantine.mark() != null;
   }
@@ -323,7 +314,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
   /** Stops the replica, and moves its files to {@code kept}; deletes them if that is null. */
   void setAsideFiles(@Nullable Path kept) throws IOException {
     removeGroup();
-    Path where = kept == null ? quarantine.rubbish() : kept;
+    Path where = kept == null ? quarantine.trash() : kept;
     SnapshotDirectory.deleteTree(where);
     Files.createDirectories(where);
     for (Path directory : List.of(logDirectory(), home.root())) {
@@ -360,8 +351,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
     }
   }
 
-  /**  Restarts the replica after a possibly transient failure, such as a full disk.
- */
+  /** Restarts the replica after a possibly transient failure, such as a full disk. */
   void restart() {
     if (problem.text() == null) {
       logger
@@ -448,8 +438,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
     return impairment == null ? rebuilding() : "shard " + number + " " + impairment;
   }
 
-  /**  Returns why the replica is not voting if it is being rebuilt, or null otherwise.
- */
+  /** Returns why the replica is not voting if it is being rebuilt, or null otherwise. */
   private @Nullable String rebuilding() {
     Quarantine.Mark mark = arrival;
     return mark == null || mark.isNew()
@@ -464,8 +453,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
     return why == null && group.isClosed() ? "shard " + number + " was closed after an error" : why;
   }
 
-  /**  Returns the index of the last entry in the store, or -1 if there is none.
- */
+  /** Returns the index of the last entry in the store, or -1 if there is none. */
   long appliedIndex() {
     ShardStateMachine machine = stateMachine;
     return machine == null ? -1 : machine.getLastAppliedTermIndex().getIndex();

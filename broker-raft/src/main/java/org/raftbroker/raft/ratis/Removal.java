@@ -9,18 +9,19 @@ import org.raftbroker.raft.command.Command.Expire;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.StoreException;
 
-/**  Removes expired and unreadable data from a shard that this node leads, one log entry at a time. Each entry removes more than was published during the previous entry, so removal keeps up with any publish rate. One thread calls {@link #removeSome}, which blocks.
+/**
+ * Removes expired and unreadable data from a shard that this node leads, one log entry at a time.
+ * Each entry removes more than was published during the previous entry, so removal keeps up with
+ * any publish rate. One thread calls {@link #removeSome}, which blocks.
  */
 final class Removal {
-  /**  The number of rows removed per entry on an idle shard, which takes a few milliseconds.
- */
+  /** The number of rows removed per entry on an idle shard, which takes a few milliseconds. */
   private static final int MIN_ROWS = 4_000;
 
   /** Bounds the memory of an entry; twice what three nodes can have in flight. */
   private static final int MAX_ROWS = 100_000;
 
-  /**  Converts bytes to rows, so that an entry's byte limit corresponds to {@link #MIN_ROWS}.
- */
+  /** Converts bytes to rows, so that an entry's byte limit corresponds to {@link #MIN_ROWS}. */
   private static final int BYTES_PER_ROW = 2_048;
 
   private static final long ENTRY_SECONDS = 5;
@@ -39,8 +40,10 @@ final class Removal {
     publishedRows.addAndGet(changes.messages().size());
   }
 
-  /**  Removes a batch of due rows, and continues the groups' scans for pending work. Returns whether more work probably remains.
- */
+  /**
+   * Removes a batch of due rows, and continues the groups' scans for pending work. Returns whether
+   * more work probably remains.
+   */
   boolean removeSome(ReplicatedShard shard, long nowMillis)
       throws InterruptedException, ExecutionException, TimeoutException {
     if (!shard.leads() || !hasRemovable(shard, nowMillis)) {

@@ -16,7 +16,11 @@ import org.raftbroker.raft.health.Stall;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Tracks a replica's health and the reports that it receives: a leader's from its followers, and a follower's from its leader. Never accesses the disk or takes a Ratis lock, because it must keep working when the disk hangs. {@link Leadership} calls {@link #check}; the other methods are thread-safe.
+/**
+ * Tracks a replica's health and the reports that it receives: a leader's from its followers, and a
+ * follower's from its leader. Never accesses the disk or takes a Ratis lock, because it must keep
+ * working when the disk hangs. {@link Leadership} calls {@link #check}; the other methods are
+ * thread-safe.
  */
 final class ReplicaHealth {
   private static final Logger log = LoggerFactory.getLogger(ReplicaHealth.class);
@@ -24,8 +28,7 @@ final class ReplicaHealth {
   /** A follower reports every second, unless it is stuck in a write. */
   private static final long FRESH_NANOS = TimeUnit.SECONDS.toNanos(2);
 
-  /**  A disk is slow if every write takes at least the stall threshold divided by this value.
- */
+  /** A disk is slow if every write takes at least the stall threshold divided by this value. */
   private static final long SLOW_PER_STALL = 16;
 
   private final String selfId;
@@ -44,13 +47,14 @@ final class ReplicaHealth {
   private volatile boolean givesWay;
   private volatile ShardHealth shard;
 
-  /**  Set by {@link Leadership}: whether this replica is requesting leadership.
- */
+  /** Set by {@link Leadership}: whether this replica is requesting leadership. */
   volatile boolean wantsToLead;
 
-  /**  Set by {@link Leadership}: whether this leader has suspended heartbeats and replication, so that it is replaced.
- */
-  volatile boolean isMuted;
+  /**
+   * Set by {@link Leadership}: whether this leader has suspended heartbeats and replication, so
+   * that it is replaced.
+   */
+  volatile boolean heartbeatsSuspended;
 
   private record Report(Health health, long receivedNanos) {}
 
@@ -62,8 +66,7 @@ final class ReplicaHealth {
     this.shard = new ShardHealth(selfId, own(true), 0, Map.of(), 1);
   }
 
-  /**  Observes the replica; must be called once per period. Returns the shard's health.
- */
+  /** Observes the replica; must be called once per period. Returns the shard's health. */
   ShardHealth check() {
     applying.observe(replica.isIntact() && replica.isApplying(), replica.appliedIndex());
     disk.report(writing);
@@ -146,8 +149,7 @@ final class ReplicaHealth {
     return stallMillis >= stallLimitMillis;
   }
 
-  /**  Builds the leader's health request for a follower.
- */
+  /** Builds the leader's health request for a follower. */
   HealthRequest request(String followerId) {
     return HealthRequest.newBuilder()
         .setShard(replica.number)
@@ -156,37 +158,35 @@ final class ReplicaHealth {
         .build();
   }
 
-  /**  Responds to the leader's health request.
- */
+  /** Responds to the leader's health request. */
   HealthReport answer(HealthRequest request, boolean reachesLeader) {
     fromLeader = request;
     return own(reachesLeader).toProto();
   }
 
-  /**  Records a follower's health report.
- */
+  /** Records a follower's health report. */
   void heard(String followerId, Health health) {
     reportByFollower.put(followerId, new Report(health, System.nanoTime()));
     update();
   }
 
-  /**  Returns whether all voters have recently reported that their disks have room. Valid only on the leader.
- */
-  boolean isEveryVoterWell() {
+  /**
+   * Returns whether all voters have recently reported that their disks have room. Valid only on the
+   * leader.
+   */
+  boolean areAllVotersHealthy() {
     ShardHealth known = shard;
     return known.followers().size() + 1 == known.voters()
         && !known.leader().isLow()
         && known.followers().values().stream().noneMatch(Health::isLow);
   }
 
-  /**  See {@link ShardHealth#holdsBack}.
- */
+  /** See {@link ShardHealth#holdsBack}. */
   boolean holdsBack(String followerId) {
     return shard.holdsBack(followerId);
   }
 
-  /**  Implements {@link RatisReplica#diskFull}.
- */
+  /** Implements {@link RatisReplica#diskFull}. */
   @Nullable BrokerException diskFull() {
     ShardHealth known = shard;
     // A small disk can fill between two checks.
@@ -197,14 +197,15 @@ final class ReplicaHealth {
     return own(true).isNearlyFull();
   }
 
-  /**  Returns why the replica cannot keep up, or null if it can.
- */
+  /** Returns why the replica cannot keep up, or null if it can. */
   @Nullable String impairment() {
     return impairment;
   }
 
-  /**  Returns whether this follower is making no progress, so that its node should read from other replicas.
- */
+  /**
+   * Returns whether this follower is making no progress, so that its node should read from other
+   * replicas.
+   */
   boolean givesWay() {
     return givesWay;
   }

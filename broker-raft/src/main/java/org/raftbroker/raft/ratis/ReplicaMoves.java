@@ -15,22 +15,31 @@ import org.raftbroker.time.ProgressDeadline;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Reconciles the local replica of a shard with the cluster map, in small steps. A replica that is placed on this node is added and catches up. Once all desired replicas have caught up, the leader removes the surplus voters. A surplus replica that is no longer a voter is deleted. Each step is derived only from the map and the Raft groups' reported state, so interruptions are harmless. 
- * <p>One thread calls {@link #reconcile}, which does not block. Steps run one at a time on separate threads. A move that makes no progress fails the background task.
+/**
+ * Reconciles the local replica of a shard with the cluster map, in small steps. A replica that is
+ * placed on this node is added and catches up. Once all desired replicas have caught up, the leader
+ * removes the surplus voters. A surplus replica that is no longer a voter is deleted. Each step is
+ * derived only from the map and the Raft groups' reported state, so interruptions are harmless.
+ *
+ * <p>One thread calls {@link #reconcile}, which does not block. Steps run one at a time on separate
+ * threads. A move that makes no progress fails the background task.
  */
 final class ReplicaMoves {
   private static final Logger log = LoggerFactory.getLogger(ReplicaMoves.class);
 
-  /**  After this long without a leader, a replica checks whether it is still a voter. Longer than an election.
- */
-  private static final long LONELY_MILLIS = 10_000;
+  /**
+   * After this long without a leader, a replica checks whether it is still a voter. Longer than an
+   * election.
+   */
+  private static final long LEADERLESS_TIMEOUT_MILLIS = 10_000;
 
-  /**  Maximum lag of a replica that counts as up to date. A busy shard commits this many entries very quickly.
- */
+  /**
+   * Maximum lag of a replica that counts as up to date. A busy shard commits this many entries very
+   * quickly.
+   */
   private static final long MAX_LAG_ENTRIES = 1_000;
 
-  /**  The number of steps between attempts to restart an out-of-service replica.
- */
+  /** The number of steps between attempts to restart an out-of-service replica. */
   private static final int RECOVERY_STEPS = 5;
 
   private final RaftPeerId self;
@@ -47,9 +56,10 @@ final class ReplicaMoves {
   private final ProgressDeadline deadline = new ProgressDeadline(System::nanoTime);
   private int stepsOutOfService;
 
-  /** 
- * @param wanted supplies the desired state, or null while it is unknown, in which case only corrupt replicas are rebuilt
- */
+  /**
+   * @param wanted supplies the desired state, or null while it is unknown, in which case only
+   *     corrupt replicas are rebuilt
+   */
   ReplicaMoves(
       RaftPeerId self,
       RatisReplica replica,
@@ -118,7 +128,7 @@ final class ReplicaMoves {
     ClusterMap map = wanted.get();
     boolean wantedHere = map == null || map.isPlacedOn(shard, self.toString());
     if (replica.isQuarantined()) {
-      new ReplicaRecovery(replica, self).goOn(map == null ? List.of() : map.placement(shard));
+      new ReplicaRecovery(replica, self).resume(map == null ? List.of() : map.placement(shard));
     } else if (replica.isOutOfService()) {
       recover();
     } else if (map == null || isAboutToBeSplitOff() || replica.isBootstrapping()) {
@@ -130,7 +140,7 @@ final class ReplicaMoves {
         return;
       }
       replica.arrive();
-      new ReplicaRecovery(replica, self).goOn(map.placement(shard));
+      new ReplicaRecovery(replica, self).resume(map.placement(shard));
     } else if (replica.log.leads()) {
       if (wantedHere) {
         removeUnwanted(map);
@@ -138,28 +148,34 @@ final class ReplicaMoves {
         handOver(map.placement(shard));
       }
     } else if (replica.isHere()
-        && (!wantedHere || replica.log.leaderlessMillis() > LONELY_MILLIS)) {
+        && (!wantedHere || replica.log.leaderlessMillis() > LEADERLESS_TIMEOUT_MILLIS)) {
       deleteIfItLostItsVote();
     }
   }
 
-  /**  Returns whether the local parent replica has yet to apply the split that will create this replica.
- */
+  /**
+   * Returns whether the local parent replica has yet to apply the split that will create this
+   * replica.
+   */
   private boolean isAboutToBeSplitOff() {
     return shard >= first.count()
         && replicas.get(first.parentOf(shard).number()).isBefore(first.parentOf(shard));
   }
 
-  /**  Periodically restarts the replica, because its failure, such as a full disk, may have cleared.
- */
+  /**
+   * Periodically restarts the replica, because its failure, such as a full disk, may have cleared.
+   */
   private void recover() throws IOException {
     if (++stepsOutOfService % RECOVERY_STEPS == 0 && !deleteIfItLostItsVote()) {
       replica.restart();
     }
   }
 
-  /**  Deletes the replica if it was removed from the voters while its node was down. The replica would never find out otherwise, because no leader contacts it. If this node should have a replica, the next step adds a new one. Returns whether the replica was deleted.
- */
+  /**
+   * Deletes the replica if it was removed from the voters while its node was down. The replica
+   * would never find out otherwise, because no leader contacts it. If this node should have a
+   * replica, the next step adds a new one. Returns whether the replica was deleted.
+   */
   private boolean deleteIfItLostItsVote() throws IOException {
     Voters.Known known = replica.voters.ask(self);
     boolean lost = known != null && !known.isChanging() && !known.has(self);
@@ -169,8 +185,7 @@ final class ReplicaMoves {
     return lost;
   }
 
-  /**  Removes the surplus voters once all desired replicas have caught up.
- */
+  /** Removes the surplus voters once all desired replicas have caught up. */
   private void removeUnwanted(ClusterMap map) throws IOException {
     List<String> now = replica.group.voters();
     List<String> placement = map.placement(shard);
@@ -198,8 +213,10 @@ final class ReplicaMoves {
     }
   }
 
-  /**  Transfers leadership to another desired replica if the preferred leader is unresponsive. A responsive preferred leader requests leadership itself as soon as it is ready.
- */
+  /**
+   * Transfers leadership to another desired replica if the preferred leader is unresponsive. A
+   * responsive preferred leader requests leadership itself as soon as it is ready.
+   */
   private void handOver(List<String> placement) {
     if (placement.isEmpty()
         || !replica.group.voters().containsAll(placement)

@@ -10,7 +10,9 @@ import org.raftbroker.storage.StoreException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Records why a replica is out of service. Only the first problem is kept, because later problems are its consequences. Thread-safe.
+/**
+ * Records why a replica is out of service. Only the first problem is kept, because later problems
+ * are its consequences. Thread-safe.
  */
 final class ReplicaProblem {
   private static final Logger log = LoggerFactory.getLogger(ReplicaProblem.class);
@@ -41,8 +43,7 @@ final class ReplicaProblem {
     text.set(null);
   }
 
-  /**  Returns whether any exception in the cause chain indicates file corruption.
- */
+  /** Returns whether any exception in the cause chain indicates file corruption. */
   static boolean isDamage(Throwable failure) {
     boolean whileReadingLog = false;
     for (Throwable cause = failure; cause != null; cause = cause.getCause()) {

@@ -10,21 +10,29 @@ import org.raftbroker.raft.ratis.Quarantine.Step;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Automatically adds a replica to its Raft group, whether the replica is new, lost its disk or is corrupt. First, the other replicas remove it from the voters, if necessary. Its remaining files are then set aside. It starts empty, and becomes a voter only after the leader has sent it a snapshot and the subsequent log. Each step is idempotent, so a crash between steps is harmless. If the remaining voters have no quorum, nothing happens, and an operator must intervene. 
+/**
+ * Automatically adds a replica to its Raft group, whether the replica is new, lost its disk or is
+ * corrupt. First, the other replicas remove it from the voters, if necessary. Its remaining files
+ * are then set aside. It starts empty, and becomes a voter only after the leader has sent it a
+ * snapshot and the subsequent log. Each step is idempotent, so a crash between steps is harmless.
+ * If the remaining voters have no quorum, nothing happens, and an operator must intervene.
+ *
  * <p>Not thread-safe; may block for half a minute.
  */
 record ReplicaRecovery(RatisReplica replica, RaftPeerId self) {
   private static final Logger log = LoggerFactory.getLogger(ReplicaRecovery.class);
 
-  /**  How long one attempt waits for the replica to apply the last entries before it is considered caught up.
- */
+  /**
+   * How long one attempt waits for the replica to apply the last entries before it is considered
+   * caught up.
+   */
   private static final long CATCH_UP_MILLIS = 2_000;
 
   /** A voter that does not hear from an existing leader for this long has lost its sender. */
   private static final long FORGOTTEN_MILLIS = 10_000;
 
   /** Takes as many steps as possible now; {@code placement} is empty while it is unknown. */
-  void goOn(List<String> placement) throws IOException {
+  void resume(List<String> placement) throws IOException {
     Mark mark = replica.quarantine.mark();
     if (mark == null) {
       return;
@@ -103,8 +111,7 @@ record ReplicaRecovery(RatisReplica replica, RaftPeerId self) {
     }
   }
 
-  /**  Removes a replica that is no longer placed on this node.
- */
+  /** Removes a replica that is no longer placed on this node. */
   private void leave() throws IOException {
     Voters.@Nullable Known known = replica.voters.ask(self);
     if (known == null) {

@@ -24,7 +24,10 @@ import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Runs periodic shard maintenance: {@link Leadership}, {@link Removal}, {@link AgeLimit}, {@link SplitUpkeep}, {@link LogCompaction} and {@link ReplicaMoves}. Each task type has a dedicated thread, so that a task that is blocked on the disk or the log does not delay the others.
+/**
+ * Runs periodic shard maintenance: {@link Leadership}, {@link Removal}, {@link MaxAgeTask}, {@link
+ * SplitController}, {@link LogCompaction} and {@link ReplicaMoves}. Each task type has a dedicated
+ * thread, so that a task that is blocked on the disk or the log does not delay the others.
  */
 final class ShardMaintenance implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(ShardMaintenance.class);
@@ -37,8 +40,7 @@ final class ShardMaintenance implements AutoCloseable {
   /** Timeout of the tasks that write or copy large files. */
   private static final Duration FILE_TIMEOUT = Duration.ofMinutes(30);
 
-  /**  Shorter, because a snapshot pins the files that a compaction has replaced.
- */
+  /** Shorter, because a snapshot pins the files that a compaction has replaced. */
   private static final long SNAPSHOT_PERIOD_MILLIS = 250;
 
   private static final int MAX_STEPS_AT_A_TIME = 4;
@@ -62,8 +64,8 @@ final class ShardMaintenance implements AutoCloseable {
       RatisReplica replica,
       ReplicatedShard shard,
       Leadership leadership,
-      AgeLimit ageLimit,
-      SplitUpkeep splits,
+      MaxAgeTask maxAge,
+      SplitController splits,
       LogCompaction compaction,
       ReplicaMoves moves) {}
 
@@ -103,8 +105,8 @@ final class ShardMaintenance implements AutoCloseable {
                   shard,
                   new Leadership(
                       replica, shard, shared.peers(), () -> isPreferred(replica), handOvers),
-                  new AgeLimit(shard, shared.clockMillis()),
-                  new SplitUpkeep(replica, new Splitter(shard, shards)),
+                  new MaxAgeTask(shard, shared.clockMillis()),
+                  new SplitController(replica, new Splitter(shard, shards)),
                   new LogCompaction(replica, disk),
                   new ReplicaMoves(
                       RaftPeerId.valueOf(shared.selfId()),
@@ -133,7 +135,7 @@ final class ShardMaintenance implements AutoCloseable {
         "max-age",
         PERIOD_MILLIS,
         STEP_TIMEOUT,
-        parts -> parts.replica.isIntact() && parts.ageLimit.step());
+        parts -> parts.replica.isIntact() && parts.maxAge.step());
     repeat("splits", PERIOD_MILLIS, STEP_TIMEOUT, parts -> parts.splits.step(wanted.get()));
     repeat("snapshots", SNAPSHOT_PERIOD_MILLIS, FILE_TIMEOUT, once(this::limitLog));
     repeat(
@@ -165,8 +167,10 @@ final class ShardMaintenance implements AutoCloseable {
     parts.moves.reconcile();
   }
 
-  /**  Divides the log's disk and memory budgets among the local replicas. Shards without a local replica need no budget.
- */
+  /**
+   * Divides the log's disk and memory budgets among the local replicas. Shards without a local
+   * replica need no budget.
+   */
   private void limitLog(Parts parts) throws IOException {
     int here = (int) Math.max(1, byShard.stream().filter(each -> each.replica.isHere()).count());
     RaftConfig share =
@@ -180,8 +184,7 @@ final class ShardMaintenance implements AutoCloseable {
     return parts.replica.removal.removeSome(parts.shard, shared.clockMillis().getAsLong());
   }
 
-  /**  Runs steps round-robin across the shards until all have caught up.
- */
+  /** Runs steps round-robin across the shards until all have caught up. */
   private void inTurns(List<BackgroundTask> tasks, Step step) {
     AtomicBoolean isBehind = new AtomicBoolean(true);
     while (isBehind.getAndSet(false)) {
@@ -194,8 +197,10 @@ final class ShardMaintenance implements AutoCloseable {
     }
   }
 
-  /**  Returns whether this node is the preferred leader according to the cluster map. Before a map exists, leadership is spread across the voters.
- */
+  /**
+   * Returns whether this node is the preferred leader according to the cluster map. Before a map
+   * exists, leadership is spread across the voters.
+   */
   private boolean isPreferred(RatisReplica replica) {
     ClusterMap map = wanted.get();
     List<String> placement = map == null ? List.of() : map.placement(replica.number);
@@ -207,8 +212,10 @@ final class ShardMaintenance implements AutoCloseable {
             .equals(shared.selfId());
   }
 
-  /**  Waits for running steps to finish. Otherwise a step could mistake a replica that Ratis is closing for a failed replica, and remove it while Ratis is still applying entries.
- */
+  /**
+   * Waits for running steps to finish. Otherwise a step could mistake a replica that Ratis is
+   * closing for a failed replica, and remove it while Ratis is still applying entries.
+   */
   @Override
   public void close() {
     timers.forEach(Scheduler::close);

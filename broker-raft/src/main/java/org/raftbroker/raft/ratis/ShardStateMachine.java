@@ -43,14 +43,21 @@ import org.raftbroker.storage.rocksdb.RocksStores;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Applies committed entries to a replica's store, one at a time: it decodes the entry, computes the changes ({@link Applier}), writes them and notifies the listener. Any failure takes the replica out of service, because it could serve wrong data afterwards. 
- * <p>Entries are applied on one thread, Ratis' updater for the group, which also loads snapshots. Snapshots are taken on another thread, because their duration grows with the store size.
+/**
+ * Applies committed entries to a replica's store, one at a time: it decodes the entry, computes the
+ * changes ({@link Applier}), writes them and notifies the listener. Any failure takes the replica
+ * out of service, because it could serve wrong data afterwards.
+ *
+ * <p>Entries are applied on one thread, Ratis' updater for the group, which also loads snapshots.
+ * Snapshots are taken on another thread, because their duration grows with the store size.
  */
 final class ShardStateMachine extends BaseStateMachine {
   private static final Logger log = LoggerFactory.getLogger(ShardStateMachine.class);
 
-  /**  The amount of log before the snapshot that is kept at startup for lagging followers. Ratis reads all of it.
- */
+  /**
+   * The amount of log before the snapshot that is kept at startup for lagging followers. Ratis
+   * reads all of it.
+   */
   private static final long KEPT_AT_START_BYTES = 64L << 20;
 
   final RatisReplica replica;
@@ -63,12 +70,16 @@ final class ShardStateMachine extends BaseStateMachine {
   final AtomicLong bytesSinceSnapshot = new AtomicLong();
   final AtomicLong entriesSinceSnapshot = new AtomicLong();
 
-  /**  Whether an entry is being applied. The applied index advances shortly before the work is finished.
- */
+  /**
+   * Whether an entry is being applied. The applied index advances shortly before the work is
+   * finished.
+   */
   volatile boolean isApplying;
 
-  /**  The number of snapshot transfers in progress, including those still being read for verification.
- */
+  /**
+   * The number of snapshot transfers in progress, including those still being read for
+   * verification.
+   */
   final AtomicInteger snapshotsBeingSent = new AtomicInteger();
 
   /** Held while a snapshot is made, so that neither the store nor the directory is replaced. */
@@ -179,8 +190,10 @@ final class ShardStateMachine extends BaseStateMachine {
     return super.startTransaction(logEntry, role);
   }
 
-  /**  Returns the Ratis division, or null once the replica is being removed. Such a replica still applies committed entries, and Ratis would retry forever if that failed.
- */
+  /**
+   * Returns the Ratis division, or null once the replica is being removed. Such a replica still
+   * applies committed entries, and Ratis would retry forever if that failed.
+   */
   private RaftServer.@Nullable Division division() {
     try {
       return getServer().join().getDivision(getGroupId());
@@ -191,8 +204,7 @@ final class ShardStateMachine extends BaseStateMachine {
     }
   }
 
-  /**  Makes a membership change durable before the store has a later entry.
- */
+  /** Makes a membership change durable before the store has a later entry. */
   @Override
   public void notifyConfigurationChanged(long term, long index, RaftConfigurationProto members) {
     try {
@@ -287,8 +299,7 @@ final class ShardStateMachine extends BaseStateMachine {
         EntryMask.show(logEntry.getStateMachineLogEntry().getLogData().toByteArray()));
   }
 
-  /**  Verifies a snapshot before it is sent, so that corruption does not spread to another disk.
- */
+  /** Verifies a snapshot before it is sent, so that corruption does not spread to another disk. */
   private void verifyBeforeSending(Path snapshot) throws IOException {
     try {
       verifyTables(snapshot);
@@ -319,8 +330,10 @@ final class ShardStateMachine extends BaseStateMachine {
     return snapshot == null ? RaftLog.INVALID_LOG_INDEX : snapshot.getIndex();
   }
 
-  /**  Takes a snapshot, even at the same index as the previous snapshot. Blocks, but entries continue to be applied.
- */
+  /**
+   * Takes a snapshot, even at the same index as the previous snapshot. Blocks, but entries continue
+   * to be applied.
+   */
   void snapshot() throws IOException {
     synchronized (snapshotLock) {
       RocksShardStore store = replica.reader.store();
@@ -348,8 +361,7 @@ final class ShardStateMachine extends BaseStateMachine {
     }
   }
 
-  /**  Returns the size of the files that snapshots still reference but the store does not.
- */
+  /** Returns the size of the files that snapshots still reference but the store does not. */
   long pinnedBytes() throws IOException {
     Set<Path> used = new HashSet<>();
     replica.tables().forEach(table -> used.add(table.getFileName()));
@@ -362,8 +374,7 @@ final class ShardStateMachine extends BaseStateMachine {
     return bytes;
   }
 
-  /**  Publishes a snapshot, unless other replicas may still need a split entry from the log.
- */
+  /** Publishes a snapshot, unless other replicas may still need a split entry from the log. */
   private void publishSnapshot(RocksShardStore store) throws IOException {
     if (!store.reader().split().isConfirmed()) {
       return;

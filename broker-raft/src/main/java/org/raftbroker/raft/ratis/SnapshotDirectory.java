@@ -20,9 +20,15 @@ import org.apache.ratis.statemachine.impl.FileListSnapshotInfo;
 import org.apache.ratis.util.function.CheckedConsumer;
 import org.jspecify.annotations.Nullable;
 
-/**  A replica's snapshots: checkpoints of its store, each a directory {@code snapshot.<term>_<index>}. Ratis copies the directory that contains them to a lagging follower, and replaces the follower's directory as a whole. 
- * <p>A snapshot of the same entry, after its store was compacted, has a suffix: .1, .2, … 
- * <p>A snapshot is created by a rename, so a directory with a matching name is complete. An interrupted RocksDB checkpoint or Ratis transfer has a different name.
+/**
+ * A replica's snapshots: checkpoints of its store, each a directory {@code
+ * snapshot.<term>_<index>}. Ratis copies the directory that contains them to a lagging follower,
+ * and replaces the follower's directory as a whole.
+ *
+ * <p>A snapshot of the same entry, after its store was compacted, has a suffix: .1, .2, …
+ *
+ * <p>A snapshot is created by a rename, so a directory with a matching name is complete. An
+ * interrupted RocksDB checkpoint or Ratis transfer has a different name.
  */
 final class SnapshotDirectory implements StateMachineStorage {
   private static final Pattern NAME = Pattern.compile("snapshot\\.(\\d+)_(\\d+)(?:\\.(\\d+))?");
@@ -35,15 +41,15 @@ final class SnapshotDirectory implements StateMachineStorage {
   private volatile @Nullable Path directory;
   private volatile @Nullable VerifiedSnapshot latest;
 
-  /** 
- * @param verifier reads a whole snapshot before it is sent to another node; throws a {@link org.raftbroker.storage.StoreException} if it is corrupt or unreadable
- */
+  /**
+   * @param verifier reads a whole snapshot before it is sent to another node; throws a {@link
+   *     org.raftbroker.storage.StoreException} if it is corrupt or unreadable
+   */
   SnapshotDirectory(CheckedConsumer<Path, IOException> verifier) {
     this.verifier = verifier;
   }
 
-  /**  Returns the index of the latest snapshot in a state machine's directory, or -1 if none.
- */
+  /** Returns the index of the latest snapshot in a state machine's directory, or -1 if none. */
   static long latestIndex(Path stateMachineDirectory) throws IOException {
     return latestEntry(stateMachineDirectory).map(TermIndex::getIndex).orElse(-1L);
   }
@@ -87,8 +93,7 @@ final class SnapshotDirectory implements StateMachineStorage {
     reload();
   }
 
-  /**  Deletes the leftovers of an interrupted snapshot transfer or installation.
- */
+  /** Deletes the leftovers of an interrupted snapshot transfer or installation. */
   static void deleteInterrupted(RaftStorage storage) throws IOException {
     deleteTree(storage.getStorageDir().getTmpDir().toPath());
     String replaced = storage.getStorageDir().getStateMachineDir().getName() + ".tmp";
@@ -101,8 +106,7 @@ final class SnapshotDirectory implements StateMachineStorage {
     }
   }
 
-  /**  Adopts the snapshot that Ratis has received, and makes it durable.
- */
+  /** Adopts the snapshot that Ratis has received, and makes it durable. */
   void takeOverInstalled() throws IOException {
     reload();
     VerifiedSnapshot installed = latest;
@@ -136,8 +140,9 @@ final class SnapshotDirectory implements StateMachineStorage {
     }
   }
 
-  /**  A snapshot that is verified before it is sent: Ratis requests its file list only to send them.
- */
+  /**
+   * A snapshot that is verified before it is sent: Ratis requests its file list only to send them.
+   */
   final class VerifiedSnapshot extends FileListSnapshotInfo {
     final Path path;
 
@@ -196,8 +201,10 @@ final class SnapshotDirectory implements StateMachineStorage {
     return newestFirst(place()).stream().map(Named::path).toList();
   }
 
-  /**  Fsyncs the group's membership file, which Ratis renames without an fsync. Once the log is purged up to a snapshot, that file is the only record of the members.
- */
+  /**
+   * Fsyncs the group's membership file, which Ratis renames without an fsync. Once the log is
+   * purged up to a snapshot, that file is the only record of the members.
+   */
   void syncMembers() throws IOException {
     Durable.sync(place().resolveSibling("current"));
   }

@@ -18,8 +18,13 @@ import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Creates the local replicas of child shards. Each replica of the parent copies its own store at the split entry, so the new shard has all its replicas from the start, and nothing crosses the network (as CockroachDB and YugabyteDB split ranges). The copy consists of hard links. 
- * <p>The new replica is durable before the parent's store has the entry. After a crash, the entry is therefore applied again unless the new replica exists. Thread-safe.
+/**
+ * Creates the local replicas of child shards. Each replica of the parent copies its own store at
+ * the split entry, so the new shard has all its replicas from the start, and nothing crosses the
+ * network (as CockroachDB and YugabyteDB split ranges). The copy consists of hard links.
+ *
+ * <p>The new replica is durable before the parent's store has the entry. After a crash, the entry
+ * is therefore applied again unless the new replica exists. Thread-safe.
  */
 final class Splits {
   private static final Logger log = LoggerFactory.getLogger(Splits.class);
@@ -51,16 +56,19 @@ final class Splits {
     this.campaigns = task -> RatisNode.daemon("campaign").newThread(task).start();
   }
 
-  /**  Registers the splits implied by a store's hash range. Must be called before the store is read.
- */
+  /**
+   * Registers the splits implied by a store's hash range. Must be called before the store is read.
+   */
   void learn(HashRange stored) {
     if (stored.modulus() > node.shards().layout().first()) {
       node.shards().extendTo(stored.number() % (stored.modulus() / 2) + stored.modulus() / 2 + 1);
     }
   }
 
-  /**  Creates and starts the new replica, if this node should have it. Runs on the parent's apply thread, before its store has the entry.
- */
+  /**
+   * Creates and starts the new replica, if this node should have it. Runs on the parent's apply
+   * thread, before its store has the entry.
+   */
   void makeChild(RatisReplica parent, RocksShardStore store, Entry entry, SplitShard split) {
     long beganNanos = System.nanoTime();
     int child = split.range().child().number();
@@ -104,8 +112,10 @@ final class Splits {
     return !isClosed;
   }
 
-  /**  Records that a child replica will be copied from other nodes instead of cloned from its parent. Returns false if it has just been cloned.
- */
+  /**
+   * Records that a child replica will be copied from other nodes instead of cloned from its parent.
+   * Returns false if it has just been cloned.
+   */
   synchronized boolean forgo(int child) throws IOException {
     return data.bootstrap().claim(child, Map.of()) || !node.replica(child).isHere();
   }
@@ -138,16 +148,17 @@ final class Splits {
     }
   }
 
-  /**  Deletes the staging files left by restores and splits, unless a replica has yet to start from them.
- */
+  /**
+   * Deletes the staging files left by restores and splits, unless a replica has yet to start from
+   * them.
+   */
   synchronized void clearStaging() throws IOException {
     if (data.bootstrap().pending().isEmpty()) {
       SnapshotDirectory.deleteTree(data.staging());
     }
   }
 
-  /**  Prevents further replicas from starting.
- */
+  /** Prevents further replicas from starting. */
   synchronized void close() {
     isClosed = true;
   }

@@ -18,7 +18,10 @@ import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.storage.rocksdb.RocksStores;
 
-/**  A shard's initial replica, built from a copy of its parent's store or of a previous cluster's store. The result is a snapshot without a log, which is moved into place when the replica first starts. The same input produces the same content on every node. Not thread-safe; blocks.
+/**
+ * A shard's initial replica, built from a copy of its parent's store or of a previous cluster's
+ * store. The result is a snapshot without a log, which is moved into place when the replica first
+ * starts. The same input produces the same content on every node. Not thread-safe; blocks.
  */
 public final class StagedReplica implements AutoCloseable {
   private final Path result;
@@ -41,8 +44,10 @@ public final class StagedReplica implements AutoCloseable {
     this.store = stores.open(work.resolve("store"));
   }
 
-  /**  Stages a replica from a copy of a checkpoint, or of a closed store, on the data directory's disk.
- */
+  /**
+   * Stages a replica from a copy of a checkpoint, or of a closed store, on the data directory's
+   * disk.
+   */
   static StagedReplica of(DataDirectory data, RocksStores stores, int shard, Path checkpoint)
       throws IOException {
     return new StagedReplica(data, stores, shard, copy -> stores.restore(checkpoint, copy));
@@ -52,8 +57,7 @@ public final class StagedReplica implements AutoCloseable {
     return new StagedReplica(data, stores, shard, directory -> {});
   }
 
-  /**  Stages the child shard of a split entry, which must be the store's next entry.
- */
+  /** Stages the child shard of a split entry, which must be the store's next entry. */
   static StagedReplica splitFrom(
       DataDirectory data, RocksStores stores, RocksShardStore parent, Entry entry)
       throws IOException {
@@ -73,8 +77,7 @@ public final class StagedReplica implements AutoCloseable {
     store.write(Applier.apply(store.view(), entry).changes());
   }
 
-  /**  Applies a command directly, bypassing the log. The log time does not change.
- */
+  /** Applies a command directly, bypassing the log. The log time does not change. */
   public void apply(Command command) {
     apply(
         new Entry(
@@ -84,8 +87,7 @@ public final class StagedReplica implements AutoCloseable {
             List.of(new Submission(Submission.NO_ORIGIN, 0, command))));
   }
 
-  /**  Writes the changes computed by a recovery rule.
- */
+  /** Writes the changes computed by a recovery rule. */
   public void write(Function<RecoveryRules, Changes> rule) {
     store.write(rule.apply(new RecoveryRules(store.view(), term(), store.appliedIndex() + 1)));
   }
@@ -103,8 +105,7 @@ public final class StagedReplica implements AutoCloseable {
     return Math.max(1, store.appliedTerm());
   }
 
-  /**  Completes the replica by writing its current state as a snapshot.
- */
+  /** Completes the replica by writing its current state as a snapshot. */
   public void writeSnapshot() throws IOException {
     Path group = work.resolve("group");
     Path snapshots = Files.createDirectories(group.resolve("sm"));

@@ -20,7 +20,10 @@ import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.storage.rocksdb.RocksStores;
 
-/**  This node's initial replicas in a new cluster, built from a previous cluster's checkpoints and log. Splits in that log are replayed, so a child replica is created on the same node as its parent. Not thread-safe; blocks.
+/**
+ * This node's initial replicas in a new cluster, built from a previous cluster's checkpoints and
+ * log. Splits in that log are replayed, so a child replica is created on the same node as its
+ * parent. Not thread-safe; blocks.
  */
 public final class StagedShards implements AutoCloseable {
   private final DataDirectory data;
@@ -42,17 +45,21 @@ public final class StagedShards implements AutoCloseable {
         .forEach(shard -> ranges.put(shard, atCheckpoints.range(shard)));
   }
 
-  /**  Stages a replica from a checkpoint, or a closed store, on the data directory's disk.
- * @return the index of its last entry
- */
+  /**
+   * Stages a replica from a checkpoint, or a closed store, on the data directory's disk.
+   *
+   * @return the index of its last entry
+   */
   public long add(int shard, Path checkpoint) throws IOException {
     StagedReplica replica = StagedReplica.of(data, stores, shard, checkpoint);
     here.put(shard, replica);
     return replica.store.appliedIndex();
   }
 
-  /**  Stages a replica from its own shard's checkpoint, or from an ancestor's checkpoint taken before a split.
- */
+  /**
+   * Stages a replica from its own shard's checkpoint, or from an ancestor's checkpoint taken before
+   * a split.
+   */
   public void addFrom(int ancestor, int shard, Path checkpoint) throws IOException {
     add(shard, checkpoint);
     if (ancestor != shard) {
@@ -91,8 +98,7 @@ public final class StagedShards implements AutoCloseable {
         encoded.term(), encoded.index(), encoded.content().asReadOnlyByteBuffer());
   }
 
-  /**  Stages a replica with an empty store.
- */
+  /** Stages a replica with an empty store. */
   public StagedReplica addEmpty(int shard) throws IOException {
     StagedReplica replica = StagedReplica.empty(data, stores, shard);
     here.put(shard, replica);
@@ -104,8 +110,10 @@ public final class StagedShards implements AutoCloseable {
     return Files.createDirectories(data.staging().resolve(name));
   }
 
-  /**  Applies a shard's next entry, unless that entry or an earlier entry of the shard is later than {@code untilMillis}.
- */
+  /**
+   * Applies a shard's next entry, unless that entry or an earlier entry of the shard is later than
+   * {@code untilMillis}.
+   */
   public void apply(int shard, EncodedEntry encoded, long untilMillis) throws IOException {
     HashRange range = ranges.get(shard); // null if its split is after the cutoff
     // Check the time first: a later entry may have a feature level that this binary cannot decode.

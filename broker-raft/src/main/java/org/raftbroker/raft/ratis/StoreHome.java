@@ -6,7 +6,9 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
 
-/**  The directory of a replica's stores, which are numbered 1, 2, 3, …; the highest is current. A snapshot is installed as the next store while readers are still using the previous store.
+/**
+ * The directory of a replica's stores, which are numbered 1, 2, 3, …; the highest is current. A
+ * snapshot is installed as the next store while readers are still using the previous store.
  */
 record StoreHome(Path root) {
   /** Returns the path of the current store, which may not exist yet. */

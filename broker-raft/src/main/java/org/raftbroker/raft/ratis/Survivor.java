@@ -34,9 +34,11 @@ public record Survivor(Path root, String cluster, int firstShards) {
   /** A membership change that is not applied yet is within this many segments of the log's end. */
   private static final int SCANNED_SEGMENTS = 2;
 
-  /**  Describes the complete replicas on the disk.
- * @throws IOException if the disk cannot be read, or this binary is too old for it
- */
+  /**
+   * Describes the complete replicas on the disk.
+   *
+   * @throws IOException if the disk cannot be read, or this binary is too old for it
+   */
   public DiskReport.Builder inspect() throws IOException {
     BootstrapRecord bootstrap = bootstrap();
     DiskReport.Builder report =
@@ -90,22 +92,22 @@ public record Survivor(Path root, String cluster, int firstShards) {
     }
   }
 
-  /**  Returns the plan that gave the disk its cluster ID, as text, or empty if there is none.
- */
+  /** Returns the plan that gave the disk its cluster ID, as text, or empty if there is none. */
   public String appliedPlan() throws IOException {
     return bootstrap().restorePoint();
   }
 
-  /**  Requests that a plan be applied at the next startup, if that happens within {@link #REQUEST_LIFE}.
- */
+  /**
+   * Requests that a plan be applied at the next startup, if that happens within {@link
+   * #REQUEST_LIFE}.
+   */
   public void request(String plan) throws IOException {
     Properties request = new Properties();
     request.setProperty(PLAN, plan);
     Durable.write(requestFile(), request, "The next start applies this recovery plan.");
   }
 
-  /**  Returns the requested plan, as text, or empty if there is none, or if it has expired.
- */
+  /** Returns the requested plan, as text, or empty if there is none, or if it has expired. */
   public String requestedPlan() throws IOException {
     if (!Files.exists(requestFile())) {
       return "";

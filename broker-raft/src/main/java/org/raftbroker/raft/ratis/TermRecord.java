@@ -9,8 +9,14 @@ import java.util.Properties;
 import java.util.zip.CRC32C;
 import org.apache.ratis.io.CorruptedFileException;
 
-/**  The highest term in which a replica has voted or led. A replica that forgot its term could vote twice, and two leaders of one term could each acknowledge different messages under the same IDs. 
- * <p>Ratis stores the term and vote in its own file, without a checksum, and does not fsync the directory. So the term is recorded here, before another node learns of the vote, and is restored from here before Ratis starts. The vote itself need not be restored, because Ratis casts no second vote in the same term after a restart.
+/**
+ * The highest term in which a replica has voted or led. A replica that forgot its term could vote
+ * twice, and two leaders of one term could each acknowledge different messages under the same IDs.
+ *
+ * <p>Ratis stores the term and vote in its own file, without a checksum, and does not fsync the
+ * directory. So the term is recorded here, before another node learns of the vote, and is restored
+ * from here before Ratis starts. The vote itself need not be restored, because Ratis casts no
+ * second vote in the same term after a restart.
  */
 final class TermRecord {
   private static final String TERM = "term";
@@ -38,10 +44,12 @@ final class TermRecord {
     recorded = term;
   }
 
-  /**  Restores the term in Ratis' own file if that is corrupt, missing, or too old.
- * @param lastLogTerm term of the last entry in the replica's log; 0 if that is empty
- * @throws CorruptedFileException if the term cannot be found anywhere
- */
+  /**
+   * Restores the term in Ratis' own file if that is corrupt, missing, or too old.
+   *
+   * @param lastLogTerm term of the last entry in the replica's log; 0 if that is empty
+   * @throws CorruptedFileException if the term cannot be found anywhere
+   */
   synchronized void restore(Path groupDirectory, long lastLogTerm) throws IOException {
     Path ratisFile = ratisFile(groupDirectory);
     long known = read(ratisFile, false);
@@ -68,8 +76,7 @@ final class TermRecord {
     return groupDirectory.resolve("current").resolve("raft-meta");
   }
 
-  /**  Returns the term in a file; {@link #UNREADABLE} if the file is missing or corrupt.
- */
+  /** Returns the term in a file; {@link #UNREADABLE} if the file is missing or corrupt. */
   private static long read(Path file, boolean isChecked) throws IOException {
     Properties properties;
     try {

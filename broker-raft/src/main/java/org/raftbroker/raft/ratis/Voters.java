@@ -20,32 +20,43 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Queries and changes the voters of a shard's Raft group through its local or remote leader, one step at a time. A change based on a stale voter set is rejected, so concurrent changes from two nodes never undo each other. Thread-safe; blocks.
+/**
+ * Queries and changes the voters of a shard's Raft group through its local or remote leader, one
+ * step at a time. A change based on a stale voter set is rejected, so concurrent changes from two
+ * nodes never undo each other. Thread-safe; blocks.
+ *
  * @param likely members that probably have a replica, which are tried first
  */
 record Voters(RaftGroupId group, PeerCalls calls, Supplier<List<String>> likely) {
   private static final Logger log = LoggerFactory.getLogger(Voters.class);
 
-  /**  The timeout for a membership change. The leader responds when the new voter has caught up. If that takes longer, the change continues, and the caller must ask again.
- */
+  /**
+   * The timeout for a membership change. The leader responds when the new voter has caught up. If
+   * that takes longer, the change continues, and the caller must ask again.
+   */
   private static final long CHANGE_MILLIS = 30_000;
 
   private static final long QUESTION_MILLIS = 2_000;
 
   private static final ClientId CLIENT = ClientId.randomId();
 
-  /**  A leader's description of its group.
- * @param isChanging whether a membership change is in progress; {@code voters} is then the new configuration
- * @param committedIndex the commit index at the time of the response
- */
+  /**
+   * A leader's description of its group.
+   *
+   * @param isChanging whether a membership change is in progress; {@code voters} is then the new
+   *     configuration
+   * @param committedIndex the commit index at the time of the response
+   */
   record Known(RaftPeerId leader, List<RaftPeer> voters, boolean isChanging, long committedIndex) {
     boolean has(RaftPeerId id) {
       return voters.stream().anyMatch(voter -> voter.getId().equals(id));
     }
   }
 
-  /**  Queries the members in turn, except {@code butNot}, until the leader responds. Returns null if no leader responds. A response implies that a majority has confirmed the leadership.
- */
+  /**
+   * Queries the members in turn, except {@code butNot}, until the leader responds. Returns null if
+   * no leader responds. A response implies that a majority has confirmed the leadership.
+   */
   @Nullable Known ask(@Nullable RaftPeerId butNot) {
     Set<RaftPeer> inOrder = new LinkedHashSet<>(calls.peers().of(likely.get()));
     inOrder.addAll(calls.peers().all());
@@ -80,8 +91,7 @@ record Voters(RaftGroupId group, PeerCalls calls, Supplier<List<String>> likely)
             .orElseThrow(() -> new IOException(leader + " did not report its commit index")));
   }
 
-  /**  Adds a voter once it has caught up. Fails unless the promotion is confirmed.
- */
+  /** Adds a voter once it has caught up. Fails unless the promotion is confirmed. */
   void add(Known known, RaftPeer voter) throws IOException {
     change(
         known,
@@ -91,8 +101,10 @@ record Voters(RaftGroupId group, PeerCalls calls, Supplier<List<String>> likely)
             .build());
   }
 
-  /**  Removes voters; fails if the group has changed since {@code known}, or if the outcome is unknown.
- */
+  /**
+   * Removes voters; fails if the group has changed since {@code known}, or if the outcome is
+   * unknown.
+   */
   void keepOnly(Known known, Predicate<RaftPeerId> kept) throws IOException {
     change(
         known,

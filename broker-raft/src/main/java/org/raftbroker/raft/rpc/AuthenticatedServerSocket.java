@@ -18,7 +18,9 @@ import org.raftbroker.tls.NodeCredentials;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Accepts only connections from peers that have authenticated as cluster members. Handshakes run in parallel. If too many handshakes are pending, the oldest connection is closed. Thread-safe.
+/**
+ * Accepts only connections from peers that have authenticated as cluster members. Handshakes run in
+ * parallel. If too many handshakes are pending, the oldest connection is closed. Thread-safe.
  */
 public final class AuthenticatedServerSocket extends ServerSocket {
   private static final Logger log = LoggerFactory.getLogger(AuthenticatedServerSocket.class);
@@ -83,8 +85,7 @@ public final class AuthenticatedServerSocket extends ServerSocket {
     }
   }
 
-  /**  Logs at most one line per minute, because the peer may retry in a tight loop.
- */
+  /** Logs at most one line per minute, because the peer may retry in a tight loop. */
   private void warn(SocketAddress from, IOException why) {
     synchronized (unproven) {
       long now = System.nanoTime();
@@ -122,8 +123,7 @@ public final class AuthenticatedServerSocket extends ServerSocket {
     // The threads exit on their own; one of them may have accepted a connection just now.
   }
 
-  /**  Closes the connections that will never be accepted, so that their peers notice.
- */
+  /** Closes the connections that will never be accepted, so that their peers notice. */
   private void closeWaiting() {
     List<Socket> waiting = new ArrayList<>();
     proven.drainTo(waiting);

@@ -18,16 +18,18 @@ import org.raftbroker.tls.NodeCertificates;
 import org.raftbroker.tls.NodeCredentials;
 import org.raftbroker.tls.PeerIdentity;
 
-/**  A connection to another node of the cluster. Both ends first send their names and cluster IDs. If the cluster has certificates, the connection uses TLS 1.3, and each name must match its certificate. 
+/**
+ * A connection to another node of the cluster. Both ends first send their names and cluster IDs. If
+ * the cluster has certificates, the connection uses TLS 1.3, and each name must match its
+ * certificate.
+ *
  * <p>Unlike an {@link SSLSocket}, it closes without waiting for a writing thread.
  */
 public final class AuthenticatedSocket extends Socket {
-  /**  The timeout for each handshake step. The first handshake of a starting process is slow.
- */
+  /** The timeout for each handshake step. The first handshake of a starting process is slow. */
   private static final int PROOF_MILLIS = 2_000;
 
-  /**  Without a buffer, TLS needs two system calls per record.
- */
+  /** Without a buffer, TLS needs two system calls per record. */
   private static final int BUFFER_BYTES = 32 << 10;
 
   private static final int MAX_NAME_BYTES = 255;
@@ -44,8 +46,7 @@ public final class AuthenticatedSocket extends Socket {
     this.own = own;
   }
 
-  /**  Returns the ID of the node at the other end.
- */
+  /** Returns the ID of the node at the other end. */
   String peerId() {
     return peerId;
   }
@@ -56,8 +57,10 @@ public final class AuthenticatedSocket extends Socket {
     prove(true);
   }
 
-  /**  Performs the handshake. Fails if the peer is not a node of this cluster, or if it rejects this node.
- */
+  /**
+   * Performs the handshake. Fails if the peer is not a node of this cluster, or if it rejects this
+   * node.
+   */
   void prove(boolean isClient) throws IOException {
     int timeoutBefore = getSoTimeout();
     setSoTimeout(PROOF_MILLIS);
@@ -85,16 +88,19 @@ public final class AuthenticatedSocket extends Socket {
     setSoTimeout(timeoutBefore);
   }
 
-  /**  Fails if the peer has a different cluster ID. This node may learn its own cluster ID only after the handshake.
- */
+  /**
+   * Fails if the peer has a different cluster ID. This node may learn its own cluster ID only after
+   * the handshake.
+   */
   void requireSameCluster() throws IOException {
     if (own.isForeign(peerClusterId)) {
       throw new IOException(own.whyForeign(peerId, peerClusterId));
     }
   }
 
-  /**  Rejects other protocols by their first bytes, so that a client at the wrong port need not wait.
- */
+  /**
+   * Rejects other protocols by their first bytes, so that a client at the wrong port need not wait.
+   */
   private String readName() throws IOException {
     int length = new DataInputStream(getInputStream()).readUnsignedShort();
     if (length > MAX_NAME_BYTES) {

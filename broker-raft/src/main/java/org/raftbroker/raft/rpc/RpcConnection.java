@@ -15,7 +15,9 @@ import org.raftbroker.tls.NodeCredentials;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  A connection to another node's {@link RpcServer}. One thread makes one call at a time. Any thread may close the connection, which aborts the current call.
+/**
+ * A connection to another node's {@link RpcServer}. One thread makes one call at a time. Any thread
+ * may close the connection, which aborts the current call.
  */
 public final class RpcConnection implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(RpcConnection.class);
@@ -23,12 +25,10 @@ public final class RpcConnection implements AutoCloseable {
   static final int BUFFER_BYTES = 16 << 10;
   private static final int CONNECT_MILLIS = 2_000;
 
-  /**  A node that is still processing a request sends several keepalives within this timeout.
- */
+  /** A node that is still processing a request sends several keepalives within this timeout. */
   private static final int MAX_SILENCE_MILLIS = 4 * RpcServer.KEEPALIVE_MILLIS;
 
-  /**  A request is at most a few megabytes.
- */
+  /** A request is at most a few megabytes. */
   private static final int MAX_WRITE_SECONDS = 30;
 
   private final Socket socket;
@@ -42,10 +42,12 @@ public final class RpcConnection implements AutoCloseable {
         new DataOutputStream(new BufferedOutputStream(socket.getOutputStream(), BUFFER_BYTES));
   }
 
-  /**  Connects to another node.
- * @param address {@code host:port}; host names are resolved on every call
- * @throws IOException if the node with this ID does not listen there, or rejects this node
- */
+  /**
+   * Connects to another node.
+   *
+   * @param address {@code host:port}; host names are resolved on every call
+   * @throws IOException if the node with this ID does not listen there, or rejects this node
+   */
   public static RpcConnection open(String id, String address, NodeCredentials credentials)
       throws IOException {
     int colon = address.lastIndexOf(':');
@@ -67,12 +69,15 @@ public final class RpcConnection implements AutoCloseable {
     }
   }
 
-  /**  Calls the peer and waits for its response for as long as it sends keepalives.
- * @param onSign called for each keepalive
- * @throws RefusedException if the peer rejects the call; the connection remains usable
- * @throws IOException if the connection failed, was silent for two seconds, or did not accept the request within 30 seconds; the connection is then closed
- */
-  public byte[] call(int method, byte[] request, Runnable onSign) throws IOException {
+  /**
+   * Calls the peer and waits for its response for as long as it sends keepalives.
+   *
+   * @param onKeepalive called for each keepalive
+   * @throws RefusedException if the peer rejects the call; the connection remains usable
+   * @throws IOException if the connection failed, was silent for two seconds, or did not accept the
+   *     request within 30 seconds; the connection is then closed
+   */
+  public byte[] call(int method, byte[] request, Runnable onKeepalive) throws IOException {
     try {
       write(method, request);
       while (true) {
@@ -85,7 +90,7 @@ public final class RpcConnection implements AutoCloseable {
           }
           case RpcServer.REFUSAL ->
               throw new RefusedException(new String(answer, StandardCharsets.UTF_8));
-          default -> onSign.run();
+          default -> onKeepalive.run();
         }
       }
     } catch (RefusedException e) {
@@ -96,8 +101,7 @@ public final class RpcConnection implements AutoCloseable {
     }
   }
 
-  /**  Writes a request. Closes the connection if writing a large request times out.
- */
+  /** Writes a request. Closes the connection if writing a large request times out. */
   private void write(int method, byte[] request) throws IOException {
     CompletableFuture<@Nullable Void> written = new CompletableFuture<>();
     if (request.length > BUFFER_BYTES) {
@@ -135,8 +139,7 @@ public final class RpcConnection implements AutoCloseable {
     }
   }
 
-  /**  Indicates that the peer rejected a call, and carries its error message.
- */
+  /** Indicates that the peer rejected a call, and carries its error message. */
   public static final class RefusedException extends IOException {
     private static final long serialVersionUID = 1L;
 

@@ -22,7 +22,9 @@ import org.raftbroker.tls.NodeCredentials;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Serves peer RPCs, with one thread per connection. During a slow call, it sends a keepalive every half second, so that the caller can tell a slow disk from a dead node.
+/**
+ * Serves peer RPCs, with one thread per connection. During a slow call, it sends a keepalive every
+ * half second, so that the caller can tell a slow disk from a dead node.
  */
 public final class RpcServer implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(RpcServer.class);
@@ -44,16 +46,16 @@ public final class RpcServer implements AutoCloseable {
   private final Set<Connection> connections = ConcurrentHashMap.newKeySet();
   private volatile @Nullable ServerSocket socket;
 
-  /**  Handles requests. Called concurrently from many threads; may block.
- */
+  /** Handles requests. Called concurrently from many threads; may block. */
   public interface Answers {
-    /**  Handles a call from node {@code from}. Throwing an {@link IOException} rejects the call and sends the exception message to the caller.
- */
+    /**
+     * Handles a call from node {@code from}. Throwing an {@link IOException} rejects the call and
+     * sends the exception message to the caller.
+     */
     byte[] answer(String from, int method, byte[] request) throws IOException;
   }
 
-  /**  Creates the server without starting it.
- */
+  /** Creates the server without starting it. */
   public RpcServer(
       InetSocketAddress address,
       NodeCredentials credentials,
@@ -167,8 +169,7 @@ public final class RpcServer implements AutoCloseable {
       }
     }
 
-    /**  Sends a keepalive. The caller ignores a keepalive that arrives after the response.
- */
+    /** Sends a keepalive. The caller ignores a keepalive that arrives after the response. */
     void keepalive() {
       long since = busySinceNanos;
       if (since != 0
@@ -182,8 +183,7 @@ public final class RpcServer implements AutoCloseable {
     }
   }
 
-  /**  Closes all connections. In-flight responses are lost.
- */
+  /** Closes all connections. In-flight responses are lost. */
   @Override
   public void close() throws IOException {
     keepalive.close();

@@ -577,8 +577,10 @@ final class ApplierTest {
     assertThat(store.reader().archive().backlogIds()).isEqualTo(2);
   }
 
-  /**  Regression test: one entry contained all runs of 500 subjects. This was more than the log accepts, and recovery never ended.
- */
+  /**
+   * Regression test: one entry contained all runs of 500 subjects. This was more than the log
+   * accepts, and recovery never ended.
+   */
   @Test
   void aSubjectWithManyReservedRunsIsAdoptedInSeveralEntries() {
     ArchivedSubject known =
@@ -739,8 +741,7 @@ final class ApplierTest {
     assertThat(store.reader().firstId(ORDERS)).isEqualTo(1_022);
   }
 
-  /**  Regression test: a subject created after the archiver's last step restarted at ID 1.
- */
+  /** Regression test: a subject created after the archiver's last step restarted at ID 1. */
   @Test
   void afterRecoveriesANewSubjectBeginsAboveAllIdsThatItMayHaveHad() {
     long floor = 2 * ArchiveState.SKIPPED_IDS;
@@ -767,8 +768,10 @@ final class ApplierTest {
     assertThat(apply(3, append(message, message))).isEqualTo(ids(first, Outcome.unexpected(first)));
   }
 
-  /**  Regression test: only nodes checked the limit, so in-flight reservations could exceed it many times over.
- */
+  /**
+   * Regression test: only nodes checked the limit, so in-flight reservations could exceed it many
+   * times over.
+   */
   @Test
   void reservationsNeverGetMoreIdsThanARecoverySkips() {
     apply(1, new OpenArchive(1));

@@ -33,7 +33,10 @@ import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.storage.rocksdb.RocksStores;
 import org.raftbroker.storage.rocksdb.StoreConfig;
 
-/**  Checks that a replica matches the state and responses that the {@link ShardModel} predicts, for any order of appends, reserves, expiries, snapshots, restarts and replays. Submissions may arrive twice, early or late, and clocks may jump.
+/**
+ * Checks that a replica matches the state and responses that the {@link ShardModel} predicts, for
+ * any order of appends, reserves, expiries, snapshots, restarts and replays. Submissions may arrive
+ * twice, early or late, and clocks may jump.
  */
 @Tag("integration")
 final class ApplyPropertyTest {
@@ -267,8 +270,10 @@ final class ApplyPropertyTest {
     return applied.outcomes();
   }
 
-  /**  Returns a clock adjustment: usually a small step forward, but sometimes a step back or a jump of hours.
- */
+  /**
+   * Returns a clock adjustment: usually a small step forward, but sometimes a step back or a jump
+   * of hours.
+   */
   private static long jump(Random random) {
     return switch (random.nextInt(12)) {
       case 0 -> -random.nextInt(20_000);

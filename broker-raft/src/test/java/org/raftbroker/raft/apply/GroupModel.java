@@ -8,7 +8,9 @@ import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Step;
 import org.raftbroker.message.Subject;
 
-/**  A minimal reference model of one group's rules, which tracks every ID individually. Shares no code with {@link GroupRules} and {@link Cursor}.
+/**
+ * A minimal reference model of one group's rules, which tracks every ID individually. Shares no
+ * code with {@link GroupRules} and {@link Cursor}.
  */
 final class GroupModel {
   static final class SubjectModel {

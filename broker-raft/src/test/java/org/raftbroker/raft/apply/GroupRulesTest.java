@@ -38,8 +38,7 @@ import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.storage.rocksdb.RocksStores;
 import org.raftbroker.storage.rocksdb.StoreConfig;
 
-/**  Applies group commands to a real store, after an encoding round trip.
- */
+/** Applies group commands to a real store, after an encoding round trip. */
 final class GroupRulesTest {
   private static final List<Subject> SUBJECTS =
       List.of(new Subject("orders.a"), new Subject("orders.a.b"));
@@ -109,8 +108,7 @@ final class GroupRulesTest {
     return group;
   }
 
-  /**  Returns a step that is usually valid, but often narrowly invalid.
- */
+  /** Returns a step that is usually valid, but often narrowly invalid. */
   private static Step randomStep(Random random, GroupModel model) {
     Subject subject = SUBJECTS.get(random.nextInt(SUBJECTS.size()));
     SubjectModel known = model.subject(subject);
@@ -209,8 +207,10 @@ final class GroupRulesTest {
     assertThat(store().reader().groups("", 9)).containsExactly(first);
   }
 
-  /**  Regression test: a cursor contained all failure reasons, so each step read and wrote up to 270 KB, and nodes ran out of heap.
- */
+  /**
+   * Regression test: a cursor contained all failure reasons, so each step read and wrote up to 270
+   * KB, and nodes ran out of heap.
+   */
   @Test
   void cursorSizeIsIndependentOfFailureReasonLength() {
     Group group = group(LogGroupSettings.newBuilder().setUnordered(true));

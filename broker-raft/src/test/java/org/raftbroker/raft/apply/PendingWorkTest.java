@@ -60,8 +60,7 @@ import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.storage.rocksdb.RocksStores;
 import org.raftbroker.storage.rocksdb.StoreConfig;
 
-/**  Tests the pending-work index, group counters and retention policies against a real store.
- */
+/** Tests the pending-work index, group counters and retention policies against a real store. */
 final class PendingWorkTest {
   private static final List<Subject> SUBJECTS =
       Stream.of("jobs.a", "jobs.b", "jobs.c.d", "other").map(Subject::new).toList();
@@ -169,8 +168,10 @@ final class PendingWorkTest {
     assertThat(apply(publish(new Subject("other"), 0)).get(0).id(0)).isEqualTo(1);
   }
 
-  /**  Regression test: the reserved ID of a resend counted as a removed message, and made a late group keep older messages.
- */
+  /**
+   * Regression test: the reserved ID of a resend counted as a removed message, and made a late
+   * group keep older messages.
+   */
   @Test
   void resendDoesNotAffectOtherGroups() {
     Group first = group("g", false, 0);
@@ -288,8 +289,7 @@ final class PendingWorkTest {
     assertThat(group.progress().stoppedSubjects()).isEqualTo(stopped);
   }
 
-  /**  Regression test: a purge kept an object for each failed message of each group.
- */
+  /** Regression test: a purge kept an object for each failed message of each group. */
   @Test
   void aPurgeDeletesManyFailureReasonsAsOneRange() {
     Group group = group("g", true, 0);
@@ -352,8 +352,7 @@ final class PendingWorkTest {
     };
   }
 
-  /**  Returns steps that a leader or an administrator could propose.
- */
+  /** Returns steps that a leader or an administrator could propose. */
   private List<Step> randomSteps(Random random, Group group, Subject subject) {
     Cursor cursor = reader.cursor(group, subject);
     long id = cursor.firstId();

@@ -44,7 +44,9 @@ import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.SubjectState;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 
-/**  A minimal reference model of the public API, without a store. It predicts the responses to each entry, and the resulting replica state. Shares no code with the {@link Applier}.
+/**
+ * A minimal reference model of the public API, without a store. It predicts the responses to each
+ * entry, and the resulting replica state. Shares no code with the {@link Applier}.
  */
 final class ShardModel {
   private static final class SubjectModel {
@@ -63,8 +65,7 @@ final class ShardModel {
     long removedId;
     long agingId;
 
-    /**  IDs of messages that may still exist, expired or not.
- */
+    /** IDs of messages that may still exist, expired or not. */
     final TreeSet<Long> kept = new TreeSet<>();
 
     void keepFrom(long id) {
@@ -82,8 +83,9 @@ final class ShardModel {
   /** Messages that were already unreadable before the entry. */
   private record Unreadable(long toId, List<Long> ids, boolean isAll) {}
 
-  /**  A message's expiry record. It is kept until it is due, even if the message is removed earlier.
- */
+  /**
+   * A message's expiry record. It is kept until it is due, even if the message is removed earlier.
+   */
   private record Expiry(long millis, int subjectInOrder, long id) {}
 
   private record Key(long id, NewMessage first, long freeAtMillis) {}
@@ -423,8 +425,7 @@ final class ShardModel {
         });
   }
 
-  /**  Checks that the backlog contains every unarchived ID exactly once.
- */
+  /** Checks that the backlog contains every unarchived ID exactly once. */
   private void assertBacklog(RocksShardStore store, List<Subject> names) {
     Map<Subject, List<Long>> idsBySubject = new HashMap<>();
     long messages = 0;

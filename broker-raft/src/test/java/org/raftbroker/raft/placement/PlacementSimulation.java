@@ -122,8 +122,7 @@ final class PlacementSimulation {
     }
   }
 
-  /**  Returns the serialized size of the map.
- */
+  /** Returns the serialized size of the map. */
   static int mapBytes(int nodes, int shards) {
     ClusterMap map =
         ClusterMap.of(

@@ -96,20 +96,21 @@ class RebalanceTest {
     String elsewhere =
         map.activeMembers().stream().filter(id -> !map.isPlacedOn(0, id)).findFirst().orElseThrow();
 
-    assertRefused(() -> ClusterChange.drain(map, "n7"), Reason.MEMBER_UNKNOWN, "n1, n2, n3, n4");
-    assertRefused(
+    assertRejected(() -> ClusterChange.drain(map, "n7"), Reason.MEMBER_UNKNOWN, "n1, n2, n3, n4");
+    assertRejected(
         () -> ClusterChange.move(map, 9, there, elsewhere), Reason.SHARD_INVALID, "0 to 3");
-    assertRefused(
+    assertRejected(
         () -> ClusterChange.move(map, 0, elsewhere, there),
         Reason.MOVE_REFUSED,
         "its replicas are");
     ClusterMap drained = map.withMember(member(elsewhere).withState(State.DRAINING));
-    assertRefused(
+    assertRejected(
         () -> ClusterChange.move(drained, 0, there, elsewhere),
         Reason.MOVE_REFUSED,
         "activate it first");
-    assertRefused(() -> ClusterChange.move(map, 0, there, elsewhere), Reason.MOVE_REFUSED, "pause");
-    assertRefused(
+    assertRejected(
+        () -> ClusterChange.move(map, 0, there, elsewhere), Reason.MOVE_REFUSED, "pause");
+    assertRejected(
         () -> ClusterChange.drain(placed(1, 2), "n1"), Reason.MOVE_REFUSED, "last member");
   }
 
@@ -125,7 +126,7 @@ class RebalanceTest {
     assertThat(moved.placement(0)).contains(elsewhere).doesNotContain(there).hasSize(3);
   }
 
-  private static void assertRefused(ThrowingCallable change, Reason reason, String text) {
+  private static void assertRejected(ThrowingCallable change, Reason reason, String text) {
     assertThatThrownBy(change)
         .isInstanceOfSatisfying(
             BrokerException.class, e -> assertThat(e.reason()).isEqualTo(reason))

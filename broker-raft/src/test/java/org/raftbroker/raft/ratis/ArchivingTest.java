@@ -106,8 +106,7 @@ import org.raftbroker.testservers.TestServers;
 import org.raftbroker.time.BackgroundTasks;
 import org.raftbroker.time.SystemScheduler;
 
-/**  Tests replicas on three nodes that archive to a real Cassandra and a real PostgreSQL.
- */
+/** Tests replicas on three nodes that archive to a real Cassandra and a real PostgreSQL. */
 @NeedsCassandra
 @NeedsPostgres
 @Timeout(240)
@@ -274,7 +273,7 @@ final class ArchivingTest {
       startArchivers(cluster);
 
       await()
-          .atMost(ThreeReplicas.PATIENCE)
+          .atMost(ThreeReplicas.TIMEOUT)
           .until(
               () ->
                   cluster.node("n3").ratis.shards().all().stream()
@@ -309,7 +308,7 @@ final class ArchivingTest {
       publish(node, orders, 1, 60);
       crashAt.set(point);
       publish(node, orders, 61, 200);
-      await().atMost(ThreeReplicas.PATIENCE).until(() -> crashAt.get() == null);
+      await().atMost(ThreeReplicas.TIMEOUT).until(() -> crashAt.get() == null);
       // Another leader resumes where the step stopped.
       changeLeader(cluster);
       publish(node, orders, 201, 220);
@@ -332,7 +331,7 @@ final class ArchivingTest {
       crashAt.set(point);
 
       assertThat(node.shard(0).submit(new PurgeSubject(orders, 1_500)).join()).isEqualTo(1_501);
-      await().atMost(ThreeReplicas.PATIENCE).until(() -> crashAt.get() == null);
+      await().atMost(ThreeReplicas.TIMEOUT).until(() -> crashAt.get() == null);
       awaitRemoved(cluster);
 
       for (ThreeReplicas.Node each : cluster.running()) {
@@ -371,7 +370,7 @@ final class ArchivingTest {
       node.shard(0).submit(new ReplaceRetention(1, List.of(policy))).join();
 
       await()
-          .atMost(ThreeReplicas.PATIENCE)
+          .atMost(ThreeReplicas.TIMEOUT)
           .until(
               () -> {
                 cluster.propose(0, new ApplyRetention(List.of(orders)));
@@ -379,7 +378,7 @@ final class ArchivingTest {
               });
 
       assertThat(archive.read(orders, 1, 50, 1 << 20).get().messages()).isEmpty();
-      await().atMost(ThreeReplicas.PATIENCE).until(() -> catalog.subjects(0, "", 1).isEmpty());
+      await().atMost(ThreeReplicas.TIMEOUT).until(() -> catalog.subjects(0, "", 1).isEmpty());
       node.shard(0).submit(new ReplaceRetention(2, List.of())).join();
       assertThat(node.publish(orders, "anew").id(0)).isEqualTo(51);
       awaitAllArchived(cluster);
@@ -425,8 +424,10 @@ final class ArchivingTest {
     }
   }
 
-  /**  Regression test: removals were recorded for 256 subjects at a time, which multiplied a queue's log entries.
- */
+  /**
+   * Regression test: removals were recorded for 256 subjects at a time, which multiplied a queue's
+   * log entries.
+   */
   @Test
   void removalsOfManySubjectsShareFewLogEntries() throws Exception {
     keepLocalCopies();
@@ -449,7 +450,7 @@ final class ArchivingTest {
 
       startArchivers(cluster);
       await()
-          .atMost(ThreeReplicas.PATIENCE)
+          .atMost(ThreeReplicas.TIMEOUT)
           .until(() -> shard.reader().archiveRemovalsDue(null, Long.MAX_VALUE, 1).isEmpty());
 
       assertThat(shard.status().appliedIndex() - before).isLessThan(25);
@@ -458,17 +459,17 @@ final class ArchivingTest {
     }
   }
 
-  /**  Cassandra acknowledges messages that its commit log only has in memory. Previously, a power failure at Cassandra's site lost messages that every broker had already deleted.
- */
+  /**
+   * Cassandra acknowledges messages that its commit log only has in memory. Previously, a power
+   * failure at Cassandra's site lost messages that every broker had already deleted.
+   */
   @Test
   void retainsAndRewritesMessagesThatArchiveHasNotFsynced() throws Exception {
     level = FeatureLevel.FIRST; // later levels also read each message back before they evict it
     try (ThreeReplicas cluster = start("unsynced")) {
       durability.set(Durability.PENDING);
       publish(cluster.node("n1"), orders, 1, 100);
-      await()
-          .atMost(ThreeReplicas.PATIENCE)
-          .until(() -> archive.message(orders, 100).get() != null);
+      await().atMost(ThreeReplicas.TIMEOUT).until(() -> archive.message(orders, 100).get() != null);
       for (ThreeReplicas.Node each : cluster.running()) {
         each.shard(0).readBarrier().join();
         assertThat(each.shard(0).reader().stored(orders, 1, 1 << 20)).hasSize(100);
@@ -484,8 +485,10 @@ final class ArchivingTest {
     }
   }
 
-  /**  Regression test: a search timed out after half a second and started over. On a busy machine, the limit never had an effect.
- */
+  /**
+   * Regression test: a search timed out after half a second and started over. On a busy machine,
+   * the limit never had an effect.
+   */
   @Test
   void enforcesMaxAgeWithSlowArchive() throws Exception {
     try (ThreeReplicas cluster = start("slow")) {
@@ -500,7 +503,7 @@ final class ArchivingTest {
 
       for (ThreeReplicas.Node each : cluster.running()) {
         await()
-            .atMost(ThreeReplicas.PATIENCE)
+            .atMost(ThreeReplicas.TIMEOUT)
             .until(() -> each.shard(0).reader().firstId(orders) == 101);
       }
       awaitRemoved(cluster);
@@ -510,8 +513,7 @@ final class ArchivingTest {
     }
   }
 
-  /**  Rows that Cassandra had lost used to be treated as expired, and groups dropped their jobs.
- */
+  /** Rows that Cassandra had lost used to be treated as expired, and groups dropped their jobs. */
   @Test
   void aLostRowIsAnErrorUntilAnOperatorSkipsIt() throws Exception {
     try (ThreeReplicas cluster = start("first")) {
@@ -523,7 +525,7 @@ final class ArchivingTest {
           .join();
       publish(node, orders, 5, 10);
       awaitEvicted(cluster, orders);
-      await().atMost(ThreeReplicas.PATIENCE).until(() -> archive.message(orders, 4).get() == null);
+      await().atMost(ThreeReplicas.TIMEOUT).until(() -> archive.message(orders, 4).get() == null);
 
       deleteRows("id >= 5 AND id <= 7");
 
@@ -537,7 +539,7 @@ final class ArchivingTest {
                       () -> node.shard(0).read(orders, 4, 1 << 20, 0).join())))
           .isEqualTo(Reason.MESSAGE_LOST);
       await()
-          .atMost(ThreeReplicas.PATIENCE)
+          .atMost(ThreeReplicas.TIMEOUT)
           .until(() -> lost().contains(new LostRange(orders, 5, 7)));
 
       assertThat(node.shard(0).skipLost(orders, 5, 7).join()).isEqualTo(3);
@@ -545,7 +547,7 @@ final class ArchivingTest {
       assertThat(reasonOfFetch(node, 6)).isEqualTo(Reason.MESSAGE_REMOVED);
       assertThat(ids(node.shard(0).read(orders, 4, 1 << 20, 0).join()))
           .containsExactly(8L, 9L, 10L);
-      await().atMost(ThreeReplicas.PATIENCE).until(() -> lost().isEmpty());
+      await().atMost(ThreeReplicas.TIMEOUT).until(() -> lost().isEmpty());
     } finally {
       stopArchivers();
     }
@@ -571,7 +573,7 @@ final class ArchivingTest {
       startArchivers(cluster);
 
       await()
-          .atMost(ThreeReplicas.PATIENCE)
+          .atMost(ThreeReplicas.TIMEOUT)
           .until(() -> ids(archive.read(orders, 1, 100, 1 << 20).get()).equals(List.of(99L, 100L)));
     } finally {
       stopArchivers();
@@ -586,13 +588,13 @@ final class ArchivingTest {
       ReplicatedShard shard = cluster.node("n1").shard(0);
       durability.set(Durability.PENDING);
       publish(cluster.node("n1"), orders, 1, 1);
-      await().atMost(ThreeReplicas.PATIENCE).until(() -> archive.message(orders, 1).get() != null);
+      await().atMost(ThreeReplicas.TIMEOUT).until(() -> archive.message(orders, 1).get() != null);
       rejectsWrites = true;
       publish(cluster.node("n1"), orders, 2, 2);
       cluster.running().forEach(node -> node.shard(0).readBarrier().join());
 
       durability.set(null);
-      await().atMost(ThreeReplicas.PATIENCE).until(() -> !catalog.subjects(0, "", 1).isEmpty());
+      await().atMost(ThreeReplicas.TIMEOUT).until(() -> !catalog.subjects(0, "", 1).isEmpty());
 
       byte[] unarchived = shard.reader().stored(orders, 2, 1).get(0).frame();
       assertThat(catalog.shard(0).orElseThrow().archivedAtMillis())
@@ -624,12 +626,12 @@ final class ArchivingTest {
 
       for (ThreeReplicas.Node node : cluster.running()) {
         await()
-            .atMost(ThreeReplicas.PATIENCE)
+            .atMost(ThreeReplicas.TIMEOUT)
             .until(() -> reasonOfPublish(node) == Reason.ARCHIVE_NOT_OPEN);
       }
       await()
           .during(Duration.ofSeconds(2))
-          .atMost(ThreeReplicas.PATIENCE)
+          .atMost(ThreeReplicas.TIMEOUT)
           .until(() -> archive.message(orders, 10).get() == null);
     } finally {
       stopArchivers();
@@ -650,7 +652,7 @@ final class ArchivingTest {
 
       assertThat(cluster.node("n2").body(orders, 1)).isEqualTo("m1");
       await()
-          .atMost(ThreeReplicas.PATIENCE)
+          .atMost(ThreeReplicas.TIMEOUT)
           .until(() -> archive.read(orders, 1, 100, 1 << 20).get().messages().size() == 100);
     } finally {
       stopArchivers();
@@ -698,7 +700,7 @@ final class ArchivingTest {
       awaitEvicted(cluster, orders);
       awaitRemoved(cluster);
       await()
-          .atMost(ThreeReplicas.PATIENCE)
+          .atMost(ThreeReplicas.TIMEOUT)
           .until(() -> node.shard(0).reader().evictedRange(orders, 50) != null);
 
       assertThat(ids(archive.read(orders, 1, 110, 1 << 20).get())).hasSize(100).startsWith(11L);
@@ -765,7 +767,7 @@ final class ArchivingTest {
                   "DELETE FROM archiving.messages WHERE subject = ? AND bucket = 0 AND "
                       + condition,
                   orders.name())
-              .setTimeout(ThreeReplicas.PATIENCE));
+              .setTimeout(ThreeReplicas.TIMEOUT));
     }
   }
 
@@ -773,7 +775,7 @@ final class ArchivingTest {
     for (ThreeReplicas.Node node : cluster.running()) {
       node.shard(0).readBarrier().join();
       await()
-          .atMost(ThreeReplicas.PATIENCE)
+          .atMost(ThreeReplicas.TIMEOUT)
           .until(() -> node.shard(0).reader().stored(subject, 1, 1).isEmpty());
     }
   }
@@ -781,7 +783,7 @@ final class ArchivingTest {
   private static void awaitRemoved(ThreeReplicas cluster) {
     for (ThreeReplicas.Node node : cluster.running()) {
       await()
-          .atMost(ThreeReplicas.PATIENCE)
+          .atMost(ThreeReplicas.TIMEOUT)
           .until(
               () ->
                   node.shard(0).reader().removalsDue(1).isEmpty()
@@ -792,8 +794,10 @@ final class ArchivingTest {
     }
   }
 
-  /**  Regression test: after a failover to a lagging standby, the lost subjects were never written again.
- */
+  /**
+   * Regression test: after a failover to a lagging standby, the lost subjects were never written
+   * again.
+   */
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void refillsACatalogThatHasLostTransactions(boolean isIdle) throws Exception {
@@ -820,7 +824,7 @@ final class ArchivingTest {
       }
 
       await()
-          .atMost(ThreeReplicas.PATIENCE)
+          .atMost(ThreeReplicas.TIMEOUT)
           .ignoreException(ArchiveException.class)
           .until(() -> catalog.subjects(0, "", 3_000).containsAll(before));
       assertThat(catalog.subjects(0, "", 3_000))
@@ -876,7 +880,7 @@ final class ArchivingTest {
     try (ThreeReplicas cluster = start("empty")) {
       assertThat(reasonOfPublish(cluster.node("n1"))).isEqualTo(Reason.ARCHIVE_NOT_OPEN);
       await()
-          .atMost(ThreeReplicas.PATIENCE)
+          .atMost(ThreeReplicas.TIMEOUT)
           .until(() -> archivers.stream().anyMatch(a -> !a.problems().isEmpty()));
       assertThat(archivers.stream().flatMap(a -> a.problems().stream()).toList())
           .anySatisfy(problem -> assertThat(problem).contains("--recover-from-archive"));
@@ -899,7 +903,7 @@ final class ArchivingTest {
       cluster.propose(0, new PurgeSubject(invoices, 3));
 
       await()
-          .atMost(ThreeReplicas.PATIENCE)
+          .atMost(ThreeReplicas.TIMEOUT)
           .until(() -> archive.message(invoices, 3).join() == null);
       assertThat(ids(archive.read(orders, 1, 3, 1 << 14).join())).hasSize(3);
       lastBackupMillis = 0;
@@ -971,8 +975,7 @@ final class ArchivingTest {
     }
   }
 
-  /**  Asks the leader to transfer leadership to the next node, and waits until any node leads.
- */
+  /** Asks the leader to transfer leadership to the next node, and waits until any node leads. */
   private static void changeLeader(ThreeReplicas cluster) {
     String leader = cluster.awaitLeader(0);
     String next = "n" + (1 + Integer.parseInt(leader.substring(1)) % 3);
@@ -988,7 +991,7 @@ final class ArchivingTest {
   private void awaitOpen(ThreeReplicas cluster) {
     for (ThreeReplicas.Node node : cluster.running()) {
       await()
-          .atMost(ThreeReplicas.PATIENCE)
+          .atMost(ThreeReplicas.TIMEOUT)
           .ignoreExceptions()
           .until(() -> node.shard(0).reader().archive().open());
     }
@@ -1000,7 +1003,7 @@ final class ArchivingTest {
   private static void awaitAllArchived(ThreeReplicas cluster) {
     for (ThreeReplicas.Node node : cluster.running()) {
       await()
-          .atMost(ThreeReplicas.PATIENCE)
+          .atMost(ThreeReplicas.TIMEOUT)
           .ignoreExceptions()
           .until(
               () -> {
@@ -1012,8 +1015,10 @@ final class ArchivingTest {
     }
   }
 
-  /**  Checks that the archive has each message once and in order, that no store has a local copy, and that the catalog's counts are right.
- */
+  /**
+   * Checks that the archive has each message once and in order, that no store has a local copy, and
+   * that the catalog's counts are right.
+   */
   private void assertAllThere(ThreeReplicas cluster, long count) {
     awaitEvicted(cluster, orders);
     List<Long> ids = new ArrayList<>();

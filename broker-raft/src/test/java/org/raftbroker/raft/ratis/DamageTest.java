@@ -24,8 +24,7 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.storage.StoreException;
 
-/**  Tests replicas whose files are corrupted while the other replicas keep running.
- */
+/** Tests replicas whose files are corrupted while the other replicas keep running. */
 @Execution(ExecutionMode.CONCURRENT)
 @Tag("slow")
 class DamageTest {
@@ -78,8 +77,10 @@ class DamageTest {
     }
   }
 
-  /**  Regression test: other nodes served such reads, and no node reported that the disk was corrupting files.
- */
+  /**
+   * Regression test: other nodes served such reads, and no node reported that the disk was
+   * corrupting files.
+   */
   @Test
   void detectsStoreBitFlipOnFirstReadAndRepairsIt() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, MANY_SNAPSHOTS)) {
@@ -116,8 +117,10 @@ class DamageTest {
     }
   }
 
-  /**  Regression test: nodes sent snapshots without checking them first. The leader's corruption spread to every replaced disk, until no node had the messages any more.
- */
+  /**
+   * Regression test: nodes sent snapshots without checking them first. The leader's corruption
+   * spread to every replaced disk, until no node had the messages any more.
+   */
   @Test
   void corruptionDoesNotSpreadToReplacedDisks() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, MANY_SNAPSHOTS)) {
@@ -129,7 +132,7 @@ class DamageTest {
       cluster.start(leader);
       cluster.place(List.of(ThreeReplicas.IDS));
       await()
-          .atMost(ThreeReplicas.PATIENCE)
+          .atMost(ThreeReplicas.TIMEOUT)
           .until(
               () -> {
                 cluster
@@ -155,8 +158,7 @@ class DamageTest {
     }
   }
 
-  /**  Returns all nodes, with the corrupt one last.
- */
+  /** Returns all nodes, with the corrupt one last. */
   private static List<String> inTurn(String last) {
     return Stream.concat(ThreeReplicas.IDS.stream().filter(id -> !id.equals(last)), Stream.of(last))
         .toList();
@@ -178,7 +180,7 @@ class DamageTest {
     long withoutTheLast = before;
     for (ThreeReplicas.Node node : cluster.running()) {
       await()
-          .atMost(ThreeReplicas.PATIENCE)
+          .atMost(ThreeReplicas.TIMEOUT)
           .until(() -> node.shard(0).status().snapshotIndex() > withoutTheLast);
     }
     cluster.awaitSameHead(ORDERS, MESSAGES);
@@ -186,7 +188,7 @@ class DamageTest {
 
   private static void awaitHealed(ThreeReplicas cluster, String id) {
     await()
-        .atMost(ThreeReplicas.PATIENCE)
+        .atMost(ThreeReplicas.TIMEOUT)
         .untilAsserted(
             () -> {
               assertThat(cluster.node(id).shard(0).status().problem()).isNull();
@@ -203,8 +205,10 @@ class DamageTest {
         .toList();
   }
 
-  /**  Flips a bit in the largest SST file, which has the messages. The other files are read at each start.
- */
+  /**
+   * Flips a bit in the largest SST file, which has the messages. The other files are read at each
+   * start.
+   */
   private static void flipABitInTheMessages(Path data) {
     Path largest =
         children(data.resolve("store/0")).stream()
@@ -234,7 +238,7 @@ class DamageTest {
       assertThat(cluster.node("n1").publish(ORDERS, "meanwhile").id(0)).isEqualTo(MESSAGES + 1);
 
       await()
-          .atMost(ThreeReplicas.PATIENCE)
+          .atMost(ThreeReplicas.TIMEOUT)
           .until(
               () ->
                   damaged.shard(0).status().role() == ReplicaStatus.Role.FOLLOWER

@@ -19,8 +19,10 @@ class FollowerDownTest {
 
   @TempDir Path directory;
 
-  /**  Regression test: the thread that sends to such a follower never paused. With dozens of shards, these threads took the CPU time that publishers needed.
- */
+  /**
+   * Regression test: the thread that sends to such a follower never paused. With dozens of shards,
+   * these threads took the CPU time that publishers needed.
+   */
   @Test
   void downFollowerCostsLeaderLittleCpu() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, RaftConfig.DEFAULT)) {
@@ -37,8 +39,7 @@ class FollowerDownTest {
     }
   }
 
-  /**  Returns the CPU time of all threads that send the log to followers.
- */
+  /** Returns the CPU time of all threads that send the log to followers. */
   private static long senderNanos() {
     ThreadMXBean threads = ManagementFactory.getThreadMXBean();
     return Arrays.stream(threads.getThreadInfo(threads.getAllThreadIds()))

@@ -26,7 +26,9 @@ import org.raftbroker.storage.rocksdb.RocksStores;
 import org.raftbroker.storage.rocksdb.StoreConfig;
 import org.raftbroker.storage.rocksdb.StoreRows;
 
-/**  Verifies that this build can read and reproduce the data written at each feature level. See src/test/golden/README.md.
+/**
+ * Verifies that this build can read and reproduce the data written at each feature level. See
+ * src/test/golden/README.md.
  */
 final class GoldenDataTest {
   private static final String CHANGED =

@@ -34,7 +34,9 @@ import org.raftbroker.time.Scheduler;
 import org.raftbroker.time.SystemScheduler;
 import org.raftbroker.tls.NodeCredentials;
 
-/**  A running single-shard node on a golden data directory. The text form of a directory has one line per file: its name, and its gzipped, Base64-encoded content.
+/**
+ * A running single-shard node on a golden data directory. The text form of a directory has one line
+ * per file: its name, and its gzipped, Base64-encoded content.
  */
 final class GoldenDirectory implements CommitObserver, AutoCloseable {
   private static final Pattern DISPOSABLE =
@@ -45,8 +47,10 @@ final class GoldenDirectory implements CommitObserver, AutoCloseable {
   private final RatisNode ratis;
   final ReplicatedShard shard;
 
-  /**  Starts the node, and waits until it has applied its log. An empty directory bootstraps a cluster.
- */
+  /**
+   * Starts the node, and waits until it has applied its log. An empty directory bootstraps a
+   * cluster.
+   */
   GoldenDirectory(Path root, RocksStores stores) throws IOException {
     int port = PortBlock.onePort();
     ForwardingPeers alone =

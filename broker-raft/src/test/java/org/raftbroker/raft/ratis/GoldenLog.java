@@ -25,14 +25,12 @@ import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.storage.rocksdb.StoreRows;
 
-/**  A golden log file: one {@link LogEntry} per line, in protobuf text format.
- */
+/** A golden log file: one {@link LogEntry} per line, in protobuf text format. */
 record GoldenLog(Path file) {
   private static final HexFormat HEX = HexFormat.of();
   private static final int ALL = 1_000_000;
 
-  /**  Returns the file with this log's name and a different extension.
- */
+  /** Returns the file with this log's name and a different extension. */
   Path beside(String ending) {
     return file.resolveSibling(file.getFileName().toString().replace(".txtpb", "." + ending));
   }
@@ -56,8 +54,7 @@ record GoldenLog(Path file) {
     return entries;
   }
 
-  /**  Applies all entries. Returns one line per entry: its outcomes, and a digest of all rows.
- */
+  /** Applies all entries. Returns one line per entry: its outcomes, and a digest of all rows. */
   List<String> replay(RocksShardStore store) throws IOException {
     List<String> lines = new ArrayList<>();
     for (Entry entry : entries()) {
@@ -84,8 +81,7 @@ record GoldenLog(Path file) {
         : outcome.toString();
   }
 
-  /**  Returns the client-visible state of a store.
- */
+  /** Returns the client-visible state of a store. */
   static List<String> answers(ShardReader reader) {
     List<String> lines = new ArrayList<>();
     lines.add("cluster map " + reader.clusterMap().version());

@@ -2,7 +2,7 @@ package org.raftbroker.raft.ratis;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
-import static org.raftbroker.raft.ratis.ThreeReplicas.PATIENCE;
+import static org.raftbroker.raft.ratis.ThreeReplicas.TIMEOUT;
 
 import java.io.IOException;
 import java.nio.file.Path;
@@ -18,7 +18,9 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ReplicatedShard;
 
-/**  Regression test: a leader kept its leadership as long as it sent heartbeats, even though every publish failed.
+/**
+ * Regression test: a leader kept its leadership as long as it sent heartbeats, even though every
+ * publish failed.
  */
 @Execution(ExecutionMode.CONCURRENT)
 @Tag("slow")
@@ -31,7 +33,7 @@ class LeadershipTest {
   @BeforeEach
   void startWithThePreferredLeader() throws IOException {
     cluster = new ThreeReplicas(directory, 1, RaftConfig.DEFAULT);
-    await().atMost(PATIENCE).until(() -> cluster.awaitLeader(0).equals("n1"));
+    await().atMost(TIMEOUT).until(() -> cluster.awaitLeader(0).equals("n1"));
     cluster.node("n2").publish(ORDERS, "first");
     cluster.awaitSameHead(ORDERS, 1);
   }
@@ -49,14 +51,14 @@ class LeadershipTest {
       assertThat(cluster.node("n2").publish(ORDERS, "a").id(0)).isEqualTo(2);
       assertThat(cluster.node("n3").publish(ORDERS, "b").id(0)).isEqualTo(3);
 
-      await().atMost(PATIENCE).until(() -> !shard("n1").servesHere());
+      await().atMost(TIMEOUT).until(() -> !shard("n1").servesHere());
       assertThat(shard("n1").impairment()).contains("has applied no entry");
       assertThat(stuck.body(ORDERS, 3)).as("read at another replica").isEqualTo("b");
     } finally {
       stuck.applying.unlock();
     }
 
-    await().atMost(PATIENCE).until(() -> shard("n1").leads());
+    await().atMost(TIMEOUT).until(() -> shard("n1").leads());
     assertThat(shard("n1").impairment()).isNull();
   }
 
@@ -66,7 +68,7 @@ class LeadershipTest {
     cluster.running().forEach(node -> node.applying.lock());
     try {
       var unused = shard("n1").publish(List.of(ThreeReplicas.message(ORDERS, "stops them")));
-      await().atMost(PATIENCE).until(() -> shard("n1").impairment() != null);
+      await().atMost(TIMEOUT).until(() -> shard("n1").impairment() != null);
 
       await().during(Duration.ofSeconds(3)).until(() -> shard("n2").status().term() == term);
     } finally {
@@ -82,11 +84,11 @@ class LeadershipTest {
     assertThat(cluster.node("n1").publish(ORDERS, "b").id(0)).isEqualTo(3);
     await()
         .during(Duration.ofSeconds(12)) // longer than its backoff
-        .atMost(PATIENCE)
+        .atMost(TIMEOUT)
         .until(() -> !shard("n1").leads());
 
     cluster.unreachable.clear();
-    await().atMost(PATIENCE).until(() -> shard("n1").leads());
+    await().atMost(TIMEOUT).until(() -> shard("n1").leads());
   }
 
   @Test
@@ -94,7 +96,7 @@ class LeadershipTest {
     long term = shard("n1").status().term();
     cluster.unreachable.addAll(ThreeReplicas.IDS);
 
-    await().atMost(PATIENCE).until(() -> shard("n2").impairment() != null);
+    await().atMost(TIMEOUT).until(() -> shard("n2").impairment() != null);
 
     assertThat(shard("n2").impairment()).contains("does not answer this node");
     assertThat(shard("n1").impairment()).isNull();

@@ -2,7 +2,7 @@ package org.raftbroker.raft.ratis;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
-import static org.raftbroker.raft.ratis.ThreeReplicas.PATIENCE;
+import static org.raftbroker.raft.ratis.ThreeReplicas.TIMEOUT;
 
 import com.google.protobuf.ByteString;
 import java.io.IOException;
@@ -22,7 +22,9 @@ import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ReplicatedShard;
 
-/**  Regression test: the disk space of deleted messages was reclaimed only when new messages were published.
+/**
+ * Regression test: the disk space of deleted messages was reclaimed only when new messages were
+ * published.
  */
 @Tag("slow")
 class LogCompactionTest {
@@ -31,8 +33,7 @@ class LogCompactionTest {
   private static final Subject KEPT = new Subject("kept");
   private static final Subject ORDERS = new Subject("orders");
 
-  /**  The size of the remaining log and the retained message.
- */
+  /** The size of the remaining log and the retained message. */
   private static final long EMPTY_BYTES = 12 * MIB;
 
   @TempDir Path directory;
@@ -59,8 +60,7 @@ class LogCompactionTest {
     }
   }
 
-  /**  Regression test: 2,000 entries were retained regardless of their size.
- */
+  /** Regression test: 2,000 entries were retained regardless of their size. */
   @Test
   void theLogBeforeASnapshotIsBoundedInBytes() throws IOException {
     RaftConfig often =
@@ -69,12 +69,11 @@ class LogCompactionTest {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, often)) {
       fill(cluster.node("n1").shard(0), 0);
 
-      await().atMost(PATIENCE).ignoreExceptions().until(() -> bytes("n2", "log_") < EMPTY_BYTES);
+      await().atMost(TIMEOUT).ignoreExceptions().until(() -> bytes("n2", "log_") < EMPTY_BYTES);
     }
   }
 
-  /**  Regression test: a replica took snapshots more often the more shards other nodes had.
- */
+  /** Regression test: a replica took snapshots more often the more shards other nodes had. */
   @Test
   void shardsOfOtherNodesDoNotShortenTheLog() throws IOException {
     RaftConfig tight =
@@ -87,10 +86,10 @@ class LogCompactionTest {
       ReplicatedShard alone = cluster.node("n1").shard(0);
       List<ReplicatedShard> others =
           List.of(cluster.node("n1").shard(1), cluster.node("n1").shard(2));
-      await().atMost(PATIENCE).until(() -> others.stream().allMatch(s -> s.status().isAbsent()));
+      await().atMost(TIMEOUT).until(() -> others.stream().allMatch(s -> s.status().isAbsent()));
 
       await()
-          .atMost(PATIENCE)
+          .atMost(TIMEOUT)
           .pollInterval(Duration.ofMillis(5))
           .until(
               () -> {
@@ -122,8 +121,7 @@ class LogCompactionTest {
         .until(() -> ThreeReplicas.IDS.stream().allMatch(id -> bytes(id, "") < EMPTY_BYTES));
   }
 
-  /**  Returns the size of a node's files with the given name prefix; hard links count once.
- */
+  /** Returns the size of a node's files with the given name prefix; hard links count once. */
   private long bytes(String node, String prefix) {
     Map<Object, Long> sizes = new HashMap<>();
     try (Stream<Path> all = Files.walk(directory.resolve(node))) {

@@ -63,8 +63,11 @@ class LogScanTest {
     }
   }
 
-  /**  Regression test: a power failure during an fsync of several entries put replicas out of service. Pages reach the disk in any order, so entries that were never acknowledged may have holes.
- */
+  /**
+   * Regression test: a power failure during an fsync of several entries put replicas out of
+   * service. Pages reach the disk in any order, so entries that were never acknowledged may have
+   * holes.
+   */
   @Test
   void preservesFsyncedEntriesWhenLaterSectorsAreMissing() {
     Random random = new Random(7);

@@ -11,8 +11,7 @@ import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.StateMachineLogEntryProto;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 
-/**  A log file as Ratis writes it, with preallocated space after its entries.
- */
+/** A log file as Ratis writes it, with preallocated space after its entries. */
 final class LogSegment {
   static final long TERM = 4;
 
@@ -55,8 +54,7 @@ final class LogSegment {
     return starts.get(starts.size() - 1);
   }
 
-  /**  Returns the file in its final form, without preallocated space.
- */
+  /** Returns the file in its final form, without preallocated space. */
   byte[] closed() {
     return Arrays.copyOf(bytes, end());
   }

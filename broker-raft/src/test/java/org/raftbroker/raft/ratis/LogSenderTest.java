@@ -56,12 +56,14 @@ class LogSenderTest {
     }
   }
 
-  /**  A snapshot may remove a log segment while it is being sent. Previously, the follower was then sent nothing more.
- */
+  /**
+   * A snapshot may remove a log segment while it is being sent. Previously, the follower was then
+   * sent nothing more.
+   */
   @Test
   void followerCatchesUpAfterSegmentReadFailure() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, SMALL_FILES)) {
-      await().atMost(ThreeReplicas.PATIENCE).until(() -> cluster.awaitLeader(0).equals("n1"));
+      await().atMost(ThreeReplicas.TIMEOUT).until(() -> cluster.awaitLeader(0).equals("n1"));
       cluster.stop("n3");
       for (int i = 0; i < 10; i++) {
         cluster.node("n1").publish(ORDERS, "x".repeat(SMALL_FILES.segmentBytes() / 2));
@@ -71,11 +73,11 @@ class LogSenderTest {
       Files.move(unreadable, aside);
       cluster.start("n3");
       ReplicatedShard follower = cluster.node("n3").shard(0);
-      await().atMost(ThreeReplicas.PATIENCE).until(() -> "n1".equals(follower.status().leaderId()));
+      await().atMost(ThreeReplicas.TIMEOUT).until(() -> "n1".equals(follower.status().leaderId()));
       // Meanwhile the leader tries to read the file several times.
       await()
           .during(Duration.ofMillis(500))
-          .atMost(ThreeReplicas.PATIENCE)
+          .atMost(ThreeReplicas.TIMEOUT)
           .until(() -> follower.headHere(ORDERS) < 10);
 
       Files.move(aside, unreadable);
@@ -84,8 +86,7 @@ class LogSenderTest {
     }
   }
 
-  /**  Returns a segment from the middle of the log of a node that has one Raft group.
- */
+  /** Returns a segment from the middle of the log of a node that has one Raft group. */
   private static Path middleOfTheLog(Path node) throws IOException {
     try (Stream<Path> groups = Files.list(node.resolve("raft"))) {
       List<LogFiles.Segment> segments = new LogFiles(groups.findFirst().orElseThrow()).segments();

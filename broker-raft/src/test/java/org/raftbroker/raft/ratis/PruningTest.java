@@ -31,8 +31,7 @@ import org.raftbroker.storage.rocksdb.RocksStores;
 import org.raftbroker.storage.rocksdb.StoreConfig;
 import org.raftbroker.storage.rocksdb.StoreRows;
 
-/**  Splits the golden stores, which contain every row type.
- */
+/** Splits the golden stores, which contain every row type. */
 class PruningTest {
   /** The kinds of rows that belong to one subject and never expire. */
   private static final String OF_SUBJECTS = "SNGVDTMRrYEF";
@@ -116,8 +115,7 @@ class PruningTest {
         .toList();
   }
 
-  /**  Returns the per-subject entries in the stores' listings.
- */
+  /** Returns the per-subject entries in the stores' listings. */
   private static List<String> listed(RocksShardStore... stores) {
     List<String> lines = new ArrayList<>();
     for (RocksShardStore store : stores) {

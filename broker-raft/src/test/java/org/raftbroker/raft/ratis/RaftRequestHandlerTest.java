@@ -22,7 +22,8 @@ import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/**  Tests two leaders that send entries concurrently. The server only counts its in-flight requests.
+/**
+ * Tests two leaders that send entries concurrently. The server only counts its in-flight requests.
  */
 @Tag("integration")
 final class RaftRequestHandlerTest {
@@ -35,7 +36,7 @@ final class RaftRequestHandlerTest {
   private final RaftRequestHandler answers =
       new RaftRequestHandler(
           server(),
-          new CatchUpPace(1 << 20, group -> false),
+          new CatchUpThrottle(1 << 20, group -> false),
           group -> started,
           group -> {
             throw new AssertionError("nobody votes");
@@ -60,8 +61,7 @@ final class RaftRequestHandlerTest {
     assertThat(arrived).hasValue(2);
   }
 
-  /**  Regression test: the leader waited for the response forever.
- */
+  /** Regression test: the leader waited for the response forever. */
   @Test
   void failsPendingWriteWhenLogCloses() {
     alive = false;
@@ -71,8 +71,9 @@ final class RaftRequestHandlerTest {
         .hasMessageContaining("closed before the entries were written");
   }
 
-  /**  Regression test: a snapshot that arrived while a replica was starting made the startup fail.
- */
+  /**
+   * Regression test: a snapshot that arrived while a replica was starting made the startup fail.
+   */
   @Test
   void startingGroupRejectsEntriesAndSnapshots() {
     started = false;

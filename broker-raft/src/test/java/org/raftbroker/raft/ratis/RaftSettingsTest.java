@@ -59,8 +59,7 @@ class RaftSettingsTest {
         .isLessThanOrEqualTo(RaftConfig.DEFAULT.logMemoryBytes());
   }
 
-  /**  Regression test: 200,000 small entries of each of nine shards filled the heap of a node.
- */
+  /** Regression test: 200,000 small entries of each of nine shards filled the heap of a node. */
   @Test
   void boundsTotalLogEntriesWithManyShards() {
     assertThat(RaftSettings.snapshotEveryEntries(RaftConfig.DEFAULT, 1)).isEqualTo(200_000);

@@ -67,15 +67,17 @@ class RatisNodeTest {
       }
 
       await()
-          .atMost(ThreeReplicas.PATIENCE)
+          .atMost(ThreeReplicas.TIMEOUT)
           .until(() -> cluster.node("n2").shard(0).status().problem() == null);
       cluster.node("n1").publish(ORDERS, "b");
       cluster.awaitSameHead(ORDERS, 2);
     }
   }
 
-  /**  Regression test: one thread restarted such a replica while another thread considered it missing and deleted its files, every ten seconds.
- */
+  /**
+   * Regression test: one thread restarted such a replica while another thread considered it missing
+   * and deleted its files, every ten seconds.
+   */
   @Test
   void replicasThatCannotStartKeepTheirFiles() throws Exception {
     int shards = 6;
@@ -91,7 +93,7 @@ class RatisNodeTest {
         cluster.start("n2");
 
         await()
-            .atMost(ThreeReplicas.PATIENCE)
+            .atMost(ThreeReplicas.TIMEOUT)
             .during(Duration.ofSeconds(12))
             .until(() -> !Files.exists(directory.resolve("n2/quarantine")));
         held.forEach(RocksShardStore::close);
@@ -102,8 +104,10 @@ class RatisNodeTest {
     }
   }
 
-  /**  Ratis completes futures under locks that a leader needs to step down. If a caller requests the next barrier directly in such a callback, it waits forever, and blocks the replica.
- */
+  /**
+   * Ratis completes futures under locks that a leader needs to step down. If a caller requests the
+   * next barrier directly in such a callback, it waits forever, and blocks the replica.
+   */
   @Test
   @Timeout(120)
   void readBarriersDoNotBlockLeaderStepDown() throws Exception {
@@ -188,13 +192,13 @@ class RatisNodeTest {
         publisher.publish(ORDERS, "x".repeat(20_000) + round);
       }
       await()
-          .atMost(ThreeReplicas.PATIENCE)
+          .atMost(ThreeReplicas.TIMEOUT)
           .until(() -> publisher.shard(0).status().snapshotIndex() > stoppedAt + 300);
       cluster.start(follower);
 
       ThreeReplicas.Node rebuilt = cluster.node(follower);
       await()
-          .atMost(ThreeReplicas.PATIENCE)
+          .atMost(ThreeReplicas.TIMEOUT)
           .until(() -> rebuilt.shard(0).reader().head(ORDERS) == 450);
       assertThat(rebuilt.body(ORDERS, 450)).endsWith("x399");
       assertThat(rebuilt.body(ORDERS, 1)).isEqualTo("early-0");
@@ -229,7 +233,7 @@ class RatisNodeTest {
   void leadersSpreadOverTheNodes() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 3, QUICK)) {
       await()
-          .atMost(ThreeReplicas.PATIENCE)
+          .atMost(ThreeReplicas.TIMEOUT)
           .untilAsserted(
               () -> {
                 assertThat(cluster.awaitLeader(0)).isEqualTo("n1");

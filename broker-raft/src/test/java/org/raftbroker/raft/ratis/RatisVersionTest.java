@@ -10,8 +10,7 @@ import java.util.Properties;
 import org.apache.ratis.server.RaftServer;
 import org.junit.jupiter.api.Test;
 
-/**  Blocks a Ratis upgrade until our overrides of its internals have been reviewed.
- */
+/** Blocks a Ratis upgrade until our overrides of its internals have been reviewed. */
 class RatisVersionTest {
   private static final String POM = "/META-INF/maven/org.apache.ratis/ratis-server/pom.properties";
 

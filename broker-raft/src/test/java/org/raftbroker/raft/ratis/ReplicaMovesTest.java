@@ -27,8 +27,7 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ReplicaStatus.Role;
 
-/**  Tests replicas that join, leave or lose their disks while the other replicas keep running.
- */
+/** Tests replicas that join, leave or lose their disks while the other replicas keep running. */
 @Execution(ExecutionMode.CONCURRENT)
 @Tag("slow")
 class ReplicaMovesTest {
@@ -102,7 +101,7 @@ class ReplicaMovesTest {
       ThreeReplicas.Node empty = cluster.node(lost);
       await()
           .during(Duration.ofSeconds(4))
-          .atMost(ThreeReplicas.PATIENCE)
+          .atMost(ThreeReplicas.TIMEOUT)
           .until(() -> empty.shard(0).status().term() == 0);
       assertThat(Files.exists(directory.resolve(lost).resolve("store").resolve("0"))).isFalse();
 
@@ -113,7 +112,7 @@ class ReplicaMovesTest {
       }
 
       await()
-          .atMost(ThreeReplicas.PATIENCE)
+          .atMost(ThreeReplicas.TIMEOUT)
           .until(
               () ->
                   empty.shard(0).status().role() == Role.FOLLOWER
@@ -140,8 +139,10 @@ class ReplicaMovesTest {
     }
   }
 
-  /**  Regression test: such a replica never came back, because no node tells a replica that it was removed from the voters while it was down.
- */
+  /**
+   * Regression test: such a replica never came back, because no node tells a replica that it was
+   * removed from the voters while it was down.
+   */
   @Test
   void memberDrainedAndReactivatedWhileDownRejoins() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, QUICK)) {
@@ -160,8 +161,10 @@ class ReplicaMovesTest {
     }
   }
 
-  /**  Regression test: the log of such a replica was not repaired after a crash. The replica never started again, but still counted as a voter.
- */
+  /**
+   * Regression test: the log of such a replica was not repaired after a crash. The replica never
+   * started again, but still counted as a voter.
+   */
   @Test
   void replicaResumesCatchUpAfterCrash() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, QUICK)) {
@@ -180,8 +183,10 @@ class ReplicaMovesTest {
     }
   }
 
-  /**  Regression test: after a power failure during catch-up, the new replicas waited for a leader, which could not be elected without their votes.
- */
+  /**
+   * Regression test: after a power failure during catch-up, the new replicas waited for a leader,
+   * which could not be elected without their votes.
+   */
   @Test
   void joiningReplicasParticipateInLeaderElection() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, QUICK)) {
@@ -204,8 +209,10 @@ class ReplicaMovesTest {
     }
   }
 
-  /**  Regression test: a replica was considered caught up as soon as others reported it as a voter, regardless of its lag.
- */
+  /**
+   * Regression test: a replica was considered caught up as soon as others reported it as a voter,
+   * regardless of its lag.
+   */
   @Test
   void catchUpCompletesOnlyWhenReplicaHasAllPublishedMessages() throws Exception {
     RaftConfig slow =
@@ -226,7 +233,7 @@ class ReplicaMovesTest {
 
       // The marker is removed first. Until the replica is serving, its head is 0.
       var shard = cluster.node("n3").ratis.shards().of(ORDERS);
-      await().atMost(ThreeReplicas.PATIENCE).until(shard::servesHere);
+      await().atMost(ThreeReplicas.TIMEOUT).until(shard::servesHere);
       assertThat(shard.headHere(ORDERS)).isEqualTo(20);
       assertThat(mark).doesNotExist();
     }
@@ -247,8 +254,10 @@ class ReplicaMovesTest {
     }
   }
 
-  /**  Regression test: each new snapshot deleted the one that was being sent, and the log entries after it.
- */
+  /**
+   * Regression test: each new snapshot deleted the one that was being sent, and the log entries
+   * after it.
+   */
   @Test
   void replicaCatchesUpWhilePublishesTriggerNewSnapshots() throws Exception {
     // Faster than the clients publish, otherwise the replica never catches up; but so slow that ten
@@ -316,13 +325,13 @@ class ReplicaMovesTest {
         }
         cluster.place(List.of(List.of(leader, others.get(1), "n4")));
         // Ratis no longer knows the replica, but waits until its last entries are applied.
-        await().atMost(ThreeReplicas.PATIENCE).until(() -> removed.shard(0).status().term() == 0);
+        await().atMost(ThreeReplicas.TIMEOUT).until(() -> removed.shard(0).status().term() == 0);
       } finally {
         removed.applying.unlock();
       }
 
       await()
-          .atMost(ThreeReplicas.PATIENCE)
+          .atMost(ThreeReplicas.TIMEOUT)
           .until(() -> removed.shard(0).status().role() == Role.ABSENT);
     }
   }
@@ -335,7 +344,7 @@ class ReplicaMovesTest {
 
   private static void publishMore(ThreeReplicas cluster, String at) {
     await()
-        .atMost(ThreeReplicas.PATIENCE)
+        .atMost(ThreeReplicas.TIMEOUT)
         .ignoreExceptions()
         .until(() -> cluster.node(at).publish(ORDERS, "more").id(0) > MESSAGES);
   }

@@ -18,8 +18,10 @@ class SlowFollowerTest {
   private static final int MIB = 1 << 20;
   private static final int PUBLISHES = 100;
 
-  /**  Each node keeps two files of 4 MiB in memory. The long timeout makes elections rare: a leader that cannot apply entries could not respond.
- */
+  /**
+   * Each node keeps two files of 4 MiB in memory. The long timeout makes elections rare: a leader
+   * that cannot apply entries could not respond.
+   */
   private static final RaftConfig CALM =
       new RaftConfig(Duration.ofSeconds(3), 4 << 20, 96 << 20, 256 << 20, 200_000, 2_000, 64 << 20);
 
@@ -34,7 +36,7 @@ class SlowFollowerTest {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, CALM)) {
       // Wait until n1 leads. Otherwise leadership would move to n1 later, even if n1 cannot apply
       // entries.
-      await().atMost(ThreeReplicas.PATIENCE).until(() -> cluster.awaitLeader(0).equals("n1"));
+      await().atMost(ThreeReplicas.TIMEOUT).until(() -> cluster.awaitLeader(0).equals("n1"));
       ThreeReplicas.Node leader = cluster.node("n1");
       ThreeReplicas.Node slow = cluster.node("n2");
       long before = usedBytes();
@@ -46,7 +48,7 @@ class SlowFollowerTest {
         }
         long last = leader.shard(0).status().commitIndex();
         await()
-            .atMost(ThreeReplicas.PATIENCE)
+            .atMost(ThreeReplicas.TIMEOUT)
             .until(() -> slow.shard(0).status().commitIndex() >= last);
 
         assertThat(usedBytes() - before).isLessThan(PUBLISHES * MIB * 3L / 4);

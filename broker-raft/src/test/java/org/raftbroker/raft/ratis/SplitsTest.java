@@ -19,7 +19,9 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.command.Command.SplitShard;
 
-/**  Tests splits with real Raft groups, to cover what the simulator lacks: files, votes and snapshots.
+/**
+ * Tests splits with real Raft groups, to cover what the simulator lacks: files, votes and
+ * snapshots.
  */
 @Tag("integration")
 class SplitsTest {
@@ -41,7 +43,7 @@ class SplitsTest {
       cluster.split(HashRange.ALL);
       long splitIndex = cluster.node("n1").shard(0).reader().split().logIndex();
       await()
-          .atMost(ThreeReplicas.PATIENCE)
+          .atMost(ThreeReplicas.TIMEOUT)
           .until(
               () -> {
                 publish(cluster, "n1");
@@ -103,7 +105,7 @@ class SplitsTest {
 
       await()
           .during(Duration.ofSeconds(3))
-          .atMost(ThreeReplicas.PATIENCE)
+          .atMost(ThreeReplicas.TIMEOUT)
           .until(
               () -> {
                 parent.writeEmptyEntry().join();
@@ -130,7 +132,7 @@ class SplitsTest {
       cluster.start("n3");
 
       ReplicatedShard parent = cluster.node("n3").shard(0);
-      await().atMost(ThreeReplicas.PATIENCE).until(parent::servesHere);
+      await().atMost(ThreeReplicas.TIMEOUT).until(parent::servesHere);
       assertThat(parent.reader().split().range()).isEqualTo(HashRange.ALL.kept());
       assertThat(directory.resolve("n3/term/1")).doesNotExist();
       assertThat(cluster.node("n3").shard(1).status().isAbsent()).isTrue();
@@ -148,7 +150,7 @@ class SplitsTest {
       publish(cluster, "n1");
 
       assertThat(cluster.node("n1").shard(1).publish(List.of(message)))
-          .failsWithin(ThreeReplicas.PATIENCE)
+          .failsWithin(ThreeReplicas.TIMEOUT)
           .withThrowableThat()
           .withMessageContaining("a subject of another shard");
 

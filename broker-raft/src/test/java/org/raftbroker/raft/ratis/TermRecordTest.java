@@ -12,8 +12,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/**  Tests recovery of Ratis' term file from every kind of corruption.
- */
+/** Tests recovery of Ratis' term file from every kind of corruption. */
 class TermRecordTest {
   @TempDir Path directory;
   private Path record;

@@ -57,7 +57,7 @@ import org.raftbroker.tls.NodeCredentials;
  * they are encoded, handed over and decoded, without a transport.
  */
 final class ThreeReplicas implements AutoCloseable {
-  static final Duration PATIENCE = Duration.ofSeconds(30);
+  static final Duration TIMEOUT = Duration.ofSeconds(30);
   static final List<String> IDS = List.of("n1", "n2", "n3");
   private static final SortedMap<String, String> FIRST_DISKS = new TreeMap<>(Map.of("n1", "d1"));
   private static final List<String> ALL_IDS = List.of("n1", "n2", "n3", "n4", "n5");
@@ -71,8 +71,7 @@ final class ThreeReplicas implements AutoCloseable {
   private final Set<String> bootstrapped = new HashSet<>();
   private @Nullable ClusterMap map;
 
-  /**  Nodes that do not respond to peer calls, except for Raft RPCs.
- */
+  /** Nodes that do not respond to peer calls, except for Raft RPCs. */
   final Set<String> unreachable = ConcurrentHashMap.newKeySet();
 
   ThreeReplicas(Path root, int shards, RaftConfig raft) throws IOException {
@@ -114,15 +113,14 @@ final class ThreeReplicas implements AutoCloseable {
     running().forEach(node -> node.ratis.follow(map));
   }
 
-  /**  Commits the split of a range, regardless of which replicas are up.
- */
+  /** Commits the split of a range, regardless of which replicas are up. */
   void split(HashRange range) {
     Map<String, String> voters = new TreeMap<>(addressById);
     voters.keySet().retainAll(IDS);
     propose(range.number(), new SplitShard(range, voters));
     for (Node node : running()) {
       await()
-          .atMost(PATIENCE)
+          .atMost(TIMEOUT)
           .until(() -> node.ratis.shards().layout().count() > range.child().number());
     }
   }
@@ -136,7 +134,7 @@ final class ThreeReplicas implements AutoCloseable {
   /** Waits until exactly these nodes have a voting replica of a shard. */
   void awaitVoters(int shard, String... ids) {
     await()
-        .atMost(PATIENCE)
+        .atMost(TIMEOUT)
         .untilAsserted(
             () -> {
               assertThat(running().get(0).ratis.settledVoters(shard))
@@ -169,11 +167,10 @@ final class ThreeReplicas implements AutoCloseable {
     return List.copyOf(nodeById.values());
   }
 
-  /**  Waits until a node leads the shard, and returns its ID.
- */
+  /** Waits until a node leads the shard, and returns its ID. */
   String awaitLeader(int shard) {
     return await()
-        .atMost(PATIENCE)
+        .atMost(TIMEOUT)
         .until(
             () ->
                 nodeById.values().stream()
@@ -184,11 +181,13 @@ final class ThreeReplicas implements AutoCloseable {
             id -> !id.isEmpty());
   }
 
-  /**  Commits a command that only a leader may propose. If the leader changes meanwhile, the new leader proposes it again, as a real node would.
- */
+  /**
+   * Commits a command that only a leader may propose. If the leader changes meanwhile, the new
+   * leader proposes it again, as a real node would.
+   */
   void propose(int shard, Command command) {
     await()
-        .atMost(PATIENCE)
+        .atMost(TIMEOUT)
         .pollDelay(Duration.ZERO)
         .ignoreExceptionsInstanceOf(CompletionException.class)
         .untilAsserted(() -> node(awaitLeader(shard)).shard(shard).propose(command).join());
@@ -198,7 +197,7 @@ final class ThreeReplicas implements AutoCloseable {
   void awaitSameHead(Subject subject, long head) {
     for (Node node : running()) {
       await()
-          .atMost(PATIENCE)
+          .atMost(TIMEOUT)
           .ignoreExceptions()
           .until(() -> node.ratis.shards().of(subject).headHere(subject) == head);
     }

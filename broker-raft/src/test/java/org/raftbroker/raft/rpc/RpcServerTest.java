@@ -101,7 +101,8 @@ class RpcServerTest {
               WAIT,
               new byte[] {7},
               () -> {
-                if (signs.incrementAndGet() == 6) { // without keepalives, the call would have failed
+                if (signs.incrementAndGet()
+                    == 6) { // without keepalives, the call would have failed
                   slow.countDown();
                 }
               });
@@ -144,8 +145,10 @@ class RpcServerTest {
     assertThat(asked).hasValue(0);
   }
 
-  /**  Regression test: an unauthenticated client could occupy all handshake threads, and no node could connect.
- */
+  /**
+   * Regression test: an unauthenticated client could occupy all handshake threads, and no node
+   * could connect.
+   */
   @Test
   void evictsIdleUnauthenticatedConnections() throws IOException {
     List<Socket> silent = new ArrayList<>();

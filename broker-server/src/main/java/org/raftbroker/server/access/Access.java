@@ -42,11 +42,14 @@ public final class Access {
     return audit;
   }
 
-  /**  Authenticates a call. A token takes precedence over a certificate. The future completes immediately, except for an uncached JWT.
- * @param authorization the authorization header, or null if absent
- * @param holder the identity in the verified certificate, or null if there is none
- * @param address the client's IP address
- */
+  /**
+   * Authenticates a call. A token takes precedence over a certificate. The future completes
+   * immediately, except for an uncached JWT.
+   *
+   * @param authorization the authorization header, or null if absent
+   * @param holder the identity in the verified certificate, or null if there is none
+   * @param address the client's IP address
+   */
   public CompletableFuture<Caller> authenticate(
       @Nullable String authorization, @Nullable PeerIdentity holder, String address) {
     if (!isSecured) {
@@ -70,7 +73,9 @@ public final class Access {
     }
   }
 
-  /** Grants nodes full access, because a node's key could write any permission into the log anyway. */
+  /**
+   * Grants nodes full access, because a node's key could write any permission into the log anyway.
+   */
   private static Principal principal(@Nullable PeerIdentity holder) {
     if (holder == null) {
       throw missing();
@@ -83,7 +88,10 @@ public final class Access {
     };
   }
 
-  /** Looks up the owner of an API key. A fast hash is sufficient, and the lookup leaks nothing, because keys have 256 random bits. */
+  /**
+   * Looks up the owner of an API key. A fast hash is sufficient, and the lookup leaks nothing,
+   * because keys have 256 random bits.
+   */
   private Principal ownerOf(String key) {
     requirePolicy();
     Principal owner =
@@ -133,7 +141,10 @@ public final class Access {
     return holder.expires().toEpochMilli() <= clock.millis();
   }
 
-  /** Closes the streams that are no longer authorized. Call periodically, because credentials expire. */
+  /**
+   * Closes the streams that are no longer authorized. Call periodically, because credentials
+   * expire.
+   */
   public void checkStreams() {
     streamChecks.forEach(Runnable::run);
   }

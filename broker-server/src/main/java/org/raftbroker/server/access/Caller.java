@@ -14,7 +14,10 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.proto.admin.Action;
 
-/**  An authenticated principal on this node. Each check uses the newest policy. Thread-safe; rejections are {@link BrokerException}s.
+/**
+ * An authenticated principal on this node. Each check uses the newest policy. Thread-safe;
+ * rejections are {@link BrokerException}s.
+ *
  * @param address the client's IP address, even behind a trusted proxy
  * @param isWithdrawn whether the issuer has withdrawn the signing key of the caller's JWT
  */
@@ -62,10 +65,13 @@ public record Caller(
     return access.policy.get().visibleTo(principal);
   }
 
-  /**  Watches an open stream, and calls {@code end} once, on any thread, if the stream is no longer authorized.
- * @param permitted throws if the stream lacks a permission
- * @return a cleanup task that must be run when the stream closes
- */
+  /**
+   * Watches an open stream, and calls {@code end} once, on any thread, if the stream is no longer
+   * authorized.
+   *
+   * @param permitted throws if the stream lacks a permission
+   * @return a cleanup task that must be run when the stream closes
+   */
   public Runnable watch(Runnable permitted, Consumer<BrokerException> end) {
     Runnable check =
         new Runnable() {

@@ -56,7 +56,9 @@ final class Issuer {
           JWSAlgorithm.ES384,
           JWSAlgorithm.ES512);
 
-  /** The keys are loaded at most twice per interval, regardless of how many unknown key IDs arrive. */
+  /**
+   * The keys are loaded at most twice per interval, regardless of how many unknown key IDs arrive.
+   */
   private static final Duration LOAD_INTERVAL = Duration.ofSeconds(10);
 
   /** How long cached keys remain in use while the issuer is unreachable. */
@@ -164,7 +166,10 @@ final class Issuer {
     return Principal.named(names, claims.getExpirationTime().toInstant().toEpochMilli());
   }
 
-  /** Escapes dots, so that a claim "a.b" cannot be mistaken for "b" nested in "a". Names that are qualified by a domain (RFC 7519, section 4.2) keep their dots. */
+  /**
+   * Escapes dots, so that a claim "a.b" cannot be mistaken for "b" nested in "a". Names that are
+   * qualified by a domain (RFC 7519, section 4.2) keep their dots.
+   */
   private static String escape(String claim) {
     return claim.contains("/") || claim.equals("kubernetes.io")
         ? claim

@@ -13,7 +13,9 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.config.Address;
 import org.raftbroker.config.ConfigSection;
 
-/**  A JSON Web Token issuer, configured as an item of {@code security.issuers}.
+/**
+ * A JSON Web Token issuer, configured as an item of {@code security.issuers}.
+ *
  * @param name the prefix of the issuer's principal names
  * @param issuer the expected {@code iss} claim
  * @param audience a value that the {@code aud} claim must contain

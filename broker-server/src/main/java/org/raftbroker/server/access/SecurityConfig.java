@@ -9,10 +9,14 @@ import org.raftbroker.config.ConfigSection;
 import org.raftbroker.tls.NodeCertificates;
 import org.raftbroker.tls.NodeCredentials;
 
-/**  Certificates and token issuers. YAML section {@code security}.
- * @param certificates the directory with {@code tls.crt}, {@code tls.key} and {@code ca.crt}. If set, all ports use TLS and all callers must authenticate. Default none
+/**
+ * Certificates and token issuers. YAML section {@code security}.
+ *
+ * @param certificates the directory with {@code tls.crt}, {@code tls.key} and {@code ca.crt}. If
+ *     set, all ports use TLS and all callers must authenticate. Default none
  * @param clientAuthorities a PEM file with the CAs that sign client certificates; default none
- * @param insecure whether a node without certificates may listen on non-loopback addresses; default false
+ * @param insecure whether a node without certificates may listen on non-loopback addresses; default
+ *     false
  */
 public record SecurityConfig(
     @Nullable Path certificates,

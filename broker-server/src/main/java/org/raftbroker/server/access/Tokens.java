@@ -24,7 +24,10 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
 
-/** Verifies JSON Web Tokens on dedicated threads and caches valid tokens. Thread-safe and non-blocking. */
+/**
+ * Verifies JSON Web Tokens on dedicated threads and caches valid tokens. Thread-safe and
+ * non-blocking.
+ */
 public final class Tokens {
   private static final int THREADS = 2;
   private static final int MAX_WAITING = 512;

@@ -13,16 +13,28 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.cluster.BootstrapResponse;
 
-/**  Decides whether a node with an empty disk bootstraps, joins or waits, based on what it has learned about the other nodes. Has no side effects. 
- * <p>An empty disk belongs either to a new cluster, or to a node that has lost everything it ever acknowledged. In the first case the node may vote immediately. In the second case its vote could cause message loss. The cluster is new only if all initial members report that they have no data either. It is not new if any of them may have voted, unless that member lists this disk as one of the initial disks. 
- * <p>Members that joined later are considered too, because they may be the only nodes that still have data.
+/**
+ * Decides whether a node with an empty disk bootstraps, joins or waits, based on what it has
+ * learned about the other nodes. Has no side effects.
+ *
+ * <p>An empty disk belongs either to a new cluster, or to a node that has lost everything it ever
+ * acknowledged. In the first case the node may vote immediately. In the second case its vote could
+ * cause message loss. The cluster is new only if all initial members report that they have no data
+ * either. It is not new if any of them may have voted, unless that member lists this disk as one of
+ * the initial disks.
+ *
+ * <p>Members that joined later are considered too, because they may be the only nodes that still
+ * have data.
  */
 final class Bootstrap {
   private Bootstrap() {}
 
   sealed interface Decision {}
 
-  /** The cluster is new: bootstrap it on these disks, restoring a backup if a restore point is given. */
+  /**
+   * The cluster is new: bootstrap it on these disks, restoring a backup if a restore point is
+   * given.
+   */
   record Begin(SortedMap<String, String> firstDisks, String restorePoint) implements Decision {}
 
   /** The cluster exists: join it with an empty disk. */
@@ -41,10 +53,13 @@ final class Bootstrap {
    */
   record Discovery(SortedSet<String> withData, SortedSet<String> unreachable, boolean isComplete) {}
 
-  /**  Decides this node's next action.
- * @param own this node's own bootstrap response
- * @param answers the responses of all other initial members, by ID; null for a member that did not respond
- */
+  /**
+   * Decides this node's next action.
+   *
+   * @param own this node's own bootstrap response
+   * @param answers the responses of all other initial members, by ID; null for a member that did
+   *     not respond
+   */
   static Decision decide(
       BootstrapResponse own,
       SortedMap<String, @Nullable BootstrapResponse> answers,
@@ -95,7 +110,10 @@ final class Bootstrap {
                 String.join(", ", silent), silent.size() == 1 ? " does" : " do"));
   }
 
-  /** A node that is joining only because its own member list omits it does not prove that a cluster exists. */
+  /**
+   * A node that is joining only because its own member list omits it does not prove that a cluster
+   * exists.
+   */
   private static boolean indicatesCluster(BootstrapResponse own, BootstrapResponse other) {
     return other.getBootstrapped()
         && (!other.getJoining() || other.getFirstMembersList().equals(own.getFirstMembersList()));

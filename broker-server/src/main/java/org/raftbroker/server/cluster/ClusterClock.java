@@ -22,8 +22,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
-/**  The time source for log entry timestamps and message expiry. It follows this node's clock, unless the other nodes' clocks show that it is wrong ({@link ClockVote}), in which case it follows their clocks. Otherwise, if a node whose clock is years ahead became leader, messages would expire irreversibly on all nodes. 
- * <p>If most clocks jump together, {@link ClusterTime} decides when to follow them. A node that restarts or was suspended takes the cluster time from the other nodes. Any thread may read the time; a separate thread compares the clocks.
+/**
+ * The time source for log entry timestamps and message expiry. It follows this node's clock, unless
+ * the other nodes' clocks show that it is wrong ({@link ClockVote}), in which case it follows their
+ * clocks. Otherwise, if a node whose clock is years ahead became leader, messages would expire
+ * irreversibly on all nodes.
+ *
+ * <p>If most clocks jump together, {@link ClusterTime} decides when to follow them. A node that
+ * restarts or was suspended takes the cluster time from the other nodes. Any thread may read the
+ * time; a separate thread compares the clocks.
  */
 public final class ClusterClock implements InstantSource {
   private static final Logger log = LoggerFactory.getLogger(ClusterClock.class);
@@ -77,12 +84,14 @@ public final class ClusterClock implements InstantSource {
     }
   }
 
-  /**  Creates the clock.
- * @param nanoClock a monotonic clock
- * @param ask reads a member's clock
- * @param logMillis time of this node's newest log entry; 0 if it has none
- * @param file persists the cluster time across restarts
- */
+  /**
+   * Creates the clock.
+   *
+   * @param nanoClock a monotonic clock
+   * @param ask reads a member's clock
+   * @param logMillis time of this node's newest log entry; 0 if it has none
+   * @param file persists the cluster time across restarts
+   */
   public ClusterClock(
       InstantSource own,
       LongSupplier nanoClock,
@@ -131,14 +140,21 @@ public final class ClusterClock implements InstantSource {
         : expected;
   }
 
-  /** Returns the wall clock time of most nodes, even after a jump. Used to validate credentials: their issuers do not know the cluster time, and rejecting a credential causes no permanent damage. */
+  /**
+   * Returns the wall clock time of most nodes, even after a jump. Used to validate credentials:
+   * their issuers do not know the cluster time, and rejecting a credential causes no permanent
+   * damage.
+   */
   public Instant wallTime() {
     ClusterTime last = known.time;
     return Instant.ofEpochMilli(
         last.offsetMillis() == 0 ? millis() : last.wallMillisAt(nanoClock.getAsLong()));
   }
 
-  /** Returns the timestamp for a new entry. After startup, throws until the clocks have been compared. */
+  /**
+   * Returns the timestamp for a new entry. After startup, throws until the clocks have been
+   * compared.
+   */
   public long stampMillis() {
     if (!isEstablished) {
       establish();
@@ -313,7 +329,10 @@ public final class ClusterClock implements InstantSource {
     }
   }
 
-  /** Continues from the cluster time of most nodes, or from the saved time if no node knows the cluster time. */
+  /**
+   * Continues from the cluster time of most nodes, or from the saved time if no node knows the
+   * cluster time.
+   */
   private ClusterTime next(ClusterTime time, List<Response> responses, long pastMillis) {
     List<Long> times = new ArrayList<>(isEstablished ? List.of(time.millis()) : List.of());
     for (Response response : responses) {

@@ -23,17 +23,27 @@ import org.raftbroker.tls.NodeCredentials;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Lets an initial member with an empty disk find an existing cluster whose members are not in its configuration. Nodes with data announce themselves continuously. The empty node listens for a while, and queries every node that its membership provider knows. 
+/**
+ * Lets an initial member with an empty disk find an existing cluster whose members are not in its
+ * configuration. Nodes with data announce themselves continuously. The empty node listens for a
+ * while, and queries every node that its membership provider knows.
+ *
  * <p>{@link #search} blocks, and must not be called concurrently.
  */
 public final class ClusterDiscovery {
   private static final Logger log = LoggerFactory.getLogger(ClusterDiscovery.class);
   private static final Duration ANNOUNCE_PERIOD = Duration.ofMillis(500);
 
-  /** The number of searches before bootstrapping, which take at least 3 s. This is a count rather than a duration, so that a paused process cannot use up the time without listening. */
+  /**
+   * The number of searches before bootstrapping, which take at least 3 s. This is a count rather
+   * than a duration, so that a paused process cannot use up the time without listening.
+   */
   private static final int SEARCHES = 12;
 
-  /** A single initial member searches for at least 10 s, because one lost disk is enough to bootstrap by mistake. */
+  /**
+   * A single initial member searches for at least 10 s, because one lost disk is enough to
+   * bootstrap by mistake.
+   */
   private static final int SEARCHES_ALONE = 40;
 
   private final List<String> initialMembers;
@@ -67,7 +77,10 @@ public final class ClusterDiscovery {
     searchesLeft.set(0);
   }
 
-  /** Announces this node to all initial members, and round-robin to the other members, whose configurations may differ. */
+  /**
+   * Announces this node to all initial members, and round-robin to the other members, whose
+   * configurations may differ.
+   */
   private void announce() {
     if (own.clusterId().get().isEmpty()) {
       return;

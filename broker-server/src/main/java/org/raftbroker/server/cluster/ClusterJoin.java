@@ -26,7 +26,11 @@ import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Joins this node to the cluster. If the disk is empty, first determines whether the cluster already exists. Then registers the node's addresses, disk and version in the cluster map. Steps run one at a time; any thread may query the progress. */
+/**
+ * Joins this node to the cluster. If the disk is empty, first determines whether the cluster
+ * already exists. Then registers the node's addresses, disk and version in the cluster map. Steps
+ * run one at a time; any thread may query the progress.
+ */
 public final class ClusterJoin {
   private static final Logger log = LoggerFactory.getLogger(ClusterJoin.class);
 
@@ -57,7 +61,10 @@ public final class ClusterJoin {
     /** Chooses the backup to restore, if any, given the choices of the other initial members. */
     void chooseRestorePoint(List<String> others) throws IOException;
 
-    /** Restores the initial replicas, which may take hours; returns false if they are already restored. */
+    /**
+     * Restores the initial replicas, which may take hours; returns false if they are already
+     * restored.
+     */
     boolean restore(String point) throws IOException;
 
     /** Returns whether the configured databases have an earlier cluster's data. */
@@ -78,7 +85,10 @@ public final class ClusterJoin {
     void belongsTo(ClusterMap map) throws IOException;
   }
 
-  /** Creates the task without starting it. {@code ownAnswer} supplies this node's response to the other initial members. */
+  /**
+   * Creates the task without starting it. {@code ownAnswer} supplies this node's response to the
+   * other initial members.
+   */
   public ClusterJoin(
       Disk disk,
       ClusterMember self,
@@ -97,7 +107,10 @@ public final class ClusterJoin {
     upkeep.every(Duration.ZERO, PERIOD, () -> task.run(this::step));
   }
 
-  /** Returns a human-readable reason why this node has not joined the cluster, or null if there is none. */
+  /**
+   * Returns a human-readable reason why this node has not joined the cluster, or null if there is
+   * none.
+   */
   public @Nullable String waitsFor() {
     return waitsFor;
   }
@@ -172,7 +185,10 @@ public final class ClusterJoin {
     }
   }
 
-  /** Makes the bootstrap decision, using a restore point that did not change while the other members were queried. This ensures that all members bootstrap from the same restore point. */
+  /**
+   * Makes the bootstrap decision, using a restore point that did not change while the other members
+   * were queried. This ensures that all members bootstrap from the same restore point.
+   */
   private Decision decide(List<String> firstMembers) throws IOException, InterruptedException {
     BootstrapResponse own = ownAnswer.get();
     Bootstrap.Discovery found = discovery.search();
@@ -197,7 +213,10 @@ public final class ClusterJoin {
         : decision;
   }
 
-  /** Registers this node in the cluster map. Only then does an empty disk get the cluster's ID: the change needs a majority, so a survivor of an earlier cluster cannot have supplied the map. */
+  /**
+   * Registers this node in the cluster map. Only then does an empty disk get the cluster's ID: the
+   * change needs a majority, so a survivor of an earlier cluster cannot have supplied the map.
+   */
   private void register() throws IOException, InterruptedException {
     CurrentMap current = editor.current();
     if (!current.isKnown()) {
@@ -248,7 +267,10 @@ public final class ClusterJoin {
         : String.valueOf(root.getMessage());
   }
 
-  /** Handles a version that is too old. A node with cluster data could still vote and lead, which would stall the upgrade. */
+  /**
+   * Handles a version that is too old. A node with cluster data could still vote and lead, which
+   * would stall the upgrade.
+   */
   private void refuse(ClusterMap map) throws IOException {
     String why = FeatureLevel.tooHigh("the cluster", map.levels().target());
     wait(why);

@@ -21,7 +21,10 @@ import org.raftbroker.proto.cluster.ScheduleRecoveryResponse;
 import org.raftbroker.raft.placement.ClusterMapCodec;
 import org.raftbroker.server.membership.Member;
 
-/** Serves cluster metadata requests from other nodes. Runs on event loops and never blocks. Callers are authenticated before they reach this service. */
+/**
+ * Serves cluster metadata requests from other nodes. Runs on event loops and never blocks. Callers
+ * are authenticated before they reach this service.
+ */
 public final class ClusterService extends ClusterGrpc.ClusterImplBase {
   private final Supplier<BootstrapResponse> self;
   private final CurrentMap current;
@@ -60,12 +63,13 @@ public final class ClusterService extends ClusterGrpc.ClusterImplBase {
 
   @Override
   public void awaitMap(AwaitMapRequest request, StreamObserver<MapVersion> response) {
-    // Version 0 means that the caller knows no map, so respond immediately. Otherwise, nodes that start
+    // Version 0 means that the caller knows no map, so respond immediately. Otherwise, nodes that
+    // start
     // together would wait for each other while the map is in their own replicas.
-    long patienceMillis = request.getAfterVersion() == 0 ? 0 : MapWatcher.PATIENCE_MILLIS;
+    long timeoutMillis = request.getAfterVersion() == 0 ? 0 : MapWatcher.TIMEOUT_MILLIS;
     var unused =
         current
-            .newerThan(request.getAfterVersion(), patienceMillis)
+            .newerThan(request.getAfterVersion(), timeoutMillis)
             .thenAccept(
                 known -> {
                   response.onNext(answer(known, request.getAfterVersion()));

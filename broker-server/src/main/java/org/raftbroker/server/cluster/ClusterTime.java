@@ -5,7 +5,8 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The cluster time at one instant, and the rules by which it follows the wall clock. Has no side effects.
+ * The cluster time at one instant, and the rules by which it follows the wall clock. Has no side
+ * effects.
  *
  * <p>Moving forward deletes messages, and log time can never move back. Cluster time therefore
  * ignores a step of the wall clock, and advances with the monotonic clock, until the wall clock has

@@ -10,7 +10,11 @@ import java.util.function.Consumer;
 import org.raftbroker.message.Layout;
 import org.raftbroker.raft.placement.ClusterMap;
 
-/** The newest cluster map that this node knows. The version never decreases. Until a map is received, this holds a provisional map derived from the configuration, with version 0. Thread-safe and non-blocking. */
+/**
+ * The newest cluster map that this node knows. The version never decreases. Until a map is
+ * received, this holds a provisional map derived from the configuration, with version 0.
+ * Thread-safe and non-blocking.
+ */
 public final class CurrentMap {
   /** The shard that stores the cluster map. It exists in every cluster. */
   public static final int SHARD = 0;

@@ -11,7 +11,10 @@ import org.raftbroker.raft.placement.ClusterMap;
 import org.raftbroker.raft.placement.ClusterMapCodec;
 import org.raftbroker.raft.placement.Levels;
 
-/** Updates the cluster map from any node, with a compare-and-swap that is retried on conflict. Thread-safe and non-blocking. */
+/**
+ * Updates the cluster map from any node, with a compare-and-swap that is retried on conflict.
+ * Thread-safe and non-blocking.
+ */
 public record MapEditor(CurrentMap current, Shard shard) {
   private static final int MAX_ATTEMPTS = 20;
 
@@ -59,7 +62,9 @@ public record MapEditor(CurrentMap current, Shard shard) {
             });
   }
 
-  /** Keeps outdated versions out of the cluster: a node that cannot change the map cannot register. */
+  /**
+   * Keeps outdated versions out of the cluster: a node that cannot change the map cannot register.
+   */
   private static void requireSupported(Levels levels) {
     if (!levels.isSupported()) {
       throw new BrokerException(

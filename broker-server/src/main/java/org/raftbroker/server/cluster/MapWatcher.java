@@ -25,8 +25,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps {@link CurrentMap} up to date: from this node's replica of the shard that stores the map, or
- * from other nodes if this node has no such replica or it is behind. Its task may block.
+ * Keeps {@link CurrentMap} up to date: from this node's replica of the shard that stores the map,
+ * or from other nodes if this node has no such replica or it is behind. Its task may block.
  */
 public final class MapWatcher {
   private static final Logger log = LoggerFactory.getLogger(MapWatcher.class);
@@ -34,7 +34,7 @@ public final class MapWatcher {
   private static final long POLL_MILLIS = 200;
 
   /** The long-poll timeout: how long a peer may wait for a newer map before it responds. */
-  static final long PATIENCE_MILLIS = 5_000;
+  static final long TIMEOUT_MILLIS = 5_000;
 
   private final CurrentMap current;
   private final Supplier<VersionedMap> own;
@@ -44,10 +44,15 @@ public final class MapWatcher {
   // Confined to the task.
   private final Map<String, String> lastRefusalByPeer = new HashMap<>();
 
-  /**  Creates the watcher.
- * @param own returns the map of this node's replica; {@link VersionedMap#NONE} if this node has no replica or its replica has no leader. Such a replica may have been removed from the voters, and then receives no more updates
- * @param ask asks a member for a map newer than the given version; must complete within a few seconds
- */
+  /**
+   * Creates the watcher.
+   *
+   * @param own returns the map of this node's replica; {@link VersionedMap#NONE} if this node has
+   *     no replica or its replica has no leader. Such a replica may have been removed from the
+   *     voters, and then receives no more updates
+   * @param ask asks a member for a map newer than the given version; must complete within a few
+   *     seconds
+   */
   public MapWatcher(
       CurrentMap current,
       Supplier<VersionedMap> own,
@@ -126,7 +131,10 @@ public final class MapWatcher {
     }
   }
 
-  /** Warns if the peer belongs to another cluster or has different settings: this does not resolve itself. */
+  /**
+   * Warns if the peer belongs to another cluster or has different settings: this does not resolve
+   * itself.
+   */
   private void warnIfRefused(String peer, @Nullable Throwable cause) {
     Status status = Status.fromThrowable(cause == null ? new TimeoutException() : cause);
     String why = String.valueOf(status.getDescription());

@@ -9,7 +9,10 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.raft.ReplicaDirectory;
 import org.raftbroker.raft.placement.ClusterMap;
 
-/** Lists each shard's replicas: first those currently assigned by the cluster map, then those previously assigned. During a move, the old replica keeps serving. Thread-safe. */
+/**
+ * Lists each shard's replicas: first those currently assigned by the cluster map, then those
+ * previously assigned. During a move, the old replica keeps serving. Thread-safe.
+ */
 public final class PlacedReplicas implements ReplicaDirectory {
   private final CurrentMap current;
   private volatile List<List<String>> replicas;
@@ -46,7 +49,10 @@ public final class PlacedReplicas implements ReplicaDirectory {
     return of(replicas, shard);
   }
 
-  /** Returns a shard's replicas. A shard that is not in the list yet has the same replicas as its parent. */
+  /**
+   * Returns a shard's replicas. A shard that is not in the list yet has the same replicas as its
+   * parent.
+   */
   private List<String> of(List<List<String>> byShard, int shard) {
     return shard < byShard.size()
         ? byShard.get(shard)

@@ -24,7 +24,11 @@ import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Writes the initial cluster map, then changes it step by step until all replicas are where they should be. Active on the node that leads the shard with the map. It keeps no important state, so the next leader continues from the map. Its task may block. */
+/**
+ * Writes the initial cluster map, then changes it step by step until all replicas are where they
+ * should be. Active on the node that leads the shard with the map. It keeps no important state, so
+ * the next leader continues from the map. Its task may block.
+ */
 public final class PlacementDriver {
   private static final Logger log = LoggerFactory.getLogger(PlacementDriver.class);
 
@@ -40,10 +44,12 @@ public final class PlacementDriver {
   // Caches the placements that shards have already reached, to avoid repeated queries.
   private final Map<Integer, List<String>> settled = new HashMap<>();
 
-  /**  Creates the driver, which is idle until {@link #start} is called.
- * @param leadsTheMap whether this node leads the shard that stores the map
- * @param settledVoters the voters of a shard; null if they are unknown or changing. May block
- */
+  /**
+   * Creates the driver, which is idle until {@link #start} is called.
+   *
+   * @param leadsTheMap whether this node leads the shard that stores the map
+   * @param settledVoters the voters of a shard; null if they are unknown or changing. May block
+   */
   public PlacementDriver(
       PlacementConfig config,
       MapEditor editor,
@@ -77,7 +83,7 @@ public final class PlacementDriver {
         before.version() == 0
             ? before.map()
             : Rebalance.next(
-                withoutWhoLeft(before.map()),
+                withoutDepartedMembers(before.map()),
                 config.maxMoves(),
                 shard -> isSettled(before.map(), shard));
     if (before.version() > 0 && next.equals(before.map())) {
@@ -93,8 +99,11 @@ public final class PlacementDriver {
     }
   }
 
-  /** Removes members that left deliberately. Failed members keep their replicas: without them, new messages would be acknowledged by fewer disks, only because a node may be slow. */
-  private ClusterMap withoutWhoLeft(ClusterMap map) {
+  /**
+   * Removes members that left deliberately. Failed members keep their replicas: without them, new
+   * messages would be acknowledged by fewer disks, only because a node may be slow.
+   */
+  private ClusterMap withoutDepartedMembers(ClusterMap map) {
     ClusterMap changed = map;
     for (MemberView view : membership.members()) {
       ClusterMember member = changed.member(view.id());

@@ -20,7 +20,11 @@ import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Runs the finalization timer, and raises the archive and all shards to the map's target feature level. Active on the node that leads the shard with the map. Each step is idempotent, so the next leader continues from the map. Its task may block. */
+/**
+ * Runs the finalization timer, and raises the archive and all shards to the map's target feature
+ * level. Active on the node that leads the shard with the map. Each step is idempotent, so the next
+ * leader continues from the map. Its task may block.
+ */
 public final class UpgradeDriver {
   private static final Logger log = LoggerFactory.getLogger(UpgradeDriver.class);
 
@@ -42,9 +46,12 @@ public final class UpgradeDriver {
   private long failedNanos;
   private volatile @Nullable ExecutionException failure;
 
-  /**  Creates the driver, which is idle until {@link #start} is called.
- * @param raiseArchive migrates the shared databases to a feature level, if the cluster has any; blocks
- */
+  /**
+   * Creates the driver, which is idle until {@link #start} is called.
+   *
+   * @param raiseArchive migrates the shared databases to a feature level, if the cluster has any;
+   *     blocks
+   */
   public UpgradeDriver(
       UpgradeConfig config,
       MapEditor editor,
@@ -64,7 +71,10 @@ public final class UpgradeDriver {
     upkeep.repeat("upgrade", PERIOD, PERIOD, this::step);
   }
 
-  /** Returns a human-readable reason why the target level cannot be reached, or null if nothing has failed. */
+  /**
+   * Returns a human-readable reason why the target level cannot be reached, or null if nothing has
+   * failed.
+   */
   public @Nullable String problem() {
     ExecutionException last = failure;
     return last == null ? null : last.getMessage();

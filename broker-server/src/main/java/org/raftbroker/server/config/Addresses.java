@@ -17,7 +17,10 @@ final class Addresses {
     return Address.read(yaml, key, "", "host:port, as 10.0.0.1:9091 or [::1]:9091");
   }
 
-  /** Reads an advertised address. Reports wildcard addresses and host names that gRPC rejects as problems. */
+  /**
+   * Reads an advertised address. Reports wildcard addresses and host names that gRPC rejects as
+   * problems.
+   */
   static Optional<Address> readAdvertised(ConfigSection yaml, String key) {
     Optional<Address> address = read(yaml, key);
     if (address.filter(Address::isWildcard).isPresent()) {

@@ -14,9 +14,14 @@ import java.util.Optional;
 import java.util.function.Function;
 import org.raftbroker.config.ConfigSection;
 
-/** A parsed YAML file with its environment variable overrides. Settings are listed in the order in which they were read. */
+/**
+ * A parsed YAML file with its environment variable overrides. Settings are listed in the order in
+ * which they were read.
+ */
 record ConfigFile<T>(T config, List<Setting> settings) {
-  /** Larger than any real configuration, but limits memory use if the path points to the wrong file. */
+  /**
+   * Larger than any real configuration, but limits memory use if the path points to the wrong file.
+   */
   private static final int MAX_BYTES = 1 << 20;
 
   /** Reads a whole file. Throws a {@link ConfigException} with all problems, if there are any. */

@@ -7,7 +7,10 @@ import java.util.Map;
 import java.util.Optional;
 import org.raftbroker.config.Secret;
 
-/** The state of reading one file and its environment overrides: the keys that were requested, and the problems. Shared by all sections of the file. Confined to the reading thread. */
+/**
+ * The state of reading one file and its environment overrides: the keys that were requested, and
+ * the problems. Shared by all sections of the file. Confined to the reading thread.
+ */
 final class ConfigReading {
   private final Map<KeyPath, YamlNode> file;
   private final Environment environment;
@@ -25,12 +28,17 @@ final class ConfigReading {
   /** A value, its source line or variable, and its location as shown in error messages. */
   record Found(String source, String where, String text) {}
 
-  /** Returns whether the file has an entry at this path, or the environment has a variable below it. */
+  /**
+   * Returns whether the file has an entry at this path, or the environment has a variable below it.
+   */
   boolean has(KeyPath path) {
     return file.containsKey(path) || environment.isBelow(path);
   }
 
-  /** Registers a section or list as known, and reports a problem if the file has a different type at that path. */
+  /**
+   * Registers a section or list as known, and reports a problem if the file has a different type at
+   * that path.
+   */
   void know(KnownKey key) {
     known.put(key.path(), key);
     checkKind(key);

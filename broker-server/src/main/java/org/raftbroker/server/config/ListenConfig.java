@@ -10,7 +10,10 @@ import org.raftbroker.config.Address;
 import org.raftbroker.config.ConfigSection;
 import org.raftbroker.server.membership.Member;
 
-/**  The addresses to listen on. YAML section {@code listen}. By default, they are the advertised addresses. Needed behind NAT, or to listen on all interfaces.
+/**
+ * The addresses to listen on. YAML section {@code listen}. By default, they are the advertised
+ * addresses. Needed behind NAT, or to listen on all interfaces.
+ *
  * @param gossip null if the member does not use gossip
  */
 public record ListenConfig(Address grpc, Address raft, Address http, @Nullable Address gossip) {

@@ -125,7 +125,11 @@ public record NodeConfig(
     return config;
   }
 
-  /** Limits a setting to half of the heap, so that the rest of the node has enough memory. The memory may be needed all at the same time, or when a killed node replays its log; without the limit, the process could fail at each start. */
+  /**
+   * Limits a setting to half of the heap, so that the rest of the node has enough memory. The
+   * memory may be needed all at the same time, or when a killed node replays its log; without the
+   * limit, the process could fail at each start.
+   */
   private static void checkHeap(ConfigSection yaml, String key, long bytes) {
     long most = Runtime.getRuntime().maxMemory() / 2;
     if (bytes > most) {

@@ -15,7 +15,10 @@ final class Problems {
     lines.add(line);
   }
 
-  /** Adds a problem for a key. Further problems for the same key are ignored, because they are consequences of the first. */
+  /**
+   * Adds a problem for a key. Further problems for the same key are ignored, because they are
+   * consequences of the first.
+   */
   void add(KeyPath path, String line) {
     if (faulty.add(path)) {
       lines.add(line);

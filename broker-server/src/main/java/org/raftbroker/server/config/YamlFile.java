@@ -13,11 +13,16 @@ import tools.jackson.core.ObjectReadContext;
 import tools.jackson.dataformat.yaml.YAMLFactory;
 import tools.jackson.dataformat.yaml.YAMLParser;
 
-/** Parses YAML text into one node for each path. It uses the token stream, because a parsed tree loses line numbers, duplicate keys and aliases, which error messages need. */
+/**
+ * Parses YAML text into one node for each path. It uses the token stream, because a parsed tree
+ * loses line numbers, duplicate keys and aliases, which error messages need.
+ */
 record YamlFile(YAMLParser parser, Problems problems, Map<KeyPath, YamlNode> nodes) {
   private static final YAMLFactory YAML = new YAMLFactory();
 
-  /** Parses one document. Returns its nodes in pre-order, or empty if the document is not a mapping. */
+  /**
+   * Parses one document. Returns its nodes in pre-order, or empty if the document is not a mapping.
+   */
   static Optional<Map<KeyPath, YamlNode>> parse(String text, Problems problems) {
     try (JsonParser parser = YAML.createParser(ObjectReadContext.empty(), text)) {
       return new YamlFile((YAMLParser) parser, problems, new LinkedHashMap<>()).document();

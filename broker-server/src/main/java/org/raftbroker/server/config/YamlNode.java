@@ -1,6 +1,8 @@
 package org.raftbroker.server.config;
 
-/**  The content of a YAML file at one path.
+/**
+ * The content of a YAML file at one path.
+ *
  * @param text a scalar exactly as written, so that a number keeps its zeros; empty for other kinds
  * @param line the line number, for error messages
  */

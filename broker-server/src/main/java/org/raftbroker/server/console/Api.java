@@ -41,10 +41,14 @@ import org.raftbroker.proto.admin.NodeDescription;
 import org.raftbroker.proto.admin.UpdateGroupRequest;
 import org.raftbroker.server.http.Exchange;
 
-/** The JSON API behind the console. Requests are translated to gRPC calls. It can read, publish, pause groups, and resend and drop dead letters. It changes nothing else. Calls block, so only the console's threads may use it. */
-record Api(OwnNode node, OtherNodes others) {
+/**
+ * The JSON API behind the console. Requests are translated to gRPC calls. It can read, publish,
+ * pause groups, and resend and drop dead letters. It changes nothing else. Calls block, so only the
+ * console's threads may use it.
+ */
+record Api(LocalNodeClient node, OtherNodes others) {
   /** Short, so that a node that hangs does not delay the page's next update. */
-  private static final Duration OTHERS_PATIENCE = Duration.ofMillis(800);
+  private static final Duration OTHERS_TIMEOUT = Duration.ofMillis(800);
 
   /** Maximum number of body bytes to display. The page indicates when a body is truncated. */
   private static final int SHOWN_BODY_BYTES = 64 * 1024;
@@ -72,7 +76,7 @@ record Api(OwnNode node, OtherNodes others) {
         default -> throw unknown(name);
       };
     } catch (StatusRuntimeException e) {
-      throw OwnNode.refusal(e);
+      throw LocalNodeClient.refusal(e);
     }
   }
 
@@ -90,7 +94,7 @@ record Api(OwnNode node, OtherNodes others) {
         default -> throw unknown(name);
       };
     } catch (StatusRuntimeException e) {
-      throw OwnNode.refusal(e);
+      throw LocalNodeClient.refusal(e);
     }
   }
 
@@ -110,7 +114,10 @@ record Api(OwnNode node, OtherNodes others) {
     return new Refusal(404, "NOT_FOUND", "there is no /api/" + name);
   }
 
-  /** Returns the whole overview in one response, so that the page shows values from the same point in time. */
+  /**
+   * Returns the whole overview in one response, so that the page shows values from the same point
+   * in time.
+   */
   private String overview() {
     AdminGrpc.AdminBlockingStub admin = node.admin();
     DescribeNodeRequest question = DescribeNodeRequest.getDefaultInstance();
@@ -132,12 +139,15 @@ record Api(OwnNode node, OtherNodes others) {
         admin.listSubscriptions(question));
   }
 
-  /** Returns the responses of all live members, keyed by ID, with null for a member that does not respond. */
+  /**
+   * Returns the responses of all live members, keyed by ID, with null for a member that does not
+   * respond.
+   */
   private <Q, A extends Message> String askAll(
       NodeDescription own, MethodDescriptor<Q, A> method, Q question, A ownAnswer) {
     Map<String, CompletableFuture<A>> answers = new TreeMap<>();
     CallOptions options =
-        CallOptions.DEFAULT.withCallCredentials(node.person()).withDeadlineAfter(OTHERS_PATIENCE);
+        CallOptions.DEFAULT.withCallCredentials(node.person()).withDeadlineAfter(OTHERS_TIMEOUT);
     answers.put(own.getNodeId(), CompletableFuture.completedFuture(ownAnswer));
     for (Member member : own.getMembersList()) {
       if (member.getState() == Member.State.UP && !answers.containsKey(member.getId())) {

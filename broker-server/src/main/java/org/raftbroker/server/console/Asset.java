@@ -8,7 +8,10 @@ import java.util.Map;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/** A static file of the console. The ETag changes with the content, so that a browser never shows an outdated file. */
+/**
+ * A static file of the console. The ETag changes with the content, so that a browser never shows an
+ * outdated file.
+ */
 record Asset(String contentType, ByteString content, String tag) {
   private static final Map<String, String> TYPE_BY_ENDING =
       Map.of(

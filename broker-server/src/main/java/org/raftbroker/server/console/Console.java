@@ -17,7 +17,11 @@ import org.raftbroker.server.http.Pages;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Serves the console at {@code /console/} and its API at {@code /api/}. It has separate threads per client, limits each kind of request, and closes each connection after its response. Regardless of the number of users, threads and connections remain available for health checks and scrapes. */
+/**
+ * Serves the console at {@code /console/} and its API at {@code /api/}. It has separate threads per
+ * client, limits each kind of request, and closes each connection after its response. Regardless of
+ * the number of users, threads and connections remain available for health checks and scrapes.
+ */
 public final class Console implements Pages, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(Console.class);
 
@@ -38,7 +42,7 @@ public final class Console implements Pages, AutoCloseable {
           + " base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
   private final Guard guard;
-  private final OwnNode node;
+  private final LocalNodeClient node;
   private final OtherNodes others;
   private final ConsoleConfig.Oidc oidc;
   private final String policy;
@@ -57,13 +61,16 @@ public final class Console implements Pages, AutoCloseable {
     }
   }
 
-  /** Creates the console, which takes ownership of {@code node}. The HTTP port aborts responses after {@code responseTimeout}. */
+  /**
+   * Creates the console, which takes ownership of {@code node}. The HTTP port aborts responses
+   * after {@code responseTimeout}.
+   */
   public Console(
       ConsoleConfig config,
       Address listen,
       boolean isSecured,
       Duration responseTimeout,
-      OwnNode node,
+      LocalNodeClient node,
       OtherNodes others) {
     this.guard = new Guard(listen, isSecured);
     this.node = node;

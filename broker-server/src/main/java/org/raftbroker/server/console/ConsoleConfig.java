@@ -15,7 +15,10 @@ import org.raftbroker.config.ConfigSection;
 public record ConsoleConfig(boolean enabled, Oidc oidc, int threads, int watchers) {
   public static final ConsoleConfig DEFAULT = new ConsoleConfig(true, Oidc.NONE, 4, 8);
 
-  /** OpenID Connect login settings. The console is a public client, so none of these settings is secret. */
+  /**
+   * OpenID Connect login settings. The console is a public client, so none of these settings is
+   * secret.
+   */
   public record Oidc(String clientId, String authorizationUrl, String tokenUrl, String scope) {
     static final Oidc NONE = new Oidc("", "", "", "openid");
 

@@ -6,7 +6,10 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.config.Address;
 import org.raftbroker.server.http.Exchange;
 
-/** Protects the console against cross-site requests, using the origin and host name that browsers send. Tokens are checked by the gRPC port, as for any other client. */
+/**
+ * Protects the console against cross-site requests, using the origin and host name that browsers
+ * send. Tokens are checked by the gRPC port, as for any other client.
+ */
 record Guard(Address listen, boolean isSecured) {
   private static final Set<String> OWN_SITE = Set.of("same-origin", "none");
 
@@ -24,7 +27,10 @@ record Guard(Address listen, boolean isSecured) {
     }
   }
 
-  /** Rejects cross-site requests. Browsers send the origin; other programs send none and are harmless here. */
+  /**
+   * Rejects cross-site requests. Browsers send the origin; other programs send none and are
+   * harmless here.
+   */
   private static void checkSite(Headers headers) throws Refusal {
     String site = headers.getFirst("Sec-Fetch-Site");
     String origin = headers.getFirst("Origin");
@@ -47,7 +53,10 @@ record Guard(Address listen, boolean isSecured) {
         && origin.substring(authority + 3).equalsIgnoreCase(headers.getFirst("Host"));
   }
 
-  /** Rejects unknown host names. An attacker can point a name at this machine (DNS rebinding): the browser then treats the attacker's page as the same site, but sends that name as the host. */
+  /**
+   * Rejects unknown host names. An attacker can point a name at this machine (DNS rebinding): the
+   * browser then treats the attacker's page as the same site, but sends that name as the host.
+   */
   private void checkHost(String name) throws Refusal {
     if (!Address.isLoopback(name) && !name.equalsIgnoreCase(listen.host())) {
       throw new Refusal(

@@ -6,7 +6,10 @@ import com.google.protobuf.MessageOrBuilder;
 import com.google.protobuf.util.JsonFormat;
 import tools.jackson.databind.json.JsonMapper;
 
-/** Converts to and from the JSON that the page uses. API messages use protobuf's standard mapping: names in lowerCamelCase, 64-bit numbers and bytes (base64) as strings. */
+/**
+ * Converts to and from the JSON that the page uses. API messages use protobuf's standard mapping:
+ * names in lowerCamelCase, 64-bit numbers and bytes (base64) as strings.
+ */
 final class Json {
   private static final JsonMapper MAPPER = new JsonMapper();
   private static final JsonFormat.Printer PRINTER =

@@ -13,11 +13,18 @@ import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.SubscribeRequest;
 import org.raftbroker.server.http.Exchange;
 
-/** Streams a subscription as server-sent events: a {@code message} event for each message, and a final {@code end} event with a reason. If a page reads slowly, the stream reads no further messages from the node, and other pages are not affected. It uses one thread until it ends. */
+/**
+ * Streams a subscription as server-sent events: a {@code message} event for each message, and a
+ * final {@code end} event with a reason. If a page reads slowly, the stream reads no further
+ * messages from the node, and other pages are not affected. It uses one thread until it ends.
+ */
 final class WatchStream {
   static final String CONTENT_TYPE = "text/event-stream; charset=utf-8";
 
-  /** The reason sent when the stream reaches its maximum lifetime. The page then resumes from the next ID. */
+  /**
+   * The reason sent when the stream reaches its maximum lifetime. The page then resumes from the
+   * next ID.
+   */
   static final String TIME_OVER = "TIME_OVER";
 
   /** The heartbeat interval. A disconnected page is detected when the next event is sent. */
@@ -26,7 +33,7 @@ final class WatchStream {
   private final BlockingClientCall<SubscribeRequest, MessageResponse> subscription;
 
   /** Starts the subscription. It must end before the HTTP port cuts off the response. */
-  WatchStream(OwnNode node, String subject, long fromId, Duration lifetime) {
+  WatchStream(LocalNodeClient node, String subject, long fromId, Duration lifetime) {
     this.subscription =
         node.subscribe(
             SubscribeRequest.newBuilder().setSubject(subject).setFromId(fromId).build(), lifetime);
@@ -78,7 +85,7 @@ final class WatchStream {
     } catch (StatusException e) {
       return e.getStatus().getCode() == Status.Code.DEADLINE_EXCEEDED
           ? new Refusal(503, TIME_OVER, "resume from the next id").json()
-          : OwnNode.refusal(e).json();
+          : LocalNodeClient.refusal(e).json();
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       return new Refusal(503, "SHUTTING_DOWN", "this node is stopping").json();

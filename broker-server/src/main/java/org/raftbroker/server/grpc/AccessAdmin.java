@@ -24,7 +24,7 @@ import org.raftbroker.server.peer.PeerConnections;
 /** Administration of keys, permissions and tenants. Runs on event loops and never blocks. */
 public record AccessAdmin(CurrentPolicy policy, PeerConnections peers) {
   /** How long a change waits for a node that does not respond. */
-  private static final long PATIENCE_SECONDS = 2;
+  private static final long TIMEOUT_SECONDS = 2;
 
   ServiceBinding bindTo(ServiceBinding admin) {
     return admin
@@ -45,7 +45,10 @@ public record AccessAdmin(CurrentPolicy policy, PeerConnections peers) {
     return policy.change(request).thenCompose(this::awaitPeers);
   }
 
-  /** Waits until the other nodes apply a change, so that a new key is immediately valid on all nodes. */
+  /**
+   * Waits until the other nodes apply a change, so that a new key is immediately valid on all
+   * nodes.
+   */
   private CompletableFuture<ChangeAccessResponse> awaitPeers(long version) {
     Set<String> behind = new ConcurrentSkipListSet<>(peers.peers());
     CompletableFuture<?>[] answers =
@@ -62,7 +65,7 @@ public record AccessAdmin(CurrentPolicy policy, PeerConnections peers) {
                             }))
             .toArray(CompletableFuture[]::new);
     return CompletableFuture.allOf(answers)
-        .orTimeout(PATIENCE_SECONDS, TimeUnit.SECONDS)
+        .orTimeout(TIMEOUT_SECONDS, TimeUnit.SECONDS)
         .handle(
             (all, silent) ->
                 ChangeAccessResponse.newBuilder().addAllUnconfirmedMembers(behind).build());

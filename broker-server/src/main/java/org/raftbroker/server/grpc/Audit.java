@@ -7,7 +7,9 @@ import java.util.function.Supplier;
 import org.raftbroker.server.access.AuditLog;
 import org.raftbroker.server.access.Caller;
 
-/**  Reports the calls of an administrative method to the {@link AuditLog}.
+/**
+ * Reports the calls of an administrative method to the {@link AuditLog}.
+ *
  * @param isSampled whether to log only one successful call per caller per minute
  */
 record Audit<Q extends Message, A>(String name, boolean isSampled, UnaryHandler.Method<Q, A> method)

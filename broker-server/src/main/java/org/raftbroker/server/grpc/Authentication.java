@@ -24,7 +24,9 @@ import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.server.transport.MeteredCall;
 import org.raftbroker.tls.PeerIdentity;
 
-/** Starts a call only after its caller has been authenticated. Runs on event loops and never blocks. */
+/**
+ * Starts a call only after its caller has been authenticated. Runs on event loops and never blocks.
+ */
 record Authentication(
     Access access,
     ClientCertificates certificates,
@@ -154,7 +156,10 @@ record Authentication(
         : "";
   }
 
-  /** Buffers a call's events until its handler has started. There are few events, because no message has been requested yet. Confined to its event loop. */
+  /**
+   * Buffers a call's events until its handler has started. There are few events, because no message
+   * has been requested yet. Confined to its event loop.
+   */
   private static final class Waiting<Q> extends ServerCall.Listener<Q> {
     private final Queue<Consumer<ServerCall.Listener<Q>>> events = new ArrayDeque<>();
     private @Nullable Runnable start;

@@ -5,7 +5,11 @@ import java.util.Map;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 
-/** Converts the errors of one request's elements. An error is far larger than the element that causes it, so only the first errors have details, and the others share one status per reason. Not thread-safe. */
+/**
+ * Converts the errors of one request's elements. An error is far larger than the element that
+ * causes it, so only the first errors have details, and the others share one status per reason. Not
+ * thread-safe.
+ */
 final class BatchErrors {
   /** The client libraries never send larger frames, so they always get details. */
   static final int MAX_DETAILED = 1000;

@@ -142,7 +142,7 @@ public final class BrokerService {
           new MessageTracer.Publish(
               shard.number(), List.of(message), arrivedNanos, System.nanoTime());
       outcome =
-          outcome.whenComplete((answer, failure) -> tracer.onAnswered(publish, answer, failure));
+          outcome.whenComplete((answer, failure) -> tracer.onResponse(publish, answer, failure));
     }
     return outcome.thenApply(answer -> published(message, answer));
   }

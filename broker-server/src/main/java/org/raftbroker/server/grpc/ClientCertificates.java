@@ -22,7 +22,10 @@ import org.raftbroker.tls.Pem;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Determines a call's client certificate, which comes from its connection or is forwarded by a trusted proxy. */
+/**
+ * Determines a call's client certificate, which comes from its connection or is forwarded by a
+ * trusted proxy.
+ */
 final class ClientCertificates extends ServerTransportFilter {
   private static final Logger log = LoggerFactory.getLogger(ClientCertificates.class);
 
@@ -76,7 +79,10 @@ final class ClientCertificates extends ServerTransportFilter {
     return call.getAttributes().get(HOLDER);
   }
 
-  /** Returns the call's certificate identity, or null if there is none. Throws if a forwarded certificate is invalid. */
+  /**
+   * Returns the call's certificate identity, or null if there is none. Throws if a forwarded
+   * certificate is invalid.
+   */
   @Nullable PeerIdentity of(ServerCall<?, ?> call, Metadata headers) {
     PeerIdentity direct = ofConnection(call);
     if (certificates == null || direct == null || direct.kind() != PeerIdentity.Kind.PROXY) {

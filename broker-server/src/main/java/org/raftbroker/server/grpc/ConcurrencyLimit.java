@@ -49,7 +49,10 @@ final class ConcurrencyLimit {
       this.onGranted = onGranted;
     }
 
-    /** Returns whether the call may run now. If not, {@code onGranted} is called later, on any thread. */
+    /**
+     * Returns whether the call may run now. If not, {@code onGranted} is called later, on any
+     * thread.
+     */
     boolean acquire() {
       synchronized (ConcurrencyLimit.this) {
         Account account = accounts.computeIfAbsent(client, key -> new Account());

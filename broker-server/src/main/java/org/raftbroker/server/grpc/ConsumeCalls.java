@@ -114,7 +114,10 @@ final class ConsumeCalls {
     return encoded;
   }
 
-  /** Closes every open stream with {@code reason}, and rejects new streams. Workers keep their leases if they reconnect in time. Thread-safe. */
+  /**
+   * Closes every open stream with {@code reason}, and rejects new streams. Workers keep their
+   * leases if they reconnect in time. Thread-safe.
+   */
   void endAll(BrokerException reason) {
     ended = reason;
     open.forEach(call -> call.loop.execute(() -> call.end(reason)));
@@ -236,7 +239,7 @@ final class ConsumeCalls {
     /** Counts the leases that the worker has reported, and its settlements in flight. */
     private void countRetained() {
       meter.spanShards(groups.shardCount());
-      meter.setRetained(firstFrameBytes + (relay == null ? 0 : relay.unansweredBytes()));
+      meter.setRetained(firstFrameBytes + (relay == null ? 0 : relay.inFlightBytes()));
     }
 
     private void readOn() {

@@ -127,7 +127,10 @@ record GroupAdmin(Groups groups) {
         ListGroupsResponse.newBuilder());
   }
 
-  /** Fills a page. A page never ends at a hidden group, because the page token would reveal its name. */
+  /**
+   * Fills a page. A page never ends at a hidden group, because the page token would reveal its
+   * name.
+   */
   private CompletableFuture<ListGroupsResponse> list(
       Caller caller, String afterName, int pageSize, ListGroupsResponse.Builder page) {
     return groups
@@ -215,7 +218,10 @@ record GroupAdmin(Groups groups) {
             });
   }
 
-  /** Requires more than visibility of the subjects, because failure reasons often quote the message, and worker descriptions include addresses. */
+  /**
+   * Requires more than visibility of the subjects, because failure reasons often quote the message,
+   * and worker descriptions include addresses.
+   */
   private CompletableFuture<Group> inspected(Caller caller, String name) {
     return groups
         .get(name)

@@ -30,7 +30,10 @@ import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.server.transport.PortTls;
 import org.raftbroker.tls.NodeCertificates;
 
-/** The node's gRPC port. It serves the public service, administration, other nodes, health and reflection, and sets the limits that gRPC leaves unbounded by default. */
+/**
+ * The node's gRPC port. It serves the public service, administration, other nodes, health and
+ * reflection, and sets the limits that gRPC leaves unbounded by default.
+ */
 public final class GrpcServer {
   /**
    * Twice Envoy's limit, because much larger headers close the connection that its clients share.
@@ -42,7 +45,11 @@ public final class GrpcServer {
 
   private static final long KEEP_ALIVE_TIMEOUT_SECONDS = 10;
 
-  /** Clients may ping every 3 s, with or without calls, as Envoy does to notice a frozen node. Clients that keep pinging more often are disconnected. Network delays can shorten the time between two pings, so the limit allows a margin of one third. */
+  /**
+   * Clients may ping every 3 s, with or without calls, as Envoy does to notice a frozen node.
+   * Clients that keep pinging more often are disconnected. Network delays can shorten the time
+   * between two pings, so the limit allows a margin of one third.
+   */
   private static final long MIN_CLIENT_PING_SECONDS = 2;
 
   /** The grace period for a connection's calls after it reaches {@code maxConnectionAge}. */
@@ -135,7 +142,11 @@ public final class GrpcServer {
     health.setStatus(BrokerGrpc.SERVICE_NAME, status);
   }
 
-  /** Reports the node as unhealthy and rejects new connections and calls. Publish streams end with SHUTTING_DOWN once their in-flight messages have responses, and worker streams end immediately. Other running calls continue; {@link #close} waits for them. */
+  /**
+   * Reports the node as unhealthy and rejects new connections and calls. Publish streams end with
+   * SHUTTING_DOWN once their in-flight messages have responses, and worker streams end immediately.
+   * Other running calls continue; {@link #close} waits for them.
+   */
   public void drain() {
     health.enterTerminalState();
     server.shutdown();
@@ -144,7 +155,10 @@ public final class GrpcServer {
             Reason.SHUTTING_DOWN, "this node is stopping; resume at another node of the cluster"));
   }
 
-  /** Drains, and cancels calls that take longer than {@code bound}. Returns whether all calls finished in time. */
+  /**
+   * Drains, and cancels calls that take longer than {@code bound}. Returns whether all calls
+   * finished in time.
+   */
   public boolean close(Duration bound) throws InterruptedException {
     drain();
     boolean ended = server.awaitTermination(bound.toNanos(), TimeUnit.NANOSECONDS);

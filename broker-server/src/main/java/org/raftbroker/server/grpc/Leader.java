@@ -8,7 +8,11 @@ import org.raftbroker.server.membership.Membership;
 
 /** Provides the leader hint, which lets clients publish without a forwarding hop. Thread-safe. */
 record Leader(Shards shards, Membership membership) {
-  /** Returns the address of the member that leads all shards. Returns an empty string if that member is this node, if there are several leaders, or if the leader is unknown. With several leaders, clients are not redirected, because their next message may be for any leader. */
+  /**
+   * Returns the address of the member that leads all shards. Returns an empty string if that member
+   * is this node, if there are several leaders, or if the leader is unknown. With several leaders,
+   * clients are not redirected, because their next message may be for any leader.
+   */
   String address() {
     String id = memberId();
     Member leader = id == null || id.equals(membership.self().id()) ? null : membership.member(id);

@@ -20,13 +20,16 @@ public interface MessageTracer {
    */
   record Publish(int shard, List<NewMessage> messages, long arrivedNanos, long submittedNanos) {}
 
-  /** Returns whether the tracer wants to receive {@link #onAnswered} for this message. */
+  /** Returns whether the tracer wants to receive {@link #onResponse} for this message. */
   default boolean follows(NewMessage message) {
     return false;
   }
 
-  /** Called when the messages have been committed and applied, or with a null outcome if they failed. */
-  default void onAnswered(
+  /**
+   * Called when the messages have been committed and applied, or with a null outcome if they
+   * failed.
+   */
+  default void onResponse(
       Publish publish, @Nullable Outcome outcome, @Nullable Throwable failure) {}
 
   /** Called when a message is handed to the transport of a subscription. */

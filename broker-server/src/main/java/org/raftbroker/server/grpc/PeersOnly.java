@@ -12,7 +12,9 @@ import org.raftbroker.server.peer.PeerCredentials;
 import org.raftbroker.server.transport.MeteredCall;
 import org.raftbroker.tls.PeerIdentity;
 
-/** Accepts calls only from nodes of this cluster. With certificates, a node must prove its identity. */
+/**
+ * Accepts calls only from nodes of this cluster. With certificates, a node must prove its identity.
+ */
 record PeersOnly(PeerCredentials own, RequestObserver observer) implements ServerInterceptor {
   @Override
   public <Q, A> ServerCall.Listener<Q> interceptCall(

@@ -143,10 +143,14 @@ final class PublishFrame {
     }
   }
 
-  /** Submits the messages to their shards. To preserve message order, a stream publishes its frames sequentially on its event loop. {@code onAnswered} is called once when all messages have results, on any thread, possibly before this method returns. */
-  void publish(Runnable onAnswered) {
+  /**
+   * Submits the messages to their shards. To preserve message order, a stream publishes its frames
+   * sequentially on its event loop. {@code onResponse} is called once when all messages have
+   * results, on any thread, possibly before this method returns.
+   */
+  void publish(Runnable onResponse) {
     if (parts.isEmpty()) {
-      onAnswered.run();
+      onResponse.run();
       return;
     }
     // The callbacks use only these locals, so that a cancelled call frees the rest of its frame.
@@ -166,10 +170,10 @@ final class PublishFrame {
               (outcome, failure) -> {
                 part.complete(outcome, failure);
                 if (publish != null) {
-                  spans.onAnswered(publish, outcome, failure);
+                  spans.onResponse(publish, outcome, failure);
                 }
                 if (remaining.decrementAndGet() == 0) {
-                  onAnswered.run();
+                  onResponse.run();
                 }
               });
     }

@@ -5,7 +5,10 @@ import java.util.List;
 import org.raftbroker.proto.PublishResult;
 import org.raftbroker.proto.PublishStreamResponse;
 
-/** Encodes {@code PublishStreamResponse}, and {@code PublishBatchResponse}, which is the same without the leader hint. */
+/**
+ * Encodes {@code PublishStreamResponse}, and {@code PublishBatchResponse}, which is the same
+ * without the leader hint.
+ */
 final class PublishResults {
   private PublishResults() {}
 

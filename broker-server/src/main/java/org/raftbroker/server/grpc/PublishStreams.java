@@ -23,9 +23,17 @@ import org.raftbroker.server.access.Caller;
 import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.server.transport.MeteredCall;
 
-/** Handles this node's publish streams. A stream's frames are published as they arrive and acknowledged in the same order; one response covers all completed frames. When the limit on in-flight messages is reached, the node stops reading the stream, so flow control applies backpressure. Messages whose responses the client has not read still count as in flight. */
+/**
+ * Handles this node's publish streams. A stream's frames are published as they arrive and
+ * acknowledged in the same order; one response covers all completed frames. When the limit on
+ * in-flight messages is reached, the node stops reading the stream, so flow control applies
+ * backpressure. Messages whose responses the client has not read still count as in flight.
+ */
 final class PublishStreams implements ServerCallHandler<Request<PublishStreamRequest>, Encoded> {
-  /** Maximum number of results per response (tens of kilobytes); a single larger frame may exceed it. */
+  /**
+   * Maximum number of results per response (tens of kilobytes); a single larger frame may exceed
+   * it.
+   */
   private static final int MAX_RESULTS = 4096;
 
   /** Estimated size of one message's result, which may be an error with a description. */
@@ -69,7 +77,9 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
     return stream;
   }
 
-  /** Closes every open stream once its in-flight messages have responses, and rejects new streams. */
+  /**
+   * Closes every open stream once its in-flight messages have responses, and rejects new streams.
+   */
   void endAll(BrokerException reason) {
     ended = reason;
     open.forEach(stream -> stream.end(reason));
@@ -83,11 +93,13 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
     private final MeteredCall meter = MeteredCall.current();
     private final Executor turns = loops.executorFor(meter.client());
 
-    /** Set by the thread that completes a frame, so that one event loop task can handle many frames. */
+    /**
+     * Set by the thread that completes a frame, so that one event loop task can handle many frames.
+     */
     private final AtomicBoolean drainScheduled = new AtomicBoolean();
 
     private final Queue<PublishFrame> unanswered = new ArrayDeque<>();
-    private long unansweredBytes;
+    private long inFlightBytes;
     private int unansweredMessages;
     private long errorBytes;
     private Runnable unwatch = () -> {};
@@ -107,7 +119,10 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
       readOn();
     }
 
-    /** Stops reading, responds to the frames already read, then closes with {@code reason}. Thread-safe. */
+    /**
+     * Stops reading, responds to the frames already read, then closes with {@code reason}.
+     * Thread-safe.
+     */
     void end(BrokerException reason) {
       loop.execute(() -> endHere(reason));
     }
@@ -127,10 +142,10 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
         return;
       }
       unanswered.add(frame);
-      unansweredBytes += frame.weight();
+      inFlightBytes += frame.weight();
       errorBytes += frame.errorBytes();
       unansweredMessages += frame.messages();
-      frame.publish(this::onAnswered);
+      frame.publish(this::onResponse);
       readOn();
     }
 
@@ -161,7 +176,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
     }
 
     /** Called on any thread. */
-    private void onAnswered() {
+    private void onResponse() {
       if (drainScheduled.compareAndSet(false, true)) {
         turns.execute(this::scheduledDrain);
       }
@@ -199,7 +214,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
           next = unanswered.peek()) {
         unanswered.remove();
         results += next.messages();
-        unansweredBytes -= next.weight();
+        inFlightBytes -= next.weight();
         errorBytes -= next.errorBytes();
         unansweredMessages -= next.messages();
         answered.add(next);
@@ -215,7 +230,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
           && !closed
           && !halfClosed
           && ending == null
-          && unansweredBytes < limits.maxUnansweredBytes()
+          && inFlightBytes < limits.maxUnansweredBytes()
           && unansweredMessages < limits.maxUnansweredMessages()) {
         reading = true;
         call.request(1);

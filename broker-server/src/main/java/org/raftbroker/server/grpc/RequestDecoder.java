@@ -26,8 +26,8 @@ import org.raftbroker.server.transport.AliasingMarshaller;
 
 /**
  * Decodes the requests of one method in bounded memory. Two bytes on the wire can become an object,
- * so {@link #measure} counts the objects before protobuf creates any. Thread-safe; errors are {@link
- * BrokerException}s.
+ * so {@link #measure} counts the objects before protobuf creates any. Thread-safe; errors are
+ * {@link BrokerException}s.
  */
 final class RequestDecoder<T> {
   /** The size limit of requests that carry neither message bodies nor leases. */
@@ -36,7 +36,10 @@ final class RequestDecoder<T> {
   /** Elements that a request may have in addition to a full batch: ten headers per message. */
   private static final int MAX_EXTRA_ELEMENTS = 100_000;
 
-  /** Estimated size of one list element or map entry, including the objects that a handler derives from it. */
+  /**
+   * Estimated size of one list element or map entry, including the objects that a handler derives
+   * from it.
+   */
   private static final long ELEMENT_BYTES = 256;
 
   private final Descriptor type;

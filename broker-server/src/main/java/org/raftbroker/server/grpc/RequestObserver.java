@@ -13,6 +13,9 @@ public interface RequestObserver {
   /** Called when messages are handed to the transport of a worker. */
   void onDelivered(int messages, long frameBytes);
 
-  /** Called when a call, or one message of a batch or stream, fails; {@code reason} is empty if unknown. */
+  /**
+   * Called when a call, or one message of a batch or stream, fails; {@code reason} is empty if
+   * unknown.
+   */
   void onError(String method, Status.Code code, String reason);
 }

@@ -21,8 +21,11 @@ import org.raftbroker.proto.admin.SetRetentionResponse;
 import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.server.access.Caller;
 
-/**  Administration of retention policies. Runs on event loops and never blocks.
- * @param idempotencyWindow the minimum time before a subject is deleted, because its idempotency keys are deleted with it
+/**
+ * Administration of retention policies. Runs on event loops and never blocks.
+ *
+ * @param idempotencyWindow the minimum time before a subject is deleted, because its idempotency
+ *     keys are deleted with it
  */
 record RetentionAdmin(RetentionPolicies policies, Duration idempotencyWindow) {
   ServiceBinding bindTo(ServiceBinding admin) {

@@ -12,7 +12,11 @@ import java.util.Queue;
 import org.raftbroker.server.transport.FairScheduler;
 import org.raftbroker.server.transport.MeteredCall;
 
-/** Passes a call's requests to its handler when the {@link FairScheduler} schedules the client. A few compressed bytes can cost many milliseconds, and behind a proxy the connection does not identify their sender. Confined to the call's event loop. */
+/**
+ * Passes a call's requests to its handler when the {@link FairScheduler} schedules the client. A
+ * few compressed bytes can cost many milliseconds, and behind a proxy the connection does not
+ * identify their sender. Confined to the call's event loop.
+ */
 final class ScheduledListener<Q> extends ForwardingServerCallListener<Request<Q>>
     implements Runnable {
   private final FairScheduler scheduler;

@@ -33,7 +33,10 @@ final class ServiceBinding {
     this.observer = observer;
   }
 
-  /** Binds a unary administrative method. {@code does} runs on event loops, so it must not block. It may throw instead of failing the future, which may complete on any thread. */
+  /**
+   * Binds a unary administrative method. {@code does} runs on event loops, so it must not block. It
+   * may throw instead of failing the future, which may complete on any thread.
+   */
   <Q, A> ServiceBinding unary(MethodDescriptor<Q, A> method, UnaryHandler.Method<Q, A> does) {
     return unary(Kind.ADMIN, method, does);
   }

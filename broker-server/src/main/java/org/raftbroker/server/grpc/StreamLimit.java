@@ -9,7 +9,10 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 
-/** Limits the long-lived streams per connection. At the transport's concurrent call limit, a client waits silently, so it is better to reject a stream that might wait forever. */
+/**
+ * Limits the long-lived streams per connection. At the transport's concurrent call limit, a client
+ * waits silently, so it is better to reject a stream that might wait forever.
+ */
 record StreamLimit(int maxStreams, RequestObserver observer) {
   private static final Attributes.Key<AtomicInteger> OPEN_STREAMS =
       Attributes.Key.create("raftbroker-open-streams");

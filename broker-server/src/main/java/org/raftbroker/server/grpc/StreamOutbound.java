@@ -18,14 +18,20 @@ import org.raftbroker.proto.Progress;
 import org.raftbroker.server.transport.MeteredCall;
 import org.raftbroker.server.transport.ResponseBudget;
 
-/** The outbound side of a subscription: a server stream whose frames carry one message or one batch of messages. Confined to the call's event loop. */
+/**
+ * The outbound side of a subscription: a server stream whose frames carry one message or one batch
+ * of messages. Confined to the call's event loop.
+ */
 final class StreamOutbound implements Outbound {
   /** Large enough to amortize the per-frame overhead. */
   private static final int MAX_BATCH_MESSAGES = 100;
 
   private static final int MAX_BATCH_BYTES = 64 * 1024;
 
-  /** Maximum number of bytes waiting for the client's flow control. At this limit the subscription pauses, so this is the memory that a slow subscriber uses. */
+  /**
+   * Maximum number of bytes waiting for the client's flow control. At this limit the subscription
+   * pauses, so this is the memory that a slow subscriber uses.
+   */
   static final int MAX_UNSENT_BYTES = 64 * 1024;
 
   private final ServerCall<?, Encoded> call;
@@ -49,7 +55,10 @@ final class StreamOutbound implements Outbound {
     this.loop = handler.loops().current();
   }
 
-  /** Tells the client that the subscription is established. Must be called before anything is sent. {@code onRoom} is called when a message that was waiting for response memory can be sent. */
+  /**
+   * Tells the client that the subscription is established. Must be called before anything is sent.
+   * {@code onRoom} is called when a message that was waiting for response memory can be sent.
+   */
   void open(Runnable onRoom) {
     call.sendHeaders(new Metadata());
     this.onRoom = onRoom;
@@ -111,7 +120,9 @@ final class StreamOutbound implements Outbound {
     onRoom.run();
   }
 
-  /** Sends the broadcast that was waiting for response memory, or drops it if the call is closed. */
+  /**
+   * Sends the broadcast that was waiting for response memory, or drops it if the call is closed.
+   */
   private void sendPendingBroadcast() {
     byte[] frame = pendingBroadcast;
     if (frame != null) {

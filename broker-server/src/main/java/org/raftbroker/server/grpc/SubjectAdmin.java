@@ -34,13 +34,19 @@ import org.raftbroker.server.access.Caller;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.SubjectState;
 
-/** Administration of subjects. Changes go through the log; reads are served by a replica of the subject's shard. Runs on event loops and never blocks. */
+/**
+ * Administration of subjects. Changes go through the log; reads are served by a replica of the
+ * subject's shard. Runs on event loops and never blocks.
+ */
 record SubjectAdmin(Shards shards, Quotas quotas) {
   static final int MAX_PAGE_SIZE = 1000;
 
   private static final int DEFAULT_PAGE_SIZE = 100;
 
-  /** The order defined by the API: by the names' UTF-8 bytes. Java's string order differs above U+FFFF. */
+  /**
+   * The order defined by the API: by the names' UTF-8 bytes. Java's string order differs above
+   * U+FFFF.
+   */
   private static final Comparator<KnownSubject> BY_NAME =
       (a, b) -> Arrays.compareUnsigned(a.subject().utf8(), b.subject().utf8());
 
@@ -156,7 +162,10 @@ record SubjectAdmin(Shards shards, Quotas quotas) {
                     : listAll(caller, request));
   }
 
-  /** Waits until all acknowledged writes are applied. Without a quorum, falls back to the replica's current state. */
+  /**
+   * Waits until all acknowledged writes are applied. Without a quorum, falls back to the replica's
+   * current state.
+   */
   private static CompletableFuture<Void> caughtUp(Shard shard) {
     return shard
         .readBarrier()

@@ -6,7 +6,11 @@ import org.raftbroker.proto.admin.ListSubjectsRequest;
 import org.raftbroker.proto.admin.ListSubjectsResponse;
 import org.raftbroker.proto.admin.SubjectDescription;
 
-/** Builds one page of one level of the subject tree. It reads the flat list of subjects visible to the caller, so it reveals no other names. It skips the remainder of each branch, so the cost does not depend on branch size. Accessed by one read at a time. */
+/**
+ * Builds one page of one level of the subject tree. It reads the flat list of subjects visible to
+ * the caller, so it reveals no other names. It skips the remainder of each branch, so the cost does
+ * not depend on branch size. Accessed by one read at a time.
+ */
 final class SubjectLevel {
   /** Each large branch needs its own read. This many reads fill a console page. */
   private static final int MAX_READS = 50;

@@ -31,13 +31,21 @@ record UnaryHandler<Q, A>(
     EventLoops loops,
     RequestObserver observer)
     implements ServerCallHandler<Request<Q>, A> {
-  /** A method's cost class, which determines how many calls a client may have in flight on a node. */
+  /**
+   * A method's cost class, which determines how many calls a client may have in flight on a node.
+   */
   enum Kind {
     /** Bounded by the backlog limit of its shard instead. */
     PUBLISH(0),
-    /** The cost is proportional to the request, and most of the time is spent waiting for replication. */
+    /**
+     * The cost is proportional to the request, and most of the time is spent waiting for
+     * replication.
+     */
     WRITE(2048),
-    /** Reads one message. The read is repeatable, so the response is dropped and read again if no memory is available. */
+    /**
+     * Reads one message. The read is repeatable, so the response is dropped and read again if no
+     * memory is available.
+     */
     FETCH(32),
     /** May scan a store or build a response of megabytes. */
     ADMIN(4);
@@ -75,10 +83,12 @@ record UnaryHandler<Q, A>(
   /** Receives each response that was sent. Called on event loops. */
   @FunctionalInterface
   interface Answered<Q, A> {
-    void onAnswered(Q request, A answer, long nanos);
+    void onResponse(Q request, A answer, long nanos);
   }
 
-  /** The last tenth of a call's timeout, up to this maximum, is reserved for sending the response. */
+  /**
+   * The last tenth of a call's timeout, up to this maximum, is reserved for sending the response.
+   */
   private static final long MAX_ANSWER_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
   private static final int ANSWER_PART = 10;
@@ -91,7 +101,11 @@ record UnaryHandler<Q, A>(
     return new Call(call);
   }
 
-  /** One call. The same object is the call's listener, the callback of its future and the task that responds on the event loop: allocating three objects per publish would be a large part of a node's work. */
+  /**
+   * One call. The same object is the call's listener, the callback of its future and the task that
+   * responds on the event loop: allocating three objects per publish would be a large part of a
+   * node's work.
+   */
   private final class Call extends ServerCall.Listener<Request<Q>>
       implements BiConsumer<A, Throwable>, Runnable {
     private final ServerCall<Request<Q>, A> call;
@@ -205,7 +219,10 @@ record UnaryHandler<Q, A>(
       var unused = future.whenComplete(this);
     }
 
-    /** Responds shortly before the deadline, because "safe to retry" is more informative than a timeout. */
+    /**
+     * Responds shortly before the deadline, because "safe to retry" is more informative than a
+     * timeout.
+     */
     private void answerTooLate() {
       BrokerException noRoom = reservation == null ? null : reservation.waitReason();
       close(
@@ -279,7 +296,7 @@ record UnaryHandler<Q, A>(
       call.sendHeaders(new Metadata());
       call.sendMessage(response);
       call.close(Status.OK, new Metadata());
-      answered.onAnswered(asked, response, System.nanoTime() - arrivedNanos);
+      answered.onResponse(asked, response, System.nanoTime() - arrivedNanos);
     }
 
     private Request<Q> request() {

@@ -10,7 +10,10 @@ import org.raftbroker.storage.ShardReader.KnownSubject;
 
 /** The subjects that one caller may list and describe. */
 record VisibleSubjects(List<SubjectPattern> patterns) {
-  /** Minimum number of subjects per read, so that a small page does not skip hidden subjects one by one. */
+  /**
+   * Minimum number of subjects per read, so that a small page does not skip hidden subjects one by
+   * one.
+   */
   private static final int MIN_READ = 100;
 
   boolean contains(Subject subject) {
@@ -26,7 +29,10 @@ record VisibleSubjects(List<SubjectPattern> patterns) {
             .filter(prefix -> prefix.startsWith(wanted)));
   }
 
-  /** Returns at least {@code limit} subjects, or all that are left. It does not stop at a hidden subject, because the next page token would reveal its name. */
+  /**
+   * Returns at least {@code limit} subjects, or all that are left. It does not stop at a hidden
+   * subject, because the next page token would reveal its name.
+   */
   CompletableFuture<List<KnownSubject>> read(Shard shard, String prefix, String after, int limit) {
     int count = Math.max(limit, MIN_READ);
     return shard

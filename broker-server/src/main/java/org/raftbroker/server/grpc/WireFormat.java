@@ -17,9 +17,15 @@ import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.SubscribeRequest;
 import org.raftbroker.storage.Outcome;
 
-/** Converts and validates API requests. All invalid client input is detected here. Each method throws the {@link BrokerException} that the API specifies. */
+/**
+ * Converts and validates API requests. All invalid client input is detected here. Each method
+ * throws the {@link BrokerException} that the API specifies.
+ */
 record WireFormat(LimitsConfig limits) {
-  /** Maximum total size of all header keys and values. Part of the API, so it is the same in every cluster. */
+  /**
+   * Maximum total size of all header keys and values. Part of the API, so it is the same in every
+   * cluster.
+   */
   static final int MAX_HEADER_BYTES = 16 * 1024;
 
   static final int MAX_HEADER_KEY_BYTES = 128;
@@ -165,7 +171,10 @@ record WireFormat(LimitsConfig limits) {
         Map.of("lastId", Long.toString(head.getAsLong())));
   }
 
-  /** Returns the error for an idempotency key that message {@code firstId} already used with different content. */
+  /**
+   * Returns the error for an idempotency key that message {@code firstId} already used with
+   * different content.
+   */
   private static BrokerException keyReused(NewMessage message, long firstId) {
     return new BrokerException(
         Reason.IDEMPOTENCY_KEY_REUSED,

@@ -11,7 +11,10 @@ import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.Worker;
 import org.raftbroker.proto.peer.SettleStatus;
 
-/** Validates worker requests and encodes the responses. Each check throws the {@link BrokerException} that the API specifies. */
+/**
+ * Validates worker requests and encodes the responses. Each check throws the {@link
+ * BrokerException} that the API specifies.
+ */
 final class WorkerFormat {
   private static final int MAX_CONCURRENCY = 10_000;
   private static final int MAX_NAME_BYTES = 128;

@@ -2,7 +2,9 @@ package org.raftbroker.server.http;
 
 import tools.jackson.databind.json.JsonMapper;
 
-/** A fully buffered response, so that a failure while building it can still be returned as a 500. */
+/**
+ * A fully buffered response, so that a failure while building it can still be returned as a 500.
+ */
 record Answer(int status, String contentType, String body) {
   private static final JsonMapper JSON = new JsonMapper();
 

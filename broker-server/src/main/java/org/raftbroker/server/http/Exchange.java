@@ -28,7 +28,11 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
-/** A request and its response. Not thread-safe. Reading the body and writing the response block on the client, except on the event loop, which only writes short responses. If the response was not started when the exchange is closed, the connection is aborted. */
+/**
+ * A request and its response. Not thread-safe. Reading the body and writing the response block on
+ * the client, except on the event loop, which only writes short responses. If the response was not
+ * started when the exchange is closed, the connection is aborted.
+ */
 public final class Exchange implements AutoCloseable {
   private static final byte[] END = {};
 
@@ -45,10 +49,10 @@ public final class Exchange implements AutoCloseable {
   private boolean started;
   private boolean ended;
 
-  /** 
- * @param wantsBody requests more of the body
- * @param onEnd called once, with whether the connection can be reused
- */
+  /**
+   * @param wantsBody requests more of the body
+   * @param onEnd called once, with whether the connection can be reused
+   */
   Exchange(
       Channel connection,
       HttpRequest request,
@@ -125,7 +129,10 @@ public final class Exchange implements AutoCloseable {
     return responseHeaders;
   }
 
-  /** Reads the request body. A result longer than {@code maxBytes} means that the body exceeds the limit. */
+  /**
+   * Reads the request body. A result longer than {@code maxBytes} means that the body exceeds the
+   * limit.
+   */
   public byte[] body(int maxBytes) throws IOException {
     ByteArrayOutputStream body = new ByteArrayOutputStream();
     for (byte[] part = nextPart(); part != END; part = nextPart()) {

@@ -13,7 +13,11 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** One connection of the HTTP port. Requests are handled sequentially. Each request and response must complete within its timeout, or the connection is closed. No thread waits for a slow client. Confined to its event loop, unless stated otherwise. */
+/**
+ * One connection of the HTTP port. Requests are handled sequentially. Each request and response
+ * must complete within its timeout, or the connection is closed. No thread waits for a slow client.
+ * Confined to its event loop, unless stated otherwise.
+ */
 final class HttpConnection extends SimpleChannelInboundHandler<HttpObject> {
   private final HttpLimits limits;
   private final Consumer<Exchange> requests;
@@ -24,7 +28,10 @@ final class HttpConnection extends SimpleChannelInboundHandler<HttpObject> {
   private boolean bodyWanted;
   private boolean lastOne;
 
-  /** Creates a connection handler. {@code requests} is called on the event loop and must not block. It may respond later, from any thread. */
+  /**
+   * Creates a connection handler. {@code requests} is called on the event loop and must not block.
+   * It may respond later, from any thread.
+   */
   HttpConnection(HttpLimits limits, Consumer<Exchange> requests) {
     this.limits = limits;
     this.requests = requests;
@@ -92,7 +99,10 @@ final class HttpConnection extends SimpleChannelInboundHandler<HttpObject> {
     context.read();
   }
 
-  /** Called after the response is sent. Reads and drops the rest of the request, so that the client can read the response. */
+  /**
+   * Called after the response is sent. Reads and drops the rest of the request, so that the client
+   * can read the response.
+   */
   private void end(ChannelHandlerContext context, boolean keepsOpen) {
     exchange = null;
     lastOne = !keepsOpen;

@@ -33,11 +33,19 @@ import org.raftbroker.server.transport.ReadThrottle;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The HTTP port of a node. A dedicated event loop serves health checks, and a small thread pool handles slower requests. The port is isolated from message traffic, and its resources are limited: threads, connections, and the time of each request and response. */
+/**
+ * The HTTP port of a node. A dedicated event loop serves health checks, and a small thread pool
+ * handles slower requests. The port is isolated from message traffic, and its resources are
+ * limited: threads, connections, and the time of each request and response.
+ */
 public final class HttpFront implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(HttpFront.class);
 
-  /** Maximum number of open connections. Probes, scrapes and open consoles need a few dozen. At the limit, a new connection replaces the oldest connection from the address with the most connections. */
+  /**
+   * Maximum number of open connections. Probes, scrapes and open consoles need a few dozen. At the
+   * limit, a new connection replaces the oldest connection from the address with the most
+   * connections.
+   */
   static final int MAX_CONNECTIONS = 100;
 
   private static final int MAX_HEAD_BYTES = 16 * 1024;
@@ -67,7 +75,10 @@ public final class HttpFront implements AutoCloseable {
   private final FairScheduler scheduler = new FairScheduler(loop.next());
   private @Nullable Channel port;
 
-  /** Creates the server without opening the port. {@code readiness} is called on the event loop and must not block. */
+  /**
+   * Creates the server without opening the port. {@code readiness} is called on the event loop and
+   * must not block.
+   */
   public HttpFront(
       Address listen,
       HttpLimits limits,
@@ -145,7 +156,10 @@ public final class HttpFront implements AutoCloseable {
             .setTrailersFactory(new BoundedHeaders()));
   }
 
-  /** Closes the port and its connections. Idempotent, and safe to call if the server was never started. */
+  /**
+   * Closes the port and its connections. Idempotent, and safe to call if the server was never
+   * started.
+   */
   @Override
   public synchronized void close() {
     if (port != null) {

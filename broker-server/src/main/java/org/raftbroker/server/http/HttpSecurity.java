@@ -10,11 +10,17 @@ import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.proto.admin.Action;
 import org.raftbroker.server.access.Access;
 
-/** TLS and authentication for the HTTP port of a secured node. Only the probes are served without TLS. */
+/**
+ * TLS and authentication for the HTTP port of a secured node. Only the probes are served without
+ * TLS.
+ */
 public record HttpSecurity(SslContext tls, Access access) {
   private static final Set<String> PROBES = Set.of("/healthz", "/readyz");
 
-  /** Completes with an error response, or empty if the request may be served. Console requests are authenticated here, before their body is read, and authorized by the gRPC port. */
+  /**
+   * Completes with an error response, or empty if the request may be served. Console requests are
+   * authenticated here, before their body is read, and authorized by the gRPC port.
+   */
   CompletableFuture<Optional<Answer>> check(Exchange request) {
     if (!request.isEncrypted() && !PROBES.contains(request.path())) {
       return CompletableFuture.completedFuture(

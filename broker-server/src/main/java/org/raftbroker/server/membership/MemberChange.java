@@ -12,7 +12,10 @@ public record MemberChange(Kind kind, MemberView now) {
     /** The member failed, stopped, or is known but not seen yet; its presence tells which. */
     DOWN("is down"),
     LEFT("left for good"),
-    /** The member is no longer listed, because it was down for too long or was removed from the cluster. */
+    /**
+     * The member is no longer listed, because it was down for too long or was removed from the
+     * cluster.
+     */
     FORGOTTEN("forgotten");
 
     private final String text;
@@ -27,7 +30,10 @@ public record MemberChange(Kind kind, MemberView now) {
     }
   }
 
-  /** Returns the change between two views of a member, or null if nothing changed. A null view means that the member is unknown. */
+  /**
+   * Returns the change between two views of a member, or null if nothing changed. A null view means
+   * that the member is unknown.
+   */
   static @Nullable MemberChange between(@Nullable MemberView before, @Nullable MemberView now) {
     if (now == null) {
       return before == null ? null : new MemberChange(Kind.FORGOTTEN, before);

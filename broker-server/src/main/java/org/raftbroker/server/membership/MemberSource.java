@@ -7,7 +7,10 @@ import org.raftbroker.time.Scheduler;
 
 /** Detects which members are up, and reports them to the {@link Membership} that starts it. */
 public interface MemberSource {
-  /** Starts discovering members and advertising this node. Called once. Throws with the reason if it cannot start. */
+  /**
+   * Starts discovering members and advertising this node. Called once. Throws with the reason if it
+   * cannot start.
+   */
   void start(Membership membership, Scheduler scheduler) throws IOException;
 
   /**
@@ -18,6 +21,9 @@ public interface MemberSource {
     return Optional.of(Set.of());
   }
 
-  /** Stops the source and, if possible, tells the other members that this node has stopped or, with {@code forGood}, has left permanently. Idempotent. */
-  void close(boolean forGood);
+  /**
+   * Stops the source and, if possible, tells the other members that this node has stopped or, with
+   * {@code permanently}, has left permanently. Idempotent.
+   */
+  void close(boolean permanently);
 }

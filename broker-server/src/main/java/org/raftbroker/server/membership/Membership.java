@@ -23,9 +23,16 @@ import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  The nodes of the cluster and whether they are up, as far as this node knows. Several sources report what they learn; reports may repeat or contradict each other. After each report, the old view is compared with the new one, and listeners receive each difference once. 
- * <p>Membership does not determine the voters; the Raft log does. A member that is down remains a voter. Only {@link Presence#LEFT} means that it will not return. 
- * <p>Thread-safe. Reading never blocks. Listeners are called on the reporting thread, under the lock that keeps changes in order.
+/**
+ * The nodes of the cluster and whether they are up, as far as this node knows. Several sources
+ * report what they learn; reports may repeat or contradict each other. After each report, the old
+ * view is compared with the new one, and listeners receive each difference once.
+ *
+ * <p>Membership does not determine the voters; the Raft log does. A member that is down remains a
+ * voter. Only {@link Presence#LEFT} means that it will not return.
+ *
+ * <p>Thread-safe. Reading never blocks. Listeners are called on the reporting thread, under the
+ * lock that keeps changes in order.
  */
 public final class Membership implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(Membership.class);
@@ -123,9 +130,12 @@ public final class Membership implements AutoCloseable {
     }
   }
 
-  /**  Reports a member's presence. Reports about this node are ignored: it is up, and other nodes may not know that yet.
- * @param member the member, with its latest known addresses
- */
+  /**
+   * Reports a member's presence. Reports about this node are ignored: it is up, and other nodes may
+   * not know that yet.
+   *
+   * @param member the member, with its latest known addresses
+   */
   public synchronized void report(Member member, Presence presence) {
     note(member, presence);
     update();
@@ -158,7 +168,10 @@ public final class Membership implements AutoCloseable {
     }
   }
 
-  /** Reports a node that has announced itself. The report is used only until the cluster map is known. */
+  /**
+   * Reports a node that has announced itself. The report is used only until the cluster map is
+   * known.
+   */
   public synchronized void reportContact(Member member) {
     if (mappedById.isEmpty() && contactById.size() < MAX_CONTACTS) {
       contactById.put(member.id(), member);
@@ -192,7 +205,10 @@ public final class Membership implements AutoCloseable {
     update();
   }
 
-  /** Reports members that were removed by a scale-down, unless they are up: a deleted pod may still be running. */
+  /**
+   * Reports members that were removed by a scale-down, unless they are up: a deleted pod may still
+   * be running.
+   */
   public synchronized void reportScaledAway(Set<String> ids) {
     scaledAway = Set.copyOf(ids);
     update();
@@ -274,7 +290,11 @@ public final class Membership implements AutoCloseable {
     sources.forEach(source -> source.close(true));
   }
 
-  /** Stops, and tells the other members, so that they need not wait for failure detection: they see this node as {@link Presence#STOPPED}. Blocks for a few seconds at most. Also works if it was never started. */
+  /**
+   * Stops, and tells the other members, so that they need not wait for failure detection: they see
+   * this node as {@link Presence#STOPPED}. Blocks for a few seconds at most. Also works if it was
+   * never started.
+   */
   @Override
   public void close() {
     sources.forEach(source -> source.close(false));

@@ -5,8 +5,11 @@ import java.util.Locale;
 import java.util.stream.Collectors;
 import org.raftbroker.config.ConfigSection;
 
-/**  Member discovery settings. YAML section {@code membership}, with a subsection per provider.
- * @param provider {@code jgroups}, {@code serf} or {@code static}; default jgroups if this node has a gossip address, otherwise static
+/**
+ * Member discovery settings. YAML section {@code membership}, with a subsection per provider.
+ *
+ * @param provider {@code jgroups}, {@code serf} or {@code static}; default jgroups if this node has
+ *     a gossip address, otherwise static
  */
 public record MembershipConfig(Provider provider) {
   public enum Provider {

@@ -28,7 +28,10 @@ public enum Presence {
     return text;
   }
 
-  /** Returns whether a new report replaces this presence. A member that announced its shutdown does not count as failed when it then disappears; otherwise the newer report wins. */
+  /**
+   * Returns whether a new report replaces this presence. A member that announced its shutdown does
+   * not count as failed when it then disappears; otherwise the newer report wins.
+   */
   boolean yieldsTo(Presence news) {
     return switch (news) {
       case UP, LEFT -> this != news;

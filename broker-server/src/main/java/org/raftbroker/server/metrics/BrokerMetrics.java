@@ -39,13 +39,20 @@ import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
 import org.raftbroker.time.BackgroundTasks;
 
-/** A node's metrics, with Prometheus names and units. The observer methods are called per message on any thread, so they only add to a few striped counters, allocate nothing and never block. Subjects and clients are not labels, because their cardinality is unbounded. */
+/**
+ * A node's metrics, with Prometheus names and units. The observer methods are called per message on
+ * any thread, so they only add to a few striped counters, allocate nothing and never block.
+ * Subjects and clients are not labels, because their cardinality is unbounded.
+ */
 public final class BrokerMetrics
     implements CommitObserver, RequestObserver, DeliveryObserver, ArchiveObserver, AutoCloseable {
   /** The format of {@link #scrape}. */
   public static final String CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8";
 
-  /** The buckets range from less than one fsync on a fast disk to the longest default client timeout. About three buckets per power of ten are enough to estimate percentiles. */
+  /**
+   * The buckets range from less than one fsync on a fast disk to the longest default client
+   * timeout. About three buckets per power of ten are enough to estimate percentiles.
+   */
   private static final double[] LATENCY_BUCKETS_MILLIS = {
     0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10_000
   };
@@ -201,7 +208,10 @@ public final class BrokerMetrics
     return disk.getTotalSpace() == 0 ? Double.NaN : (double) bytes;
   }
 
-  /** Adds this node's clock skew, which is positive if the clock is ahead and 0 if it is correct. Call once. */
+  /**
+   * Adds this node's clock skew, which is positive if the clock is ahead and 0 if it is correct.
+   * Call once.
+   */
   public void watchClock(LongSupplier skewMillis) {
     gauge(
         "broker.clock.skew.seconds",
@@ -270,7 +280,10 @@ public final class BrokerMetrics
         bytes::getAsLong);
   }
 
-  /** Adds a port's counts of open connections and of connections rejected by its limit. Call once per port. */
+  /**
+   * Adds a port's counts of open connections and of connections rejected by its limit. Call once
+   * per port.
+   */
   public void watchConnections(String port, LongSupplier open, LongSupplier refused) {
     gauge("broker.connections", "Open connections", open::getAsLong, "port", port);
     // Micrometer only keeps a weak reference to the object, so pass one that stays alive.

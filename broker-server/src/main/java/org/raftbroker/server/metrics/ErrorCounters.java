@@ -14,7 +14,10 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.raftbroker.message.Reason;
 
-/** The metric {@code broker_errors_total}. Label cardinality is bounded regardless of client input: unknown methods and reasons count as {@code other}. Thread-safe. */
+/**
+ * The metric {@code broker_errors_total}. Label cardinality is bounded regardless of client input:
+ * unknown methods and reasons count as {@code other}. Thread-safe.
+ */
 final class ErrorCounters {
   private static final String OTHER = "other";
 

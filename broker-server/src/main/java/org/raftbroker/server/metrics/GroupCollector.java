@@ -14,7 +14,10 @@ import java.util.function.ToDoubleFunction;
 import org.raftbroker.engine.queue.dispatch.Dispatchers;
 import org.raftbroker.proto.peer.GroupState;
 
-/** Exports the latest group statistics for the shards that this node leads. Sum over all nodes to get a group's totals. */
+/**
+ * Exports the latest group statistics for the shards that this node leads. Sum over all nodes to
+ * get a group's totals.
+ */
 record GroupCollector(Dispatchers dispatchers) implements MultiCollector {
   private static final List<Series> COUNTERS =
       List.of(

@@ -12,7 +12,10 @@ import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
 
-/** Exports the state of this node's replicas. Each replica is read once per scrape, so that its values are consistent: the applied index is never ahead of the commit index. */
+/**
+ * Exports the state of this node's replicas. Each replica is read once per scrape, so that its
+ * values are consistent: the applied index is never ahead of the commit index.
+ */
 record ShardCollector(Shards shards) implements MultiCollector {
   private static final List<Metric> METRICS =
       List.of(

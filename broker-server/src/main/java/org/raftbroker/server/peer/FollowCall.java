@@ -24,7 +24,11 @@ import org.raftbroker.raft.Shards;
 import org.raftbroker.time.Scheduler;
 import org.raftbroker.time.SystemScheduler;
 
-/** Serves a peer that follows a shard's subjects from this node's replica. Each subject has its own subscription; all share the call. The call ends when the replica stops serving. Confined to its event loop. */
+/**
+ * Serves a peer that follows a shard's subjects from this node's replica. Each subject has its own
+ * subscription; all share the call. The call ends when the replica stops serving. Confined to its
+ * event loop.
+ */
 final class FollowCall extends ServerCall.Listener<FollowRequest> {
   static final long SIGN_OF_LIFE_MILLIS = 2_000;
 
@@ -58,10 +62,10 @@ final class FollowCall extends ServerCall.Listener<FollowRequest> {
     call.sendHeaders(new Metadata());
     call.request(1);
     Duration period = Duration.ofMillis(SIGN_OF_LIFE_MILLIS);
-    signs = new SystemScheduler(loop).every(period, period, this::giveASign);
+    signs = new SystemScheduler(loop).every(period, period, this::sendHeartbeat);
   }
 
-  private void giveASign() {
+  private void sendHeartbeat() {
     Shard followed = shard;
     if (closed || followed == null) {
       return;

@@ -19,7 +19,11 @@ import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.Outcome;
 
-/** The receiving end of a peer's forward stream. Submissions are accepted in arrival order, and each response is sent as soon as it is ready. The sender limits its own clients' pending requests, which also bounds the submissions in flight here. Confined to the event loop. */
+/**
+ * The receiving end of a peer's forward stream. Submissions are accepted in arrival order, and each
+ * response is sent as soon as it is ready. The sender limits its own clients' pending requests,
+ * which also bounds the submissions in flight here. Confined to the event loop.
+ */
 final class ForwardCall extends ServerCall.Listener<ForwardRequest> {
   private final ServerCall<ForwardRequest, ForwardResponse> call;
   private final EventExecutor loop;
@@ -64,7 +68,10 @@ final class ForwardCall extends ServerCall.Listener<ForwardRequest> {
     endWhenAnswered(Status.OK);
   }
 
-  /** Closes the stream after responding to the requests already received. The sender resubmits later requests to another node. Thread-safe. */
+  /**
+   * Closes the stream after responding to the requests already received. The sender resubmits later
+   * requests to another node. Thread-safe.
+   */
   void end(Status status) {
     loop.execute(() -> endWhenAnswered(status));
   }

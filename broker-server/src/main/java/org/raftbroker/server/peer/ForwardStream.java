@@ -20,7 +20,11 @@ import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.Outcome;
 
-/** Forwards submissions to one peer for one shard. When the stream ends, for whatever reason, all in-flight submissions fail and the stream cannot be reused. Thread-safe. Futures are completed outside of the lock. */
+/**
+ * Forwards submissions to one peer for one shard. When the stream ends, for whatever reason, all
+ * in-flight submissions fail and the stream cannot be reused. Thread-safe. Futures are completed
+ * outside of the lock.
+ */
 final class ForwardStream extends ClientCall.Listener<ForwardResponse> {
   private final String peer;
   private final int shard;
@@ -80,7 +84,10 @@ final class ForwardStream extends ClientCall.Listener<ForwardResponse> {
     return outcomes;
   }
 
-  /** Cancels the stream. New calls fail immediately, and in-flight calls fail when the transport has closed the stream. */
+  /**
+   * Cancels the stream. New calls fail immediately, and in-flight calls fail when the transport has
+   * closed the stream.
+   */
   void cancel(String why) {
     synchronized (this) {
       if (ended == null) {
@@ -130,7 +137,10 @@ final class ForwardStream extends ClientCall.Listener<ForwardResponse> {
     failed.forEach(call -> call.outcomes.completeExceptionally(failure));
   }
 
-  /** Starts the timer, unless it is already running. One timer serves all calls; idle streams have none. */
+  /**
+   * Starts the timer, unless it is already running. One timer serves all calls; idle streams have
+   * none.
+   */
   private void watch(long nanos) {
     if (!watching) {
       watching = true;

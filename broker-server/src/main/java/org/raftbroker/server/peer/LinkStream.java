@@ -23,7 +23,10 @@ import org.raftbroker.proto.peer.LinkResponse;
 import org.raftbroker.proto.peer.MatchRequest;
 import org.raftbroker.proto.peer.MatchResponse;
 
-/** Multiplexes this node's links to one peer on a single stream. When the stream ends, all its links end. Thread-safe and non-blocking. */
+/**
+ * Multiplexes this node's links to one peer on a single stream. When the stream ends, all its links
+ * end. Thread-safe and non-blocking.
+ */
 public final class LinkStream {
   /** A pattern read waits 3 s for messages, and may then wait for the archive. */
   private static final long MATCH_TIMEOUT_SECONDS = 7;
@@ -36,9 +39,9 @@ public final class LinkStream {
   private long lastKey;
   private @Nullable BrokerException ended;
 
-  /** 
- * @param call an unstarted call; null if the peer is unknown, so that each link ends immediately
- */
+  /**
+   * @param call an unstarted call; null if the peer is unknown, so that each link ends immediately
+   */
   LinkStream(String peer, @Nullable ClientCall<LinkRequest, LinkResponse> call) {
     this.peer = peer;
     this.call = call;

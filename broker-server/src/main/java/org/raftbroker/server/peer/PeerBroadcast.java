@@ -9,15 +9,20 @@ import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.PublishRequest;
 
-/**  Delivers ephemeral messages to the current subscriptions of all nodes: directly on this node, and in one hop on each other node. Thread-safe and non-blocking.
+/**
+ * Delivers ephemeral messages to the current subscriptions of all nodes: directly on this node, and
+ * in one hop on each other node. Thread-safe and non-blocking.
+ *
  * @param clock the cluster time, which determines when a message was sent and when it expires
  */
 public record PeerBroadcast(
     Delivery delivery, PatternDelivery patterns, PeerConnections peers, InstantSource clock) {
-  /**  The result of a broadcast.
- * @param subscriptions how many subscriptions received it, on all nodes that responded
- * @param unreachableNodes how many other nodes did not respond in time
- */
+  /**
+   * The result of a broadcast.
+   *
+   * @param subscriptions how many subscriptions received it, on all nodes that responded
+   * @param unreachableNodes how many other nodes did not respond in time
+   */
   public record Reach(int subscriptions, int unreachableNodes) {
     private Reach plus(Reach other) {
       return new Reach(

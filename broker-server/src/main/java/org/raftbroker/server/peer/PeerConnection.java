@@ -25,10 +25,13 @@ import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.server.transport.PortTls;
 import org.raftbroker.storage.Outcome;
 
-/** The connection to one peer. The first call opens it; after a disconnect, the next call reconnects. Calls never wait for an unreachable peer; they fail fast. Thread-safe. */
+/**
+ * The connection to one peer. The first call opens it; after a disconnect, the next call
+ * reconnects. Calls never wait for an unreachable peer; they fail fast. Thread-safe.
+ */
 final class PeerConnection {
   /** Fits a maximum-size batch of messages, one more maximum-size message, and their framing. */
-  private static final int MAX_ANSWER_BYTES = 32 << 20;
+  private static final int MAX_RESPONSE_BYTES = 32 << 20;
 
   private static final int CONNECT_TIMEOUT_MILLIS = 1_000;
 
@@ -58,7 +61,7 @@ final class PeerConnection {
         loops
             .connect(PortTls.toPeer(credentials.node(), peer.id(), peer.grpc()))
             .disableRetry()
-            .maxInboundMessageSize(MAX_ANSWER_BYTES)
+            .maxInboundMessageSize(MAX_RESPONSE_BYTES)
             .withOption(ChannelOption.CONNECT_TIMEOUT_MILLIS, CONNECT_TIMEOUT_MILLIS)
             .keepAliveTime(KEEP_ALIVE_SECONDS, TimeUnit.SECONDS)
             .keepAliveTimeout(KEEP_ALIVE_TIMEOUT_SECONDS, TimeUnit.SECONDS)

@@ -98,7 +98,10 @@ public final class PeerConnections implements Peers, RemoteDispatchers {
                     }));
   }
 
-  /** Registers a listener for the shard count in each replica response. The listener is called before the response is used. */
+  /**
+   * Registers a listener for the shard count in each replica response. The listener is called
+   * before the response is used.
+   */
   public void reportShardsTo(IntConsumer listener) {
     shardCounts = listener;
   }
@@ -168,7 +171,10 @@ public final class PeerConnections implements Peers, RemoteDispatchers {
         ANSWER_TIMEOUT);
   }
 
-  /** Long-polls for a newer cluster map. Returns the current map if there is no change within a few seconds. */
+  /**
+   * Long-polls for a newer cluster map. Returns the current map if there is no change within a few
+   * seconds.
+   */
   public CompletableFuture<MapVersion> awaitMap(String memberId, long afterVersion) {
     return ask(
         memberId,
@@ -177,7 +183,10 @@ public final class PeerConnections implements Peers, RemoteDispatchers {
         AWAIT_MAP_TIMEOUT);
   }
 
-  /** Like {@link #awaitMap}, but waits for a connection. The last attempt to connect may have failed long ago, while the member was starting. */
+  /**
+   * Like {@link #awaitMap}, but waits for a connection. The last attempt to connect may have failed
+   * long ago, while the member was starting.
+   */
   public CompletableFuture<MapVersion> awaitMapOnceConnected(String memberId, long afterVersion) {
     return ask(
         memberId,

@@ -6,9 +6,14 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.tls.NodeCredentials;
 
-/**  A node's name, its cluster's ID, and the settings that must be the same on all nodes. Each call between nodes carries them, each in its own header, so that later versions can add others.
- * @param shards the shard count; with a different count, a node would look for subjects in the wrong shards
- * @param archiveMayDiffer whether the cluster has finished opening its shards, so that the archive can be enabled one node at a time
+/**
+ * A node's name, its cluster's ID, and the settings that must be the same on all nodes. Each call
+ * between nodes carries them, each in its own header, so that later versions can add others.
+ *
+ * @param shards the shard count; with a different count, a node would look for subjects in the
+ *     wrong shards
+ * @param archiveMayDiffer whether the cluster has finished opening its shards, so that the archive
+ *     can be enabled one node at a time
  */
 public record PeerCredentials(
     NodeCredentials node, int shards, boolean archive, BooleanSupplier archiveMayDiffer) {

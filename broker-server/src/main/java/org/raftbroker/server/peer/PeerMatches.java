@@ -9,7 +9,7 @@ import org.raftbroker.raft.ReplicaDirectory;
 
 /** Reads pattern matches from remote replicas. Thread-safe and non-blocking. */
 public record PeerMatches(ReplicaDirectory directory, PeerConnections peers)
-    implements PatternDelivery.Elsewhere {
+    implements PatternDelivery.RemoteReplicas {
   @Override
   public List<String> members(int shard) {
     return directory.others(shard, peers.selfId());

@@ -35,7 +35,10 @@ import org.raftbroker.server.transport.EventLoops;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The service for other nodes. Runs on event loops and never blocks. Callers are authenticated before they reach this service. */
+/**
+ * The service for other nodes. Runs on event loops and never blocks. Callers are authenticated
+ * before they reach this service.
+ */
 public final class PeerService {
   private static final Logger log = LoggerFactory.getLogger(PeerService.class);
 
@@ -150,7 +153,10 @@ public final class PeerService {
                 });
   }
 
-  /** Closes the link and forward streams at shutdown. Forward streams first send their pending responses. Follow streams close when their subscriptions end. */
+  /**
+   * Closes the link and forward streams at shutdown. Forward streams first send their pending
+   * responses. Follow streams close when their subscriptions end.
+   */
   public void endStreams() {
     Status stopping = Status.UNAVAILABLE.withDescription("this node is stopping");
     forwarding.forEach(call -> call.end(stopping));

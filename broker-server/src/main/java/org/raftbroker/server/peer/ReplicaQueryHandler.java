@@ -16,7 +16,10 @@ import org.raftbroker.proto.peer.TimeQuery;
 import org.raftbroker.raft.ShardQueries;
 import org.raftbroker.raft.Shards;
 
-/**  Serves other nodes' queries from this node's replicas. A rejection by a replica is a normal response; the future only fails because of a bug. Thread-safe and non-blocking.
+/**
+ * Serves other nodes' queries from this node's replicas. A rejection by a replica is a normal
+ * response; the future only fails because of a bug. Thread-safe and non-blocking.
+ *
  * @param replicas the replicas, indexed by shard; missing replicas reject all queries
  */
 record ReplicaQueryHandler(List<? extends ShardQueries> replicas, Shards shards) {

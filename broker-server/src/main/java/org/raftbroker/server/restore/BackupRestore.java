@@ -34,7 +34,10 @@ import org.slf4j.LoggerFactory;
 record BackupRestore(Repository repository, Consumer<String> progress) {
   private static final Logger log = LoggerFactory.getLogger(BackupRestore.class);
 
-  /** Returns the recovery points available from the backups for each shard; {@code until} is null for the latest point. */
+  /**
+   * Returns the recovery points available from the backups for each shard; {@code until} is null
+   * for the latest point.
+   */
   List<ShardRecovery> offers(@Nullable Instant until, int firstShards) throws IOException {
     RestorePoint point = repository.point(until);
     Instant lost = until == null ? repository.timesWithoutManifest().higher(point.until()) : null;

@@ -42,7 +42,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Plans a disaster recovery, and stages this node's part of a plan. A restore, {@code
- * --recover-from-archive} and {@code --force-new-cluster} differ only in their sources. Not thread-safe; every method but {@link #progress} blocks.
+ * --recover-from-archive} and {@code --force-new-cluster} differ only in their sources. Not
+ * thread-safe; every method but {@link #progress} blocks.
  */
 public final class ClusterRecovery {
   private static final Logger log = LoggerFactory.getLogger(ClusterRecovery.class);

@@ -39,7 +39,10 @@ import org.raftbroker.storage.postgres.RecoveryTables.Snapshot;
 record DatabaseRestore(PostgresCatalog catalog, ClusterMap firstMap) {
   private static final int PAGE_SUBJECTS = 500;
 
-  /** Returns the recovery point available from the databases for each shard; empty if they contain no cluster. */
+  /**
+   * Returns the recovery point available from the databases for each shard; empty if they contain
+   * no cluster.
+   */
   List<ShardRecovery> offers() {
     if (catalog.shard(0).isEmpty()) {
       return List.of();

@@ -17,7 +17,11 @@ import org.raftbroker.storage.postgres.RecoveryTables;
 import org.raftbroker.time.BackgroundTask;
 import org.raftbroker.time.Scheduler;
 
-/** Saves the metadata that a recovery needs in addition to the catalog's subjects: groups, cursors, dead letters, retention policies and the cluster map with its access policy. Each node does this for the shards that it leads, and sends heartbeats for them. */
+/**
+ * Saves the metadata that a recovery needs in addition to the catalog's subjects: groups, cursors,
+ * dead letters, retention policies and the cluster map with its access policy. Each node does this
+ * for the shards that it leads, and sends heartbeats for them.
+ */
 public final class MetadataSnapshots {
   static final Duration HEARTBEAT_TIMEOUT = Duration.ofSeconds(20);
 

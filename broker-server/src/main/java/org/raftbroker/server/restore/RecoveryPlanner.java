@@ -20,11 +20,17 @@ import org.raftbroker.raft.placement.ClusterMapCodec;
 import org.raftbroker.raft.placement.Placement;
 import org.raftbroker.storage.ArchiveState;
 
-/**  Chooses the best source for each shard: a surviving quorum, or else the copy with the latest recovery point. Has no side effects.
+/**
+ * Chooses the best source for each shard: a surviving quorum, or else the copy with the latest
+ * recovery point. Has no side effects.
+ *
  * @param stored the recovery points available from each configured source, indexed by shard
  */
 record RecoveryPlanner(RestoreConfig config, long timeMillis, List<List<ShardRecovery>> stored) {
-  /** The ID skip for a surviving replica, which lacks only the entries that were not replicated to it. */
+  /**
+   * The ID skip for a surviving replica, which lacks only the entries that were not replicated to
+   * it.
+   */
   private static final long REPLICA_SKIP = 10_000_000;
 
   /**
@@ -36,7 +42,9 @@ record RecoveryPlanner(RestoreConfig config, long timeMillis, List<List<ShardRec
   private static final Comparator<ShardRecovery> BY_RECENCY =
       Comparator.comparingLong(ShardRecovery::getPointMillis);
 
-  /** Plans a recovery onto empty nodes. The cluster gets the shard count of the most recent source. */
+  /**
+   * Plans a recovery onto empty nodes. The cluster gets the shard count of the most recent source.
+   */
   RecoveryPlan forEmptyNodes(ClusterMap firstMap) {
     int shards =
         Collections.max(
@@ -58,10 +66,13 @@ record RecoveryPlanner(RestoreConfig config, long timeMillis, List<List<ShardRec
     return plan.build();
   }
 
-  /**  Plans a recovery onto the surviving nodes.
- * @param survivors the surviving nodes, the first of which restores the shards that have no replica
- * @throws IOException if a shard has no source, or if no shard needs a recovery
- */
+  /**
+   * Plans a recovery onto the surviving nodes.
+   *
+   * @param survivors the surviving nodes, the first of which restores the shards that have no
+   *     replica
+   * @throws IOException if a shard has no source, or if no shard needs a recovery
+   */
   RecoveryPlan forSurvivors(List<DiskReport> survivors, String newClusterId) throws IOException {
     if (config.drill()) {
       throw new IOException(

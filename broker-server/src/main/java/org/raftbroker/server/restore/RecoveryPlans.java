@@ -17,7 +17,10 @@ import org.raftbroker.proto.cluster.ShardRecovery.Source;
 import org.raftbroker.raft.placement.ClusterMap;
 import org.raftbroker.raft.placement.ClusterMapCodec;
 
-/** Encodes and explains recovery plans, and derives the recovered cluster's map. Has no side effects. */
+/**
+ * Encodes and explains recovery plans, and derives the recovered cluster's map. Has no side
+ * effects.
+ */
 public final class RecoveryPlans {
   private RecoveryPlans() {}
 

@@ -55,7 +55,9 @@ public final class Restore {
     return RecoveryPlans.encode(plan);
   }
 
-  /** Describes the progress of the running restore for operators, or returns null if there is none. */
+  /**
+   * Describes the progress of the running restore for operators, or returns null if there is none.
+   */
   public @Nullable String progress() {
     return recovery.progress();
   }
@@ -94,9 +96,11 @@ public final class Restore {
             .orElseThrow();
   }
 
-  /**  Stages the plan on which the initial members have agreed. Blocks, perhaps for hours.
- * @return false if the plan was already staged
- */
+  /**
+   * Stages the plan on which the initial members have agreed. Blocks, perhaps for hours.
+   *
+   * @return false if the plan was already staged
+   */
   public boolean stage(String agreed) throws IOException {
     if (agreed.equals(staged)) {
       return false;

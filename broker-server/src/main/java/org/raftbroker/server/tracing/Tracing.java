@@ -91,7 +91,7 @@ public final class Tracing implements MessageTracer, AutoCloseable {
   }
 
   @Override
-  public void onAnswered(Publish publish, @Nullable Outcome outcome, @Nullable Throwable failure) {
+  public void onResponse(Publish publish, @Nullable Outcome outcome, @Nullable Throwable failure) {
     long nowNanos = System.nanoTime();
     long nowEpochNanos = TimeUnit.MILLISECONDS.toNanos(System.currentTimeMillis());
     for (int i = 0; i < publish.messages().size(); i++) {

@@ -1,4 +1,7 @@
-/** Traces individual messages for an OpenTelemetry collector. The only package that depends on OpenTelemetry; it receives the messages through {@code MessageTracer}. */
+/**
+ * Traces individual messages for an OpenTelemetry collector. The only package that depends on
+ * OpenTelemetry; it receives the messages through {@code MessageTracer}.
+ */
 @NullMarked
 package org.raftbroker.server.tracing;
 

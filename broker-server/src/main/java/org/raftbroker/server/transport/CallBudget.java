@@ -27,8 +27,13 @@ import org.raftbroker.server.transport.MeteredConnection.Share;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Limits the memory retained by all open calls on a gRPC port. Above the limit, calls of the client that retains the most are cancelled. Rejecting new calls instead would let one client lock out the others, and a rejected call also retains memory until the client closes it. 
- * <p>Installed as a handler on the listening channel, where it sees each accepted connection. Thread-safe.
+/**
+ * Limits the memory retained by all open calls on a gRPC port. Above the limit, calls of the client
+ * that retains the most are cancelled. Rejecting new calls instead would let one client lock out
+ * the others, and a rejected call also retains memory until the client closes it.
+ *
+ * <p>Installed as a handler on the listening channel, where it sees each accepted connection.
+ * Thread-safe.
  */
 @ChannelHandler.Sharable
 public final class CallBudget extends ChannelInboundHandlerAdapter {
@@ -70,9 +75,12 @@ public final class CallBudget extends ChannelInboundHandlerAdapter {
     return responses.bytes();
   }
 
-  /**  Configures a server to report its calls. This handler must be installed on the server's listening channel.
- * @param maxResets how many streams a client's connection may reset within 10 s
- */
+  /**
+   * Configures a server to report its calls. This handler must be installed on the server's
+   * listening channel.
+   *
+   * @param maxResets how many streams a client's connection may reset within 10 s
+   */
   public void watch(NettyServerBuilder server, int maxResets) {
     server.addStreamTracerFactory(
         new ServerStreamTracer.Factory() {
@@ -95,7 +103,10 @@ public final class CallBudget extends ChannelInboundHandlerAdapter {
         });
   }
 
-  /** Charges a connection to the proxy that has opened it. Must be called on the connection's event loop. */
+  /**
+   * Charges a connection to the proxy that has opened it. Must be called on the connection's event
+   * loop.
+   */
   public static void chargeToProxy(Attributes transport, String proxy) {
     MeteredConnection connection = MeteredConnection.of(transport);
     connection.authenticate(proxy);
@@ -126,7 +137,10 @@ public final class CallBudget extends ChannelInboundHandlerAdapter {
     return bytes.get() > maxBytes;
   }
 
-  /** Frees memory if the limit is exceeded. Must be called on an event loop, but not inside a handler's call. */
+  /**
+   * Frees memory if the limit is exceeded. Must be called on an event loop, but not inside a
+   * handler's call.
+   */
   void enforce() {
     while (isExceeded() && (!isHandedOff.get() || bytes.get() > urgentBytes)) {
       List<Share> all =
@@ -165,7 +179,10 @@ public final class CallBudget extends ChannelInboundHandlerAdapter {
     }
   }
 
-  /** Sheds this loop's shares in rank order, and frees enough memory that this search rarely has to run. */
+  /**
+   * Sheds this loop's shares in rank order, and frees enough memory that this search rarely has to
+   * run.
+   */
   private void shed(List<Share> shares) {
     long target = bytes.get() - sum(shares) / SHED_FRACTION;
     for (Share share :

@@ -22,8 +22,12 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Limits the number of open connections of a port. At the limit, a new connection evicts a connection of the {@link ConnectionOwner} that has the most, so no client can lock out another. 
- * <p>Installed as a handler on the listening channel, where it sees each accepted connection. Thread-safe.
+/**
+ * Limits the number of open connections of a port. At the limit, a new connection evicts a
+ * connection of the {@link ConnectionOwner} that has the most, so no client can lock out another.
+ *
+ * <p>Installed as a handler on the listening channel, where it sees each accepted connection.
+ * Thread-safe.
  */
 @ChannelHandler.Sharable
 public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
@@ -35,8 +39,11 @@ public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
    */
   private static final int UNAUTHENTICATED_FRACTION = 8;
 
-  /** The heap required per allowed connection. An idle connection uses 7 KiB, so idle connections use at most an eighth of the heap. */
-  private static final int HEAP_BYTES_OF_ONE = 64 * 1024;
+  /**
+   * The heap required per allowed connection. An idle connection uses 7 KiB, so idle connections
+   * use at most an eighth of the heap.
+   */
+  private static final int HEAP_BYTES_PER_CONNECTION = 64 * 1024;
 
   private final int maxConnections;
   private final String limit;
@@ -61,7 +68,7 @@ public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
 
   /** Returns a limit that fits the heap and half of the process's file descriptor limit. */
   public static ConnectionLimit ofThisProcess(Predicate<Channel> isIdle) {
-    long byHeap = Runtime.getRuntime().maxMemory() / HEAP_BYTES_OF_ONE;
+    long byHeap = Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_CONNECTION;
     // The store, the log and peer connections need the other half: a shard stops if it runs out of
     // file descriptors.
     long byFiles =
@@ -119,7 +126,10 @@ public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
         .orElse(candidates.get(candidates.size() - 1));
   }
 
-  /** Returns the connections of the owner with the most connections. Ties are broken by the oldest connection. */
+  /**
+   * Returns the connections of the owner with the most connections. Ties are broken by the oldest
+   * connection.
+   */
   private static List<Channel> ofLargestOwner(Collection<Channel> connections) {
     return Collections.max(
         connections.stream()

@@ -70,7 +70,10 @@ public final class EventLoops {
     this.clientChannel = epoll ? EpollSocketChannel.class : NioSocketChannel.class;
   }
 
-  /** Makes a server's handlers run on these loops; the {@code ofPort} handlers see each new connection. */
+  /**
+   * Makes a server's handlers run on these loops; the {@code ofPort} handlers see each new
+   * connection.
+   */
   public NettyServerBuilder serve(NettyServerBuilder server, ChannelHandler... ofPort) {
     return server
         .channelFactory(
@@ -102,7 +105,10 @@ public final class EventLoops {
     return scheduler.get();
   }
 
-  /** Returns an executor that runs tasks on the calling thread's loop, when the given client is scheduled. */
+  /**
+   * Returns an executor that runs tasks on the calling thread's loop, when the given client is
+   * scheduled.
+   */
   public Executor executorFor(String client) {
     EventExecutor loop = current();
     return task -> loop.execute(() -> scheduler().submit(client, task));

@@ -130,7 +130,9 @@ public final class MeteredCall {
     return reservation;
   }
 
-  /** Returns the memory that unread responses would use after sending another response of this size. */
+  /**
+   * Returns the memory that unread responses would use after sending another response of this size.
+   */
   public long unreadBytesAfter(long size) {
     return unreadBytes() + PREFIX_BYTES + size + FRAME_BYTES;
   }

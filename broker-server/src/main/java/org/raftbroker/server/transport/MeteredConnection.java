@@ -235,7 +235,10 @@ final class MeteredConnection extends ChannelDuplexHandler {
       return budget.responses().open(flow);
     }
 
-    /** Returns the shedding priority. It is highest for the largest share, or the oldest unauthenticated connection, since a new connection may be about to authenticate. */
+    /**
+     * Returns the shedding priority. It is highest for the largest share, or the oldest
+     * unauthenticated connection, since a new connection may be about to authenticate.
+     */
     long rank() {
       return owner == unauthenticated ? -acceptedNanos : bytes;
     }
@@ -307,7 +310,9 @@ final class MeteredConnection extends ChannelDuplexHandler {
       this.maxResets = maxResets;
     }
 
-    /** Cancels a call on both sides: in gRPC, as if the client had cancelled it, and at the client. */
+    /**
+     * Cancels a call on both sides: in gRPC, as if the client had cancelled it, and at the client.
+     */
     void cancel(Http2Stream stream) {
       if (stream.state() == Http2Stream.State.CLOSED) {
         return;

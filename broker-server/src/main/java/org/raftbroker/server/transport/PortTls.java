@@ -22,7 +22,10 @@ public final class PortTls {
             .clientAuth(ClientAuth.OPTIONAL));
   }
 
-  /** Returns the TLS context of the HTTP port. It does not request a client certificate, because browsers would show a dialog. */
+  /**
+   * Returns the TLS context of the HTTP port. It does not request a client certificate, because
+   * browsers would show a dialog.
+   */
   public static SslContext http(NodeCertificates certificates) {
     return build(SslContextBuilder.forServer(certificates.own()));
   }
@@ -35,7 +38,10 @@ public final class PortTls {
         : to(address).sslContext(build(expecting(id, certificates).keyManager(certificates.own())));
   }
 
-  /** Returns a channel to this node itself. It presents no client certificate, and so has no node privileges. */
+  /**
+   * Returns a channel to this node itself. It presents no client certificate, and so has no node
+   * privileges.
+   */
   public static NettyChannelBuilder toSelf(NodeCredentials own, Address address) {
     NodeCertificates certificates = own.certificates();
     return certificates == null

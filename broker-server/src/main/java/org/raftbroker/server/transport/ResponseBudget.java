@@ -11,15 +11,24 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 
-/**  Applies backpressure to fetches and subscriptions whose responses are not being read. Such responses wait in this node's memory for HTTP/2 flow control. 
- * <p>The more memory a client and its connection already hold, the more must be free before they can reserve more (dynamic thresholds; Choudhury and Hahne, 1998). One connection thus gets up to a third of the budget and one client up to half, which leaves the rest to clients that do read. 
+/**
+ * Applies backpressure to fetches and subscriptions whose responses are not being read. Such
+ * responses wait in this node's memory for HTTP/2 flow control.
+ *
+ * <p>The more memory a client and its connection already hold, the more must be free before they
+ * can reserve more (dynamic thresholds; Choudhury and Hahne, 1998). One connection thus gets up to
+ * a third of the budget and one client up to half, which leaves the rest to clients that do read.
+ *
  * <p>Thread-safe. Callbacks run on an event loop and must not block.
  */
 public final class ResponseBudget {
   /** The unread bytes allowed per call without a reservation. */
   static final int UNRESERVED_BYTES = 4 << 10;
 
-  /** The memory that must be free before a call adds to its reservation, so stalled streams leave room for others. */
+  /**
+   * The memory that must be free before a call adds to its reservation, so stalled streams leave
+   * room for others.
+   */
   private static final long GROWTH_MARGIN_BYTES = 4 << 20;
 
   /**
@@ -168,7 +177,10 @@ public final class ResponseBudget {
       }
     }
 
-    /** Returns the size of an earlier fetch that waits on this connection, if this call has no memory reserved. */
+    /**
+     * Returns the size of an earlier fetch that waits on this connection, if this call has no
+     * memory reserved.
+     */
     public long bytesBlockedOnConnection() {
       if (reserved > 0 || flow.lastBlockedFetch == null) {
         return 0;

@@ -2,7 +2,7 @@ package org.raftbroker.engine.subscription;
 
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.raftbroker.engine.subscription.ReceivingClient.PATIENCE;
+import static org.raftbroker.engine.subscription.ReceivingClient.TIMEOUT;
 import static org.raftbroker.engine.subscription.ReceivingClient.awaitUntil;
 
 import com.google.protobuf.ByteString;
@@ -86,7 +86,10 @@ final class CursorDeliveryTest {
     assertThat(client.ids()).isEqualTo(ids(1, 1010));
   }
 
-  /** Regression test: such subscriptions occupied all read threads, which blocked reads from the local store. */
+  /**
+   * Regression test: such subscriptions occupied all read threads, which blocked reads from the
+   * local store.
+   */
   @Test
   void subscriptionsWaitingForTheArchiveDoNotBlockOthers() {
     publish(ORDERS, 5);
@@ -490,7 +493,7 @@ final class CursorDeliveryTest {
     assertThat(second.awaitEnd()).isSameAs(reason);
     assertThat(delivery.subscriptions()).isZero();
     assertThat(delivery.subscribe(ORDERS, new Start.New(), false, ReceivingClient.fast(loop)))
-        .failsWithin(PATIENCE)
+        .failsWithin(TIMEOUT)
         .withThrowableThat()
         .withCause(reason);
     publish(ORDERS, 1);

@@ -31,7 +31,12 @@ import org.raftbroker.server.FixedShards;
 import org.raftbroker.server.ReplicaOfOne;
 import org.raftbroker.time.SystemScheduler;
 
-/** One thread publishes, reserves IDs and lets the replica skip ahead. Meanwhile subscriptions start, stall, read in bursts, are disconnected and resume. The tails are so small that subscriptions often switch between tail and store. Each must receive every message exactly once and in order. */
+/**
+ * One thread publishes, reserves IDs and lets the replica skip ahead. Meanwhile subscriptions
+ * start, stall, read in bursts, are disconnected and resume. The tails are so small that
+ * subscriptions often switch between tail and store. Each must receive every message exactly once
+ * and in order.
+ */
 @Timeout(180)
 @Tag("integration")
 final class DeliveryUnderLoadTest {

@@ -244,7 +244,7 @@ final class FollowingTest {
     close(second);
 
     assertThat(shard.fetch(ORDERS, 1))
-        .failsWithin(Duration.ofMillis(3 * OutsideNode.PATIENCE_MILLIS))
+        .failsWithin(Duration.ofMillis(3 * OutsideNode.TIMEOUT_MILLIS))
         .withThrowableThat()
         .withCauseInstanceOf(BrokerException.class)
         .withMessageContaining("no replica of shard " + shard.number() + " answered");

@@ -41,7 +41,7 @@ import org.raftbroker.time.SystemScheduler;
  * delivery, and real connections to the nodes with replicas.
  */
 final class OutsideNode implements AutoCloseable, CommitObserver {
-  static final long PATIENCE_MILLIS = 3_000;
+  static final long TIMEOUT_MILLIS = 3_000;
 
   final PeerConnections peers;
   final PeerFeeds followers;
@@ -80,7 +80,7 @@ final class OutsideNode implements AutoCloseable, CommitObserver {
             new SystemScheduler(timer),
             diskReads,
             System::currentTimeMillis,
-            PATIENCE_MILLIS,
+            TIMEOUT_MILLIS,
             null,
             placed);
     List<ReplicatedShard> all = new ArrayList<>();

@@ -17,7 +17,7 @@ import org.raftbroker.message.Subject;
 
 /** A client whose transport is ready for as many messages as the test has allowed. */
 final class ReceivingClient implements Outbound {
-  static final Duration PATIENCE = Duration.ofSeconds(60);
+  static final Duration TIMEOUT = Duration.ofSeconds(60);
   private static final Duration POLL = Duration.ofMillis(1);
   static final long ALL = Long.MAX_VALUE / 2;
 
@@ -54,7 +54,7 @@ final class ReceivingClient implements Outbound {
   }
 
   static void awaitUntil(Callable<Boolean> condition) {
-    await().atMost(PATIENCE).pollDelay(Duration.ZERO).pollInterval(POLL).until(condition);
+    await().atMost(TIMEOUT).pollDelay(Duration.ZERO).pollInterval(POLL).until(condition);
   }
 
   /** Returns a client that accepts all messages immediately. */

@@ -105,10 +105,12 @@ final class TokensTest {
     assertThat(tokens.principal(token, ADDRESS).get().names()).containsOnly("sso:alice");
   }
 
-  /** Regression test: open streams checked only the expiry, which an attacker with a stolen signing key controls. */
+  /**
+   * Regression test: open streams checked only the expiry, which an attacker with a stolen signing
+   * key controls.
+   */
   @Test
-  void detectsWithdrawnSigningKeyOnAnOpenStream(@TempDir Path directory)
-      throws Exception {
+  void detectsWithdrawnSigningKeyOnAnOpenStream(@TempDir Path directory) throws Exception {
     Path file = Files.writeString(directory.resolve("keys.json"), new JWKSet(key).toString());
     Tokens fromFile = withKeysAt(file.toUri());
     String token = signed("k", claims());

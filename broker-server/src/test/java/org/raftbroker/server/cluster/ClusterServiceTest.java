@@ -44,7 +44,7 @@ class ClusterServiceTest {
   void omitsTheMapWhenTheCallerIsUpToDate() throws Exception {
     current.offer(7, MAP);
 
-    MapVersion noNews = ask(7).get(2 * MapWatcher.PATIENCE_MILLIS, TimeUnit.MILLISECONDS);
+    MapVersion noNews = ask(7).get(2 * MapWatcher.TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
 
     assertThat(noNews.getVersion()).isEqualTo(7);
     assertThat(noNews.hasMap()).isFalse();
@@ -53,7 +53,7 @@ class ClusterServiceTest {
   /** Regression test: nodes that started at the same moment waited ten seconds for each other. */
   @Test
   void respondsImmediatelyWhenNeitherNodeHasAMap() throws Exception {
-    MapVersion none = ask(0).get(MapWatcher.PATIENCE_MILLIS / 2, TimeUnit.MILLISECONDS);
+    MapVersion none = ask(0).get(MapWatcher.TIMEOUT_MILLIS / 2, TimeUnit.MILLISECONDS);
 
     assertThat(none.getVersion()).isZero();
   }

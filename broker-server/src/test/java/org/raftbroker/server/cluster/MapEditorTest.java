@@ -19,9 +19,13 @@ class MapEditorTest {
   private static final ClusterMap WITHOUT = ClusterMap.of(3, 1, List.of());
   private static final ClusterMap WITH = WITHOUT.withMember(RETURNING);
 
-  /** Regression test: a node that came back during its removal found itself in an old map. When the new map arrived, the node was no longer a member. */
+  /**
+   * Regression test: a node that came back during its removal found itself in an old map. When the
+   * new map arrived, the node was no longer a member.
+   */
   @Test
-  void appliesAChangeToTheLatestMapEvenIfAStaleMapContainsIt(@TempDir Path directory) throws Exception {
+  void appliesAChangeToTheLatestMapEvenIfAStaleMapContainsIt(@TempDir Path directory)
+      throws Exception {
     try (ReplicaOfOne shard = new ReplicaOfOne(directory)) {
       CurrentMap elsewhere = new CurrentMap(WITH);
       MapEditor others = new MapEditor(elsewhere, shard);

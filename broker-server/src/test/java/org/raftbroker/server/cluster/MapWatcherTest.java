@@ -14,7 +14,10 @@ import org.raftbroker.time.Scheduler;
 import org.raftbroker.time.SystemScheduler;
 
 final class MapWatcherTest {
-  /** Regression test: during an election, two followers asked each other for a newer map. For five seconds, neither read its own replica, so new keys did not work and revoked ones still did. */
+  /**
+   * Regression test: during an election, two followers asked each other for a newer map. For five
+   * seconds, neither read its own replica, so new keys did not work and revoked ones still did.
+   */
   @Test
   void localMapUpdateDoesNotWaitForAPendingPeerRequest() {
     ClusterMap map = ClusterMap.of(3, 1, List.of());

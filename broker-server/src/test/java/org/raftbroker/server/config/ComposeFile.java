@@ -12,7 +12,9 @@ import org.snakeyaml.engine.v2.api.Load;
 import org.snakeyaml.engine.v2.api.LoadSettings;
 import org.snakeyaml.engine.v2.env.EnvConfig;
 
-/**  A parsed Docker Compose file, with merged sections, and defaults for all variables.
+/**
+ * A parsed Docker Compose file, with merged sections, and defaults for all variables.
+ *
  * @param path relative paths in the file are resolved against its directory
  */
 record ComposeFile(Path path, Map<String, @Nullable Object> root) {

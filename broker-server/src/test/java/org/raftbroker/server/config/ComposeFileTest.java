@@ -20,7 +20,10 @@ import org.raftbroker.config.Units;
 import org.raftbroker.server.config.ComposeFile.Service;
 import org.raftbroker.server.membership.Member;
 
-/** Checks {@code docker/compose.yaml} for errors that would otherwise stay unnoticed. Does not require Docker. */
+/**
+ * Checks {@code docker/compose.yaml} for errors that would otherwise stay unnoticed. Does not
+ * require Docker.
+ */
 class ComposeFileTest {
   private static final Path REPOSITORY = Path.of("..");
   private static final String CONFIG_TARGET = "/etc/raftbroker/broker.yaml";

@@ -11,7 +11,10 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
-/** Checks {@code docker/Dockerfile} for errors that changes in other files can cause. Does not require Docker. */
+/**
+ * Checks {@code docker/Dockerfile} for errors that changes in other files can cause. Does not
+ * require Docker.
+ */
 class DockerfileTest {
   private static final Path REPOSITORY = Path.of("..");
 

@@ -43,14 +43,14 @@ import tools.jackson.databind.json.JsonMapper;
 @Timeout(120)
 @Tag("integration")
 final class ConsoleTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(30);
+  private static final Duration TIMEOUT = Duration.ofSeconds(30);
   private static final int WATCHERS = 3;
 
   @TempDir private Path directory;
 
   private final BrokerMetrics metrics = new BrokerMetrics();
   private final HttpClient client =
-      HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).connectTimeout(PATIENCE).build();
+      HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).connectTimeout(TIMEOUT).build();
   private final List<AutoCloseable> opened = new ArrayList<>();
   private TestNode node;
   private Address address;
@@ -224,14 +224,14 @@ final class ConsoleTest {
     }
 
     await()
-        .atMost(PATIENCE)
+        .atMost(TIMEOUT)
         .untilAsserted(
             () -> {
               try (Watcher next = new Watcher("subject=orders&fromId=1")) {
                 assertThat(next.status).contains(" 200 ");
               }
             });
-    await().atMost(PATIENCE).until(() -> node.delivery.subscriptions() == 0);
+    await().atMost(TIMEOUT).until(() -> node.delivery.subscriptions() == 0);
   }
 
   @Test
@@ -255,8 +255,7 @@ final class ConsoleTest {
     "/api/drop?group=g&subject=orders&id=1,     405, METHOD_NOT_ALLOWED",
     "/api/publish,                              405, METHOD_NOT_ALLOWED"
   })
-  void rejectsInvalidQueryWithAReason(String path, int status, String reason)
-      throws Exception {
+  void rejectsInvalidQueryWithAReason(String path, int status, String reason) throws Exception {
     JsonNode refusal = json(get(path), status);
 
     assertThat(refusal.at("/reason").asString()).isEqualTo(reason);
@@ -274,8 +273,7 @@ final class ConsoleTest {
           {"subject": "$sys"}                          | 403 | SUBJECT_RESERVED
           {"subject": "s", "expirationSeconds": -1}    | 400 | EXPIRATION_INVALID
           """)
-  void rejectsInvalidPublishWithAReason(String body, int status, String reason)
-      throws Exception {
+  void rejectsInvalidPublishWithAReason(String body, int status, String reason) throws Exception {
     JsonNode refusal = json(post(body), status);
 
     assertThat(refusal.at("/reason").asString()).isEqualTo(reason);
@@ -334,7 +332,7 @@ final class ConsoleTest {
             listen,
             false,
             HttpLimits.DEFAULT.responseTimeout(),
-            new OwnNode(
+            new LocalNodeClient(
                 TestNode.CREDENTIALS.node(),
                 new Address("127.0.0.1", node.port()),
                 64 << 20,
@@ -377,7 +375,7 @@ final class ConsoleTest {
   }
 
   private HttpRequest.Builder request(String path) {
-    return HttpRequest.newBuilder(URI.create("http://" + address + path)).timeout(PATIENCE);
+    return HttpRequest.newBuilder(URI.create("http://" + address + path)).timeout(TIMEOUT);
   }
 
   private HttpResponse<String> send(HttpRequest request) throws IOException, InterruptedException {
@@ -402,7 +400,7 @@ final class ConsoleTest {
     private final String status;
 
     Watcher(String query) throws IOException {
-      socket.setSoTimeout((int) PATIENCE.toMillis());
+      socket.setSoTimeout((int) TIMEOUT.toMillis());
       String request = "GET /api/watch?" + query + " HTTP/1.1\r\nHost: " + address + "\r\n\r\n";
       socket.getOutputStream().write(request.getBytes(StandardCharsets.US_ASCII));
       in =

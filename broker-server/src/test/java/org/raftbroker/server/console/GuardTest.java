@@ -25,12 +25,12 @@ final class GuardTest {
   void unsecuredNodeRejectsUnknownHostNames(String host) {
     Guard guard = new Guard(LOOPBACK, false);
 
-    assertRefused(guard, "GET", headers("Host", host), 403, "HOST_UNKNOWN");
+    assertRejected(guard, "GET", headers("Host", host), 403, "HOST_UNKNOWN");
   }
 
   @Test
   void rejectsRequestWithoutHostHeader() {
-    assertRefused(new Guard(LOOPBACK, false), "GET", new Headers(), 403, "HOST_UNKNOWN");
+    assertRejected(new Guard(LOOPBACK, false), "GET", new Headers(), 403, "HOST_UNKNOWN");
   }
 
   @Test
@@ -48,7 +48,7 @@ final class GuardTest {
   void rejectsCrossOriginRequests(String header, String value) {
     Headers headers = headers("Host", "localhost:9391", header, value);
 
-    assertRefused(new Guard(LOOPBACK, false), "GET", headers, 403, "CROSS_SITE");
+    assertRejected(new Guard(LOOPBACK, false), "GET", headers, 403, "CROSS_SITE");
   }
 
   @ParameterizedTest
@@ -67,8 +67,8 @@ final class GuardTest {
   void rejectsFormContentTypes(String type) {
     Headers headers = headers("Host", "localhost", "Content-Type", type);
 
-    assertRefused(new Guard(LOOPBACK, false), "POST", headers, 415, "JSON_REQUIRED");
-    assertRefused(
+    assertRejected(new Guard(LOOPBACK, false), "POST", headers, 415, "JSON_REQUIRED");
+    assertRejected(
         new Guard(LOOPBACK, false), "POST", headers("Host", "localhost"), 415, "JSON_REQUIRED");
   }
 
@@ -80,7 +80,7 @@ final class GuardTest {
     new Guard(LOOPBACK, false).check("POST", headers);
   }
 
-  private static void assertRefused(
+  private static void assertRejected(
       Guard guard, String method, Headers headers, int status, String reason) {
     assertThatThrownBy(() -> guard.check(method, headers))
         .isInstanceOfSatisfying(

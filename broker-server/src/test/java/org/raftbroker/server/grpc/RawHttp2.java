@@ -14,7 +14,10 @@ import java.nio.charset.StandardCharsets;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/** A client that can violate the protocol: it writes HTTP/2 frames directly to a socket. It sends them when {@link #awaitEnd} or {@link #await} is called, or when a buffer of 64 KiB is full. */
+/**
+ * A client that can violate the protocol: it writes HTTP/2 frames directly to a socket. It sends
+ * them when {@link #awaitEnd} or {@link #await} is called, or when a buffer of 64 KiB is full.
+ */
 final class RawHttp2 implements AutoCloseable {
   static final int DATA = 0;
   static final int HEADERS = 1;

@@ -167,7 +167,10 @@ final class RequestDecoderTest {
     return (Message) ((PrototypeMarshaller<?>) method.getRequestMarshaller()).getMessagePrototype();
   }
 
-  /** Returns one request per list, nested message and unknown field, each filled with empty repetitions of that field. */
+  /**
+   * Returns one request per list, nested message and unknown field, each filled with empty
+   * repetitions of that field.
+   */
   private static List<ByteString> floods(Descriptor type, int size) {
     List<ByteString> floods = new ArrayList<>(List.of(repeated(UNKNOWN_FIELD, size)));
     for (FieldDescriptor field : type.getFields()) {

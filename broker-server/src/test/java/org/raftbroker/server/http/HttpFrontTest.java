@@ -29,11 +29,11 @@ class HttpFrontTest {
   private static final HttpLimits LIMITS =
       new HttpLimits(4, Duration.ofSeconds(1), Duration.ofSeconds(30));
 
-  private static final Duration PATIENCE = Duration.ofSeconds(30);
+  private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
   private final BrokerMetrics metrics = new BrokerMetrics();
   private final HttpClient client =
-      HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).connectTimeout(PATIENCE).build();
+      HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).connectTimeout(TIMEOUT).build();
 
   private volatile Readiness readiness = new Readiness(true, List.of());
   private Address address;
@@ -147,7 +147,7 @@ class HttpFrontTest {
       HttpResponse<String> response =
           client.send(
               HttpRequest.newBuilder(URI.create("http://" + other + "/readyz"))
-                  .timeout(PATIENCE)
+                  .timeout(TIMEOUT)
                   .build(),
               HttpResponse.BodyHandlers.ofString());
 
@@ -257,7 +257,7 @@ class HttpFrontTest {
       for (String path : List.of("/healthz", "/nothing", "/metrics")) {
         send(socket, "GET " + path + " HTTP/1.1\r\nHost: x\r\n\r\n");
         assertThat(socket.getInputStream().readNBytes(9)).asString().isEqualTo("HTTP/1.1 ");
-        await().atMost(PATIENCE).until(() -> socket.getInputStream().available() > 0);
+        await().atMost(TIMEOUT).until(() -> socket.getInputStream().available() > 0);
         socket.getInputStream().skipNBytes(socket.getInputStream().available());
       }
     }
@@ -328,12 +328,12 @@ class HttpFrontTest {
   }
 
   private HttpRequest.Builder request(String path) {
-    return HttpRequest.newBuilder(URI.create("http://" + address + path)).timeout(PATIENCE);
+    return HttpRequest.newBuilder(URI.create("http://" + address + path)).timeout(TIMEOUT);
   }
 
   private Socket connect() throws IOException {
     Socket socket = new Socket(address.host(), address.port());
-    socket.setSoTimeout((int) PATIENCE.toMillis());
+    socket.setSoTimeout((int) TIMEOUT.toMillis());
     return socket;
   }
 

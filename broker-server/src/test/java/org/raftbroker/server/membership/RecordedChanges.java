@@ -28,7 +28,10 @@ public final class RecordedChanges implements Consumer<MemberChange> {
     return lines;
   }
 
-  /** Waits for the expected number of changes, because listeners are notified after a short delay, and then compares them. */
+  /**
+   * Waits for the expected number of changes, because listeners are notified after a short delay,
+   * and then compares them.
+   */
   public void expect(String... wanted) {
     Awaitility.await("as many changes are reported")
         .atMost(Duration.ofSeconds(10))

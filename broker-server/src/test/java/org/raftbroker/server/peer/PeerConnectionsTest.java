@@ -113,7 +113,10 @@ final class PeerConnectionsTest {
         .until(() -> get(here.peers.forward("n2", 0, List.of(submission("a")))).size() == 1);
   }
 
-  /** Regression test: a node that had been called before it started was reported as not confirming a new key. */
+  /**
+   * Regression test: a node that had been called before it started was reported as not confirming a
+   * new key.
+   */
   @Test
   void earlierConnectionFailureDoesNotFailAMapRequest() throws Exception {
     assertThatThrownBy(() -> get(here.peers.awaitMap("n2", 0))).hasMessageContaining("UNAVAILABLE");
@@ -165,7 +168,8 @@ final class PeerConnectionsTest {
         impatient.peers.forward("n1", 0, List.of(submission("a")));
 
     assertThatThrownBy(() -> get(call)).hasMessageContaining("no answer within");
-    // The next call uses a new stream. Its response may be too late, too, so only its arrival counts.
+    // The next call uses a new stream. Its response may be too late, too, so only its arrival
+    // counts.
     var unused = impatient.peers.forward("n1", 0, List.of(submission("b"), submission("c")));
     Awaitility.await().until(() -> heldMessages() >= 2);
   }

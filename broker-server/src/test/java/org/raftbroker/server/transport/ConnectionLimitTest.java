@@ -10,7 +10,9 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
-/** Regression tests: a port rejected every new connection while one client kept all its slots busy. */
+/**
+ * Regression tests: a port rejected every new connection while one client kept all its slots busy.
+ */
 final class ConnectionLimitTest {
   private static final int MAX = 32;
 

@@ -5,7 +5,10 @@ import java.util.List;
 import org.raftbroker.proto.backup.Manifest;
 import org.raftbroker.proto.backup.StoredFile;
 
-/**  A checkpoint of each shard, and the log after the checkpoints. It restores the cluster to any point in time from {@code time} to {@link #until}.
+/**
+ * A checkpoint of each shard, and the log after the checkpoints. It restores the cluster to any
+ * point in time from {@code time} to {@link #until}.
+ *
  * @param time when the last checkpoint was taken; identifies the backup
  * @param log the segments that exist, oldest first
  */
@@ -14,20 +17,21 @@ public record Backup(Instant time, Manifest manifest, List<Segment> log) {
     log = List.copyOf(log);
   }
 
-  /**  A log segment.
- * @param number 0, 1, 2, … within a backup
- * @param until the time up to which this and the earlier segments contain all acknowledged changes
- */
+  /**
+   * A log segment.
+   *
+   * @param number 0, 1, 2, … within a backup
+   * @param until the time up to which this and the earlier segments contain all acknowledged
+   *     changes
+   */
   public record Segment(long number, Instant until) {}
 
-  /**  Returns the cluster's initial shard count.
- */
+  /** Returns the cluster's initial shard count. */
   public int firstShards() {
     return manifest.getFirstShards() == 0 ? manifest.getShardsCount() : manifest.getFirstShards();
   }
 
-  /**  Returns the latest point in time to which this backup can restore.
- */
+  /** Returns the latest point in time to which this backup can restore. */
   public Instant until() {
     return until(time, log);
   }
@@ -48,9 +52,11 @@ public record Backup(Instant time, Manifest manifest, List<Segment> log) {
     return files(manifest).stream().mapToLong(StoredFile::getBytes).sum();
   }
 
-  /**  Returns the segments that a restore to a point in time must apply.
- * @throws BackupException.Damaged if one of them is missing
- */
+  /**
+   * Returns the segments that a restore to a point in time must apply.
+   *
+   * @throws BackupException.Damaged if one of them is missing
+   */
   public List<Segment> logUntil(Instant moment) throws BackupException {
     int whole = 0;
     while (whole < log.size() && log.get(whole).number == whole) {

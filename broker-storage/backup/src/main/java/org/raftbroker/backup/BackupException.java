@@ -2,7 +2,9 @@ package org.raftbroker.backup;
 
 import java.io.IOException;
 
-/**  Indicates that a backup cannot be written or used. The message is for the operator, and says what to do.
+/**
+ * Indicates that a backup cannot be written or used. The message is for the operator, and says what
+ * to do.
  */
 public class BackupException extends IOException {
   private static final long serialVersionUID = 1L;
@@ -15,16 +17,16 @@ public class BackupException extends IOException {
     super(message, cause);
   }
 
-  /**  Returns an operator-facing message. The JDK's file exception messages contain only the path.
- */
+  /**
+   * Returns an operator-facing message. The JDK's file exception messages contain only the path.
+   */
   public static String text(IOException failure) {
     return failure instanceof BackupException
         ? String.valueOf(failure.getMessage())
         : failure.toString();
   }
 
-  /**  Indicates that an object is missing or corrupt. Retrying does not help.
- */
+  /** Indicates that an object is missing or corrupt. Retrying does not help. */
   public static final class Damaged extends BackupException {
     private static final long serialVersionUID = 1L;
 

@@ -17,17 +17,17 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/**  Stores objects as files under a directory, which may also contain unrelated files. Created files are accessible only to their owner.
+/**
+ * Stores objects as files under a directory, which may also contain unrelated files. Created files
+ * are accessible only to their owner.
  */
 record DirectoryStore(Path root) implements ObjectStore {
-  /**  The directory for files that are being written.
- */
+  /** The directory for files that are being written. */
   private static final String DRAFTS = "tmp";
 
   private static final String DRAFT_PREFIX = "raftbroker-draft-";
 
-  /**  An older temporary file was left by a process that was killed.
- */
+  /** An older temporary file was left by a process that was killed. */
   private static final Duration DRAFT_AGE = Duration.ofHours(1);
 
   @Override
@@ -56,8 +56,7 @@ record DirectoryStore(Path root) implements ObjectStore {
     }
   }
 
-  /**  Creates a directory durably.
- */
+  /** Creates a directory durably. */
   private static Path created(Path directory) throws IOException {
     if (!Files.isDirectory(directory)) {
       Path parent = created(parent(directory));

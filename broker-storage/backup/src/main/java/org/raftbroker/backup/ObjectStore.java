@@ -6,15 +6,12 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
-/**  A store of immutable objects with slash-separated names. Thread-safe; blocks.
- */
+/** A store of immutable objects with slash-separated names. Thread-safe; blocks. */
 interface ObjectStore extends AutoCloseable {
-  /**  Stores an object durably and atomically.
- */
+  /** Stores an object durably and atomically. */
   void put(String name, byte[] content) throws IOException;
 
-  /**  Returns an object, or null if it does not exist.
- */
+  /** Returns an object, or null if it does not exist. */
   byte @Nullable [] get(String name) throws IOException;
 
   /**
@@ -23,8 +20,7 @@ interface ObjectStore extends AutoCloseable {
    */
   SortedMap<String, Long> sizes(String folder) throws IOException;
 
-  /**  Returns the names listed by {@link #sizes}.
- */
+  /** Returns the names listed by {@link #sizes}. */
   default SortedSet<String> list(String folder) throws IOException {
     return new TreeSet<>(sizes(folder).keySet());
   }

@@ -32,8 +32,8 @@ import org.raftbroker.proto.backup.StoredFile;
 
 /**
  * The backups of one cluster. Objects are immutable, and a backup exists once its manifest does, so
- * an interrupted backup does not affect other backups. Each object ends with the SHA-256 of its name and content.
- * Thread-safe; every method blocks.
+ * an interrupted backup does not affect other backups. Each object ends with the SHA-256 of its
+ * name and content. Thread-safe; every method blocks.
  *
  * <pre>
  * backups/TIME            the manifest of a backup
@@ -59,8 +59,7 @@ public final class Repository implements AutoCloseable {
 
   private static final String RECOVERIES = "recoveries/";
 
-  /**  Sorts chronologically, and has no colon, which some file systems reject.
- */
+  /** Sorts chronologically, and has no colon, which some file systems reject. */
   private static final DateTimeFormatter TIME =
       DateTimeFormatter.ofPattern("uuuuMMdd'T'HHmmss.SSSX").withZone(ZoneOffset.UTC);
 
@@ -73,8 +72,7 @@ public final class Repository implements AutoCloseable {
   private final String location;
   private final ReaderLeases leases;
 
-  /**  A byte range of a file that is stored as one object.
- */
+  /** A byte range of a file that is stored as one object. */
   public record Part(String name, long offset, int bytes) {
     public static List<Part> of(StoredFile file) {
       List<Part> parts = new ArrayList<>();
@@ -109,8 +107,7 @@ public final class Repository implements AutoCloseable {
     return timesIn(BACKUPS);
   }
 
-  /**  Like {@link #times}, but fails if there are none.
- */
+  /** Like {@link #times}, but fails if there are none. */
   public NavigableSet<Instant> requireTimes() throws IOException {
     NavigableSet<Instant> times = times();
     if (times.isEmpty()) {
@@ -140,8 +137,10 @@ public final class Repository implements AutoCloseable {
     return new Backup(time, manifest, log(time));
   }
 
-  /**  A tag becomes a path, so a hostile node or manifest could otherwise escape the target directory.
- */
+  /**
+   * A tag becomes a path, so a hostile node or manifest could otherwise escape the target
+   * directory.
+   */
   private static void requireHexadecimalTags(Manifest manifest) throws BackupException {
     for (StoredFile file : Backup.files(manifest)) {
       if (!file.getTag().matches("[0-9a-f]{1,64}")) {
@@ -163,10 +162,14 @@ public final class Repository implements AutoCloseable {
     return log;
   }
 
-  /**  Returns the restore point for a point in time.
- * @param moment null for the latest restorable time. That is not necessarily in the newest backup, because an older backup may still be tailing the log
- * @throws BackupException if no backup covers the time; the message lists the nearest restorable times
- */
+  /**
+   * Returns the restore point for a point in time.
+   *
+   * @param moment null for the latest restorable time. That is not necessarily in the newest
+   *     backup, because an older backup may still be tailing the log
+   * @throws BackupException if no backup covers the time; the message lists the nearest restorable
+   *     times
+   */
   public RestorePoint point(@Nullable Instant moment) throws IOException {
     NavigableSet<Instant> times = requireTimes();
     RestorePoint furthest = null;
@@ -191,14 +194,12 @@ public final class Repository implements AutoCloseable {
         "no backup in %s has %s; the nearest is %s".formatted(location, moment, nearest));
   }
 
-  /**  Records a recovery, so that another recovery from the same backup does not reuse its IDs.
- */
+  /** Records a recovery, so that another recovery from the same backup does not reuse its IDs. */
   public void recordRecovery(Instant time, long skippedIds) throws IOException {
     put(RECOVERIES + TIME.format(time) + "-" + skippedIds, ByteString.EMPTY);
   }
 
-  /**  Returns the highest total of skipped IDs among the recoveries since a time, or 0 if none.
- */
+  /** Returns the highest total of skipped IDs among the recoveries since a time, or 0 if none. */
   public long skippedIdsSince(Instant time) throws IOException {
     return store.list(RECOVERIES).stream()
         .filter(
@@ -209,8 +210,7 @@ public final class Repository implements AutoCloseable {
         .orElse(0);
   }
 
-  /**  Begins a backup, and returns the names of the parts that need not be uploaded again.
- */
+  /** Begins a backup, and returns the names of the parts that need not be uploaded again. */
   public Set<String> begin(Instant time, Manifest manifest) throws IOException {
     requireHexadecimalTags(manifest);
     requireNotSuperseded(manifest.getClusterId());
@@ -263,14 +263,12 @@ public final class Repository implements AutoCloseable {
         .collect(Collectors.toCollection(TreeSet::new));
   }
 
-  /**  Marks a part as corrupt, so that later backups do not reuse it.
- */
+  /** Marks a part as corrupt, so that later backups do not reuse it. */
   void markDamaged(Part part) throws IOException {
     put(DAMAGED + part.name, ByteString.EMPTY);
   }
 
-  /**  Removes the corruption markers of parts that were written again or pruned.
- */
+  /** Removes the corruption markers of parts that were written again or pruned. */
   private void clearDamageMarks() throws IOException {
     for (String part : store.list(DAMAGED)) {
       if (intact(DAMAGED + part) != null
@@ -300,8 +298,9 @@ public final class Repository implements AutoCloseable {
     return leases;
   }
 
-  /**  Makes a backup visible, after its parts and the first segments of its log have been uploaded.
- */
+  /**
+   * Makes a backup visible, after its parts and the first segments of its log have been uploaded.
+   */
   public void finish(Instant time, Manifest manifest) throws IOException {
     if (!timesIn(UNFINISHED).contains(time)
         || !completeParts(manifest).equals(partNames(manifest))) {
@@ -313,8 +312,7 @@ public final class Repository implements AutoCloseable {
     store.delete(UNFINISHED + TIME.format(time));
   }
 
-  /**  Abandons an unfinished backup. Its parts stay until {@link #prune}.
- */
+  /** Abandons an unfinished backup. Its parts stay until {@link #prune}. */
   public void abandon(Instant time) throws IOException {
     if (!times().contains(time)) { // the writer may have failed after finishing the backup
       deleteLog(time);
@@ -355,9 +353,13 @@ public final class Repository implements AutoCloseable {
     return prune((latest.isBefore(now) ? latest : now).minus(keep));
   }
 
-  /**  Deletes the backups that cannot restore to {@code earliest} or later, except the newest, and the files that no other backup references. Writes nothing, so it works on a full disk. Deletes nothing while a reader holds a lease.
- * @return the times of the deleted backups
- */
+  /**
+   * Deletes the backups that cannot restore to {@code earliest} or later, except the newest, and
+   * the files that no other backup references. Writes nothing, so it works on a full disk. Deletes
+   * nothing while a reader holds a lease.
+   *
+   * @return the times of the deleted backups
+   */
   public List<Instant> prune(Instant earliest) throws IOException {
     if (leases.isAnyHeld()) {
       return List.of();
@@ -410,8 +412,7 @@ public final class Repository implements AutoCloseable {
     return content == null ? Set.of() : partNames(Manifest.parseFrom(content));
   }
 
-  /**  Returns an object's content, or null if it is missing, or its checksum does not match.
- */
+  /** Returns an object's content, or null if it is missing, or its checksum does not match. */
   private @Nullable ByteString intact(String name) throws IOException {
     try {
       return get(name);

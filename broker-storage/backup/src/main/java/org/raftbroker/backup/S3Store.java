@@ -18,13 +18,17 @@ import software.amazon.awssdk.services.s3.S3Client;
 import software.amazon.awssdk.services.s3.S3ClientBuilder;
 import software.amazon.awssdk.services.s3.model.NoSuchKeyException;
 
-/**  Stores objects in an S3 bucket. Credentials, region and endpoint come from the standard AWS configuration sources, such as the variables AWS_ACCESS_KEY_ID, AWS_REGION and AWS_ENDPOINT_URL.
+/**
+ * Stores objects in an S3 bucket. Credentials, region and endpoint come from the standard AWS
+ * configuration sources, such as the variables AWS_ACCESS_KEY_ID, AWS_REGION and AWS_ENDPOINT_URL.
  */
 final class S3Store implements ObjectStore {
   static final String SCHEME = "s3://";
 
-  /**  The timeout per object, including retries. A write to an unresponsive server would otherwise hang forever.
- */
+  /**
+   * The timeout per object, including retries. A write to an unresponsive server would otherwise
+   * hang forever.
+   */
   private static final Duration CALL_TIMEOUT = Duration.ofMinutes(5);
 
   private final S3Client client;

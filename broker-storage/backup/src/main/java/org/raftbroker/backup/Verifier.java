@@ -11,8 +11,7 @@ import org.raftbroker.backup.Backup.Segment;
 import org.raftbroker.backup.Repository.Part;
 import org.raftbroker.proto.backup.StoredFile;
 
-/**  Reads backups in full, and reports missing or corrupt objects. Not thread-safe; blocks.
- */
+/** Reads backups in full, and reports missing or corrupt objects. Not thread-safe; blocks. */
 public final class Verifier {
   private final Repository repository;
 
@@ -27,9 +26,11 @@ public final class Verifier {
     this.repository = repository;
   }
 
-  /**  Returns a backup's integrity errors, one line per object, or empty if it is intact.
- * @throws IOException if the repository cannot be read
- */
+  /**
+   * Returns a backup's integrity errors, one line per object, or empty if it is intact.
+   *
+   * @throws IOException if the repository cannot be read
+   */
   public List<String> damage(Instant time) throws IOException {
     try {
       Backup backup = repository.backup(time);
@@ -39,8 +40,7 @@ public final class Verifier {
     }
   }
 
-  /**  Returns the integrity errors that prevent a restore to the given point in time.
- */
+  /** Returns the integrity errors that prevent a restore to the given point in time. */
   public List<String> damage(Backup backup, Instant moment) throws IOException {
     List<String> damage = new ArrayList<>();
     for (StoredFile file : Backup.files(backup.manifest())) {
@@ -61,8 +61,7 @@ public final class Verifier {
     return damage;
   }
 
-  /**  Makes the next backup write the corrupt parts again instead of sharing them.
- */
+  /** Makes the next backup write the corrupt parts again instead of sharing them. */
   public void markDamagedParts() throws IOException {
     for (Map.Entry<Part, Optional<String>> part : damageByPart.entrySet()) {
       if (part.getValue().isPresent()) {

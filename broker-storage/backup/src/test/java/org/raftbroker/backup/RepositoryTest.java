@@ -49,8 +49,10 @@ final class RepositoryTest {
         .hasMessageEndingWith("nearest is " + at(30) + " or " + at(40));
   }
 
-  /**  Regression test: a pre-upgrade backup made a restore ignore an earlier backup that was still tailing the log.
- */
+  /**
+   * Regression test: a pre-upgrade backup made a restore ignore an earlier backup that was still
+   * tailing the log.
+   */
   @Test
   void aLaterBackupDoesNotHideTheLogOfAnEarlierOne() throws IOException {
     finished(10, 30, "a");
@@ -83,8 +85,10 @@ final class RepositoryTest {
     assertThat(repository.begin(at(30), manifest("b"))).containsExactly("b.0");
   }
 
-  /**  Regression test: only names were compared, so every later backup shared a corrupt part and reported success.
- */
+  /**
+   * Regression test: only names were compared, so every later backup shared a corrupt part and
+   * reported success.
+   */
   @Test
   void truncatedPartsAndPartsThatFailedVerificationAreWrittenAgain() throws IOException {
     finished(10, 10, "a", "b", "c");
@@ -337,8 +341,7 @@ final class RepositoryTest {
     repository.finish(at(second), unfinished(second, until, tags));
   }
 
-  /**  Writes a backup with one segment per second.
- */
+  /** Writes a backup with one segment per second. */
   private Manifest unfinished(int second, int until, String... tags) throws IOException {
     Manifest manifest = manifest(tags);
     var unused = repository.begin(at(second), manifest);

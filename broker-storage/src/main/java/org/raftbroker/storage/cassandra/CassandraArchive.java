@@ -20,9 +20,24 @@ import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.StorageCheck;
 import org.raftbroker.time.Scheduler;
 
-/**  The archive in Apache Cassandra, 4.0 or newer. 
- * <p>Tables, in the keyspace of {@link CassandraConfig}; {@link Schema} creates them: <ul> <li>{@code messages}: one row per message, and one partition per 1,024 IDs of a subject, of at most 64 MiB; {@link Buckets} has the arithmetic <li>{@code large_frames}: frames of more than 64 KiB, in parts of at most 1 MiB; a partition is one message. The row in {@code messages} says how many parts there are <li>{@code buckets} and {@code epochs}: which partitions of {@code messages} have rows <li>{@code owner}: the archive ID of the cluster <li>{@code checkpoints}: the log index up to which each shard was written </ul> 
- * <p>Rows of messages that expire have a TTL; {@link Lifetime} computes it. The time in a message's frame and the reader's clock decide whether it has expired, as everywhere. So an expired message may still be returned for a moment.
+/**
+ * The archive in Apache Cassandra, 4.0 or newer.
+ *
+ * <p>Tables, in the keyspace of {@link CassandraConfig}; {@link Schema} creates them:
+ *
+ * <ul>
+ *   <li>{@code messages}: one row per message, and one partition per 1,024 IDs of a subject, of at
+ *       most 64 MiB; {@link Buckets} has the arithmetic
+ *   <li>{@code large_frames}: frames of more than 64 KiB, in parts of at most 1 MiB; a partition is
+ *       one message. The row in {@code messages} says how many parts there are
+ *   <li>{@code buckets} and {@code epochs}: which partitions of {@code messages} have rows
+ *   <li>{@code owner}: the archive ID of the cluster
+ *   <li>{@code checkpoints}: the log index up to which each shard was written
+ * </ul>
+ *
+ * <p>Rows of messages that expire have a TTL; {@link Lifetime} computes it. The time in a message's
+ * frame and the reader's clock decide whether it has expired, as everywhere. So an expired message
+ * may still be returned for a moment.
  */
 public final class CassandraArchive implements Archive {
   private final CassandraConfig config;
@@ -49,9 +64,13 @@ public final class CassandraArchive implements Archive {
     this.removals = new Removals(requests, reads);
   }
 
-  /**  Starts connecting, and returns immediately. Client reads wait for the first attempt. Otherwise, without a connection, all futures fail with the reason; connecting is retried until {@link #close()}.
- * @param owner called before each check of the keyspace, on any thread; must not block
- */
+  /**
+   * Starts connecting, and returns immediately. Client reads wait for the first attempt. Otherwise,
+   * without a connection, all futures fail with the reason; connecting is retried until {@link
+   * #close()}.
+   *
+   * @param owner called before each check of the keyspace, on any thread; must not block
+   */
   public static CassandraArchive connect(
       CassandraConfig config, Supplier<KeyspaceOwner> owner, Scheduler scheduler) {
     CassandraArchive archive = new CassandraArchive(config, owner, scheduler);
@@ -59,8 +78,10 @@ public final class CassandraArchive implements Archive {
     return archive;
   }
 
-  /**  Creates the tables of a feature level. Versions below this level reject the archive afterwards. Blocks; idempotent.
- */
+  /**
+   * Creates the tables of a feature level. Versions below this level reject the archive afterwards.
+   * Blocks; idempotent.
+   */
   public void raiseLevel(int level) {
     connection.raiseLevel(level);
   }
@@ -70,9 +91,12 @@ public final class CassandraArchive implements Archive {
     return change(schema -> schema.createIfAbsent(owner.get().localCopies()));
   }
 
-  /**  Records the keyspace's owner unless it already has an owner, and migrates it to feature level 3.
- * @param isNew whether the cluster has archived nothing yet
- */
+  /**
+   * Records the keyspace's owner unless it already has an owner, and migrates it to feature level
+   * 3.
+   *
+   * @param isNew whether the cluster has archived nothing yet
+   */
   public CompletableFuture<Void> claim(String archiveId, boolean isNew) {
     return change(schema -> schema.claim(archiveId, isNew));
   }
@@ -134,8 +158,9 @@ public final class CassandraArchive implements Archive {
         "cassandra " + name, () -> ArchiveException.join(connection.administer(check)));
   }
 
-  /**  Returns the CQL that creates the keyspace and grants the broker's user the required privileges.
- */
+  /**
+   * Returns the CQL that creates the keyspace and grants the broker's user the required privileges.
+   */
   public String schema() {
     return new SchemaStatements(config).script(owner.get());
   }
@@ -229,8 +254,10 @@ public final class CassandraArchive implements Archive {
     return removals.remove(subject, fromId, toId, isLast, writtenByMillis);
   }
 
-  /**  Closes the archive within a few seconds. In-flight requests may still complete; later requests fail.
- */
+  /**
+   * Closes the archive within a few seconds. In-flight requests may still complete; later requests
+   * fail.
+   */
   @Override
   public void close() {
     connection.close();

@@ -22,15 +22,20 @@ import org.raftbroker.storage.Archive.Receipt;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Determines when a write that Cassandra has acknowledged would survive a power failure. By default, Cassandra fsyncs its commit log only every 10 seconds ({@code commitlog_sync: periodic}), and acknowledges writes before that. Thread-safe and non-blocking.
+/**
+ * Determines when a write that Cassandra has acknowledged would survive a power failure. By
+ * default, Cassandra fsyncs its commit log only every 10 seconds ({@code commitlog_sync:
+ * periodic}), and acknowledges writes before that. Thread-safe and non-blocking.
  */
 final class CommitLog extends NodeStateListenerBase {
   private static final Logger log = LoggerFactory.getLogger(CassandraArchive.class);
 
   private static final long DEFAULT_NANOS = TimeUnit.SECONDS.toNanos(10);
 
-  /**  Two sync periods are enough, because Cassandra delays writes when an fsync is late by half a period.
- */
+  /**
+   * Two sync periods are enough, because Cassandra delays writes when an fsync is late by half a
+   * period.
+   */
   private static final int PERIODS = 2;
 
   private static final String SETTINGS =
@@ -67,8 +72,7 @@ final class CommitLog extends NodeStateListenerBase {
     learn((CqlSession) ready);
   }
 
-  /**  Queries the configuration again, because it may have changed while the node was down.
- */
+  /** Queries the configuration again, because it may have changed while the node was down. */
   @Override
   public void onUp(Node node) {
     CqlSession ready = session;
@@ -77,8 +81,7 @@ final class CommitLog extends NodeStateListenerBase {
     }
   }
 
-  /**  Asks every node for its configuration, and assumes the default if a node does not respond.
- */
+  /** Asks every node for its configuration, and assumes the default if a node does not respond. */
   private void learn(CqlSession session) {
     List<CompletableFuture<Long>> periods = new ArrayList<>();
     for (Node node : session.getMetadata().getNodes().values()) {

@@ -134,8 +134,7 @@ final class Connection implements AutoCloseable {
     return now;
   }
 
-  /**  Delegates to {@link Schema#raise}. Fails with an {@link ArchiveException}.
- */
+  /** Delegates to {@link Schema#raise}. Fails with an {@link ArchiveException}. */
   void raiseLevel(int level) {
     try {
       new Schema(config, connected().session()).raise(level);
@@ -222,8 +221,7 @@ final class Connection implements AutoCloseable {
     return failure;
   }
 
-  /**  Closes the connection. In-flight requests may still complete; later requests fail.
- */
+  /** Closes the connection. In-flight requests may still complete; later requests fail. */
   @Override
   public void close() {
     CqlSession last;

@@ -6,7 +6,10 @@ import java.util.EnumMap;
 import java.util.Map;
 import org.raftbroker.message.FeatureLevel;
 
-/**  The CQL statements for the archive's reads, writes and removals. Values are bound, never part of the text. Each statement is idempotent, because rows have fixed timestamps and content. Each uses one partition, which tells the driver which replica to ask.
+/**
+ * The CQL statements for the archive's reads, writes and removals. Values are bound, never part of
+ * the text. Each statement is idempotent, because rows have fixed timestamps and content. Each uses
+ * one partition, which tells the driver which replica to ask.
  */
 enum Cql {
   // The omitted column stays unset, because a null would create a tombstone.

@@ -19,8 +19,7 @@ import java.util.concurrent.CompletionException;
 import javax.net.ssl.SSLException;
 import org.raftbroker.storage.ArchiveException;
 
-/**  Translates driver exceptions into operator-facing errors.
- */
+/** Translates driver exceptions into operator-facing errors. */
 record DriverFailure(CassandraConfig config) {
   /**
    * Returns the failure of one request. The same problem gives the same message, so that it can be
@@ -29,7 +28,7 @@ record DriverFailure(CassandraConfig config) {
    * @param what the request, such as {@code a read of messages}
    */
   ArchiveException of(String what, Throwable thrown) {
-    Throwable cause = tellingCause(thrown);
+    Throwable cause = mostSpecificCause(thrown);
     for (Throwable inner = cause; inner != null; inner = inner.getCause()) {
       if (inner instanceof ArchiveException known) {
         return known;
@@ -90,9 +89,8 @@ record DriverFailure(CassandraConfig config) {
     return "failed " + what + ": " + cause;
   }
 
-  /**  Returns the most informative cause, because nodes may have failed in different ways.
- */
-  private static Throwable tellingCause(Throwable thrown) {
+  /** Returns the most informative cause, because nodes may have failed in different ways. */
+  private static Throwable mostSpecificCause(Throwable thrown) {
     Throwable cause =
         thrown instanceof CompletionException && thrown.getCause() != null
             ? thrown.getCause()

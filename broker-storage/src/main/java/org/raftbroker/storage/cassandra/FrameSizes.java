@@ -4,7 +4,9 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import org.raftbroker.message.Subject;
 
-/**  The sizes of recently read frames, by subject. They tell the next read how many rows to ask for, because Cassandra limits responses by rows, not by bytes. Thread-safe.
+/**
+ * The sizes of recently read frames, by subject. They tell the next read how many rows to ask for,
+ * because Cassandra limits responses by rows, not by bytes. Thread-safe.
  */
 final class FrameSizes {
   private static final int MAX_SUBJECTS = 10_000;
@@ -12,8 +14,10 @@ final class FrameSizes {
   /** The least recently used subject first. Guarded by itself. */
   private final Map<Subject, Integer> bytesBySubject = new LinkedHashMap<>(128, 0.75f, true);
 
-  /**  Returns how many rows to request. If frame sizes change suddenly, this can overshoot by up to a bucket.
- */
+  /**
+   * Returns how many rows to request. If frame sizes change suddenly, this can overshoot by up to a
+   * bucket.
+   */
   int rows(Subject subject, long wantedBytes) {
     long each;
     synchronized (bytesBySubject) {
@@ -22,8 +26,7 @@ final class FrameSizes {
     return (int) Math.max(1, Math.min(Buckets.BUCKET_IDS, (wantedBytes + each - 1) / each));
   }
 
-  /**  Records the largest frame size in a response. The previous estimate decays by half.
- */
+  /** Records the largest frame size in a response. The previous estimate decays by half. */
   void read(Subject subject, int largestFrameBytes) {
     synchronized (bytesBySubject) {
       int before = bytesBySubject.getOrDefault(subject, 0);

@@ -4,22 +4,21 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import org.raftbroker.message.Subject;
 
-/**  A cache of the index rows known to exist in Cassandra, with their expiry. Known rows need not be written again; forgetting one costs only a write. Thread-safe.
+/**
+ * A cache of the index rows known to exist in Cassandra, with their expiry. Known rows need not be
+ * written again; forgetting one costs only a write. Thread-safe.
  */
 final class IndexRows {
-  /**  About 150 bytes per row; enough for 20,000 concurrently active subjects.
- */
+  /** About 150 bytes per row; enough for 20,000 concurrently active subjects. */
   private static final int MAX_KNOWN = 40_000;
 
   /** The least recently used row first. Guarded by itself. */
   private final Map<Key, Life> knownByKey = new LinkedHashMap<>(1024, 0.75f, true);
 
-  /**  An index row key. The number identifies the bucket or the epoch.
- */
+  /** An index row key. The number identifies the bucket or the epoch. */
   record Key(Subject subject, boolean isEpoch, long number) {}
 
-  /**  The first and the latest expiry written for an index row, since the Unix epoch.
- */
+  /** The first and the latest expiry written for an index row, since the Unix epoch. */
   private record Life(long firstMicros, long untilMicros) {}
 
   /** Forgets all rows, because Cassandra may have lost some of them. */
@@ -36,8 +35,13 @@ final class IndexRows {
     }
   }
 
-  /**  Returns the expiry with which to write a row that is needed until {@code expiryMicros}. If all messages have the same lifetime, each new message needs the row a little longer. So the row gets as much additional time as its bucket has been open. The number of writes then grows logarithmically with that time, and the row outlives the messages by no more than it took to fill the bucket.
- */
+  /**
+   * Returns the expiry with which to write a row that is needed until {@code expiryMicros}. If all
+   * messages have the same lifetime, each new message needs the row a little longer. So the row
+   * gets as much additional time as its bucket has been open. The number of writes then grows
+   * logarithmically with that time, and the row outlives the messages by no more than it took to
+   * fill the bucket.
+   */
   long life(Key key, long expiryMicros) {
     synchronized (knownByKey) {
       Life life = knownByKey.get(key);

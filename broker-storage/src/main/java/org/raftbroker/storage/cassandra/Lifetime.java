@@ -4,16 +4,17 @@ import java.time.Instant;
 
 /** Computes how long Cassandra must keep a row. */
 final class Lifetime {
-  /**  Cassandra interprets this TTL as no expiration.
- */
+  /** Cassandra interprets this TTL as no expiration. */
   static final int NO_TTL = 0;
 
-  /**  Cassandra's maximum TTL: 20 years.
- */
+  /** Cassandra's maximum TTL: 20 years. */
   private static final long MAX_TTL_SECONDS = 630_720_000;
 
-  /**  Cassandra rejects rows that expire later than this, because it counts seconds in 32 bits: always before 5.0, and in 5.0 unless its {@code storage_compatibility_mode} was changed. One day earlier than its limit, in case its clock is wrong.
- */
+  /**
+   * Cassandra rejects rows that expire later than this, because it counts seconds in 32 bits:
+   * always before 5.0, and in 5.0 unless its {@code storage_compatibility_mode} was changed. One
+   * day earlier than its limit, in case its clock is wrong.
+   */
   private static final long LAST_END_MILLIS = Instant.parse("2038-01-18T03:14:06Z").toEpochMilli();
 
   /** Later than any message expires; the write timestamp of an index row that never expires. */
@@ -21,10 +22,16 @@ final class Lifetime {
 
   private Lifetime() {}
 
-  /**  Returns the seconds until {@code expiresAtMillis}, so that the row exists until then: rounded up, plus one, because Cassandra rounds the time of the write down. 
- * <p>Returns {@link #NO_TTL} for a row that never expires, or that lives longer than Cassandra supports. A shorter TTL would lose a message too early; without one, the row only takes space, because readers check the time in the frame.
- * @param expiresAtMillis 0 for no expiration
- */
+  /**
+   * Returns the seconds until {@code expiresAtMillis}, so that the row exists until then: rounded
+   * up, plus one, because Cassandra rounds the time of the write down.
+   *
+   * <p>Returns {@link #NO_TTL} for a row that never expires, or that lives longer than Cassandra
+   * supports. A shorter TTL would lose a message too early; without one, the row only takes space,
+   * because readers check the time in the frame.
+   *
+   * @param expiresAtMillis 0 for no expiration
+   */
   static int ttlSeconds(long expiresAtMillis, long nowMillis) {
     if (expiresAtMillis == 0 || expiresAtMillis > LAST_END_MILLIS) {
       return NO_TTL;
@@ -34,8 +41,7 @@ final class Lifetime {
     return seconds > MAX_TTL_SECONDS ? NO_TTL : (int) seconds;
   }
 
-  /**  Returns a comparable expiry, using {@link #NEVER_MICROS} for no expiration.
- */
+  /** Returns a comparable expiry, using {@link #NEVER_MICROS} for no expiration. */
   static long expiryMicros(long expiresAtMillis) {
     return expiresAtMillis == 0 || expiresAtMillis > NEVER_MICROS / 1000
         ? NEVER_MICROS

@@ -6,11 +6,12 @@ import org.raftbroker.storage.ArchiveException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Logs the start and end of a Cassandra outage instead of every failed request. Thread-safe.
- */
+/** Logs the start and end of a Cassandra outage instead of every failed request. Thread-safe. */
 final class Outage {
-  /**  A success ends an outage only this long after the last failure, because some requests succeed even during an outage.
- */
+  /**
+   * A success ends an outage only this long after the last failure, because some requests succeed
+   * even during an outage.
+   */
   private static final Duration QUIET = Duration.ofSeconds(5);
 
   private static final Logger log = LoggerFactory.getLogger(CassandraArchive.class);
@@ -43,8 +44,10 @@ final class Outage {
     }
   }
 
-  /**  Ends the outage immediately after a new connection is established, because no request could have succeeded before.
- */
+  /**
+   * Ends the outage immediately after a new connection is established, because no request could
+   * have succeeded before.
+   */
   void over() {
     end(Duration.ZERO);
   }

@@ -15,11 +15,9 @@ import org.raftbroker.storage.Archive;
 import org.raftbroker.storage.DamagedMessageException;
 import org.raftbroker.storage.MessageRange;
 
-/**  Reads messages by ID, by range, and by the time at which they were published.
- */
+/** Reads messages by ID, by range, and by the time at which they were published. */
 record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
-  /**  Maximum number of buckets that one query of the index returns.
- */
+  /** Maximum number of buckets that one query of the index returns. */
   private static final int INDEX_ROWS = 64;
 
   private static final String READ = "a read of messages";
@@ -45,8 +43,7 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
     return new Run(subject, fromId, toId, maxBytes, true).next();
   }
 
-  /**  Uses binary search, because the publish time never decreases with the ID.
- */
+  /** Uses binary search, because the publish time never decreases with the ID. */
   CompletableFuture<Long> firstIdAtOrAfter(
       Subject subject, long fromId, long toId, long timeMillis) {
     if (fromId > toId) {
@@ -63,8 +60,11 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
             });
   }
 
-  /**  Returns buckets from {@code from} to {@code to} that may have rows, lowest first: those of the first epoch that has any, at most {@code limit}, or empty if there is none. The rows of a bucket may all have expired a little before its index row does.
- */
+  /**
+   * Returns buckets from {@code from} to {@code to} that may have rows, lowest first: those of the
+   * first epoch that has any, at most {@code limit}, or empty if there is none. The rows of a
+   * bucket may all have expired a little before its index row does.
+   */
   CompletableFuture<List<Long>> nextBuckets(Subject subject, long from, long to, int limit) {
     if (from > to) {
       return CompletableFuture.completedFuture(List.of());
@@ -102,8 +102,7 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
             });
   }
 
-  /**  Decodes the message in a row with the columns {@code id}, {@code frame} and {@code parts}.
- */
+  /** Decodes the message in a row with the columns {@code id}, {@code frame} and {@code parts}. */
   private CompletableFuture<StoredMessage> message(Subject subject, Row row) {
     long id = row.getLong(0);
     ByteBuffer inline = row.getByteBuffer(1);
@@ -165,8 +164,11 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
     return bytes;
   }
 
-  /**  The state of one range read. It proceeds from bucket to bucket, and queries the index only after an empty bucket, because in a replay each bucket has rows. Only one request at a time is in progress, so no two threads use this object at once.
- */
+  /**
+   * The state of one range read. It proceeds from bucket to bucket, and queries the index only
+   * after an empty bucket, because in a replay each bucket has rows. Only one request at a time is
+   * in progress, so no two threads use this object at once.
+   */
   private final class Run {
     private final Subject subject;
     private final long toId;
@@ -221,8 +223,10 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
               });
     }
 
-    /**  Records the sizes of inline frames. Large frames are stored separately and do not affect the response size.
- */
+    /**
+     * Records the sizes of inline frames. Large frames are stored separately and do not affect the
+     * response size.
+     */
     private void learnSizes(List<Row> page) {
       int largest = 0;
       for (Row row : page) {

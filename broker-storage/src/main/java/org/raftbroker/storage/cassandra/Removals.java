@@ -7,12 +7,17 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.raftbroker.message.Subject;
 
-/**  Removes messages permanently, with one tombstone per partition. Reads begin after the removed IDs, so they never scan the tombstone. The parts of large frames are removed first, and the index row last, because the others could not be found without it. A removal can therefore be interrupted and retried at any point. 
- * <p>Index rows can be lost, so a removal visits consecutive buckets, and uses the index only to cross long gaps.
+/**
+ * Removes messages permanently, with one tombstone per partition. Reads begin after the removed
+ * IDs, so they never scan the tombstone. The parts of large frames are removed first, and the index
+ * row last, because the others could not be found without it. A removal can therefore be
+ * interrupted and retried at any point.
+ *
+ * <p>Index rows can be lost, so a removal visits consecutive buckets, and uses the index only to
+ * cross long gaps.
  */
 record Removals(Requests requests, Reads reads) {
-  /**  Maximum number of buckets that one call removes, because the archiver has other work, too.
- */
+  /** Maximum number of buckets that one call removes, because the archiver has other work, too. */
   private static final int MAX_BUCKETS = 16;
 
   private static final String REMOVAL = "a removal of messages";

@@ -15,15 +15,16 @@ import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.cassandra.Connection.Connected;
 
-/**  Sends statements with bounded concurrency, and queues the rest. Thread-safe and non-blocking. Futures complete on the driver's thread, or on the caller's thread if the result is immediately available.
+/**
+ * Sends statements with bounded concurrency, and queues the rest. Thread-safe and non-blocking.
+ * Futures complete on the driver's thread, or on the caller's thread if the result is immediately
+ * available.
  */
 final class Requests {
-  /**  Maximum number of in-flight requests. More would only queue up in Cassandra.
- */
+  /** Maximum number of in-flight requests. More would only queue up in Cassandra. */
   private static final int MAX_IN_FLIGHT = 128;
 
-  /**  Maximum number of queued requests. A longer queue means that Cassandra cannot catch up.
- */
+  /** Maximum number of queued requests. A longer queue means that Cassandra cannot catch up. */
   private static final int MAX_WAITING = 65_536;
 
   private final CassandraConfig config;
@@ -44,16 +45,23 @@ final class Requests {
     this.outage = outage;
   }
 
-  /**  Returns whether the keyspace is at feature level 3 or higher, where a subject's first bucket has no index rows.
- */
+  /**
+   * Returns whether the keyspace is at feature level 3 or higher, where a subject's first bucket
+   * has no index rows.
+   */
   boolean omitsFirstBuckets() {
     return connection.version() >= FeatureLevel.ISOLATION;
   }
 
-  /**  Sends one statement.
- * @param what a description of the request for error messages, such as {@code a read of messages}. It must not name a subject, because {@code /readyz} shows failures without authentication
- * @return fails only with {@link ArchiveException}; completes within the request timeout, including the wait in the queue
- */
+  /**
+   * Sends one statement.
+   *
+   * @param what a description of the request for error messages, such as {@code a read of
+   *     messages}. It must not name a subject, because {@code /readyz} shows failures without
+   *     authentication
+   * @return fails only with {@link ArchiveException}; completes within the request timeout,
+   *     including the wait in the queue
+   */
   CompletableFuture<AsyncResultSet> send(String what, Cql statement, Object... values) {
     return send(what, connected -> connected.bind(statement, values));
   }
@@ -82,8 +90,10 @@ final class Requests {
     return request.answer;
   }
 
-  /**  Sends one statement per item, using at most half of the in-flight limit so that other callers are not starved. Stops at the first failure, and ignores the requests that are still in flight.
- */
+  /**
+   * Sends one statement per item, using at most half of the in-flight limit so that other callers
+   * are not starved. Stops at the first failure, and ignores the requests that are still in flight.
+   */
   <T> CompletableFuture<Void> sendAll(
       String what, List<T> items, BiFunction<Connected, T, Statement<?>> statement) {
     if (items.isEmpty()) {
@@ -97,8 +107,11 @@ final class Requests {
     return many.done;
   }
 
-  /**  Sends the waiting requests. Only one thread sends at a time, and others leave their requests to it. Otherwise an immediate result, such as a failure, would send the next request recursively, until the stack overflows.
- */
+  /**
+   * Sends the waiting requests. Only one thread sends at a time, and others leave their requests to
+   * it. Otherwise an immediate result, such as a failure, would send the next request recursively,
+   * until the stack overflows.
+   */
   private void sendWaiting() {
     if (sendCalls.getAndIncrement() != 0) {
       return;
@@ -166,8 +179,9 @@ final class Requests {
       long sinceNanos,
       CompletableFuture<AsyncResultSet> answer) {}
 
-  /**  A set of statements that is sent over several concurrent lanes, sequentially within each lane.
- */
+  /**
+   * A set of statements that is sent over several concurrent lanes, sequentially within each lane.
+   */
   private final class Many<T> {
     private final String what;
     private final List<T> items;

@@ -24,11 +24,14 @@ import org.raftbroker.storage.cassandra.SchemaStatements.Table;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Checks the archive's keyspace and tables, and creates them if they are missing. Several nodes may do so concurrently. The version of the tables is the feature level for which they were created.
+/**
+ * Checks the archive's keyspace and tables, and creates them if they are missing. Several nodes may
+ * do so concurrently. The version of the tables is the feature level for which they were created.
  */
 record Schema(CassandraConfig config, CqlSession session) {
-  /**  A long timeout, because a schema change involves all Cassandra nodes, however busy they are.
- */
+  /**
+   * A long timeout, because a schema change involves all Cassandra nodes, however busy they are.
+   */
   private static final Duration CHANGE_LIMIT = Duration.ofSeconds(30);
 
   private static final Logger log = LoggerFactory.getLogger(CassandraArchive.class);
@@ -68,9 +71,13 @@ record Schema(CassandraConfig config, CqlSession session) {
     }
   }
 
-  /**  Checks a keyspace that this session recently verified as ours, and rewrites its owner and version if they are lost. A change of Cassandra's topology or replication can lose any row. Blocks.
- * @return the version of the tables
- */
+  /**
+   * Checks a keyspace that this session recently verified as ours, and rewrites its owner and
+   * version if they are lost. A change of Cassandra's topology or replication can lose any row.
+   * Blocks.
+   *
+   * @return the version of the tables
+   */
   int renewClaim(String archiveId, int knownVersion) {
     int version = requireTables();
     if (!archiveId.equals(owner())) {
@@ -94,9 +101,11 @@ record Schema(CassandraConfig config, CqlSession session) {
     return row == null ? null : row.getString(0);
   }
 
-  /**  Records the owner, and migrates the tables to feature level 3. Blocks; idempotent.
- * @param isNew whether the cluster has archived nothing yet, so that any message is foreign
- */
+  /**
+   * Records the owner, and migrates the tables to feature level 3. Blocks; idempotent.
+   *
+   * @param isNew whether the cluster has archived nothing yet, so that any message is foreign
+   */
   void claim(String archiveId, boolean isNew) {
     var unused = requireTables();
     requireOwner(archiveId, true);
@@ -116,8 +125,10 @@ record Schema(CassandraConfig config, CqlSession session) {
     }
   }
 
-  /**  Returns why the keyspace has too few replicas to replace the local copies, or null if it has enough. Blocks.
- */
+  /**
+   * Returns why the keyspace has too few replicas to replace the local copies, or null if it has
+   * enough. Blocks.
+   */
   @Nullable String replicationShortfall(int localCopies) {
     int copies = copies();
     int required = config.requiredCopies(localCopies);
@@ -128,8 +139,7 @@ record Schema(CassandraConfig config, CqlSession session) {
             config.keyspace(), config.where(), copies, required);
   }
 
-  /**  Returns the replication factor in the local datacenter. Blocks.
- */
+  /** Returns the replication factor in the local datacenter. Blocks. */
   int copies() {
     String cql = "SELECT replication FROM system_schema.keyspaces WHERE keyspace_name = ?";
     Row row = session.execute(cql, config.keyspace()).one();
@@ -151,8 +161,10 @@ record Schema(CassandraConfig config, CqlSession session) {
             .count();
   }
 
-  /**  Checks that the user may read and write the tables, using requests that affect no message: no subject contains a space.
- */
+  /**
+   * Checks that the user may read and write the tables, using requests that affect no message: no
+   * subject contains a space.
+   */
   void requirePrivileges() {
     Map<String, String> keys =
         new TreeMap<>(
@@ -282,8 +294,7 @@ record Schema(CassandraConfig config, CqlSession session) {
         .collect(Collectors.toSet());
   }
 
-  /**  Returns the tables' version, or 0 if no broker has finished creating them.
- */
+  /** Returns the tables' version, or 0 if no broker has finished creating them. */
   private int version() {
     String cql = "SELECT version FROM " + in(VERSION_TABLE) + " WHERE name = ?";
     Row row = session.execute(cql, ROW_NAME).one();

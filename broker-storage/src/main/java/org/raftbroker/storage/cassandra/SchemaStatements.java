@@ -26,8 +26,7 @@ record SchemaStatements(CassandraConfig config) {
   /** A table with its columns and options, and the first feature level that has it. */
   record Table(int level, String name, String definition) {}
 
-  /**  The version table is created first, and its row is written last.
- */
+  /** The version table is created first, and its row is written last. */
   static final List<Table> TABLES =
       List.of(
           new Table(1, VERSION_TABLE, "(name text PRIMARY KEY, version int) WITH"),
@@ -62,16 +61,20 @@ record SchemaStatements(CassandraConfig config) {
         config.keyspace(), literal(config.localDatacenter()), replicationFactor);
   }
 
-  /**  Returns the statement that creates a table with an ID derived from its name. Without an explicit ID, two Cassandra nodes that create the table concurrently would choose different IDs, and the rows under one of them would be lost.
- */
+  /**
+   * Returns the statement that creates a table with an ID derived from its name. Without an
+   * explicit ID, two Cassandra nodes that create the table concurrently would choose different IDs,
+   * and the rows under one of them would be lost.
+   */
   String createTable(Table table) {
     String name = in(table.name);
     UUID id = UUID.nameUUIDFromBytes(name.getBytes(StandardCharsets.UTF_8));
     return "CREATE TABLE IF NOT EXISTS " + name + " " + table.definition + " id = '" + id + "'";
   }
 
-  /**  Uses the level as the write timestamp, so that a late write of a lower version has no effect.
- */
+  /**
+   * Uses the level as the write timestamp, so that a late write of a lower version has no effect.
+   */
   String insertVersion(int level) {
     return String.format(
         "INSERT INTO %s (name, version) VALUES ('%s', %s) USING TIMESTAMP %3$s",

@@ -26,20 +26,17 @@ import org.raftbroker.tls.Pem;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Opens driver sessions. Passwords and certificates are reloaded for each connection.
- */
+/** Opens driver sessions. Passwords and certificates are reloaded for each connection. */
 record SessionFactory(CassandraConfig config, CommitLog commitLog) {
   /** The driver replaces broken connections after 1, 2, 4, and then every 5 seconds. */
   private static final Duration MAX_RECONNECT = Duration.ofSeconds(5);
 
-  /**  An unresponsive node is detected after this long plus a request timeout.
- */
+  /** An unresponsive node is detected after this long plus a request timeout. */
   private static final Duration HEARTBEAT = Duration.ofSeconds(5);
 
   private static final Logger log = LoggerFactory.getLogger(CassandraArchive.class);
 
-  /**  Opens a session; blocks, and fails if no contact point responds.
- */
+  /** Opens a session; blocks, and fails if no contact point responds. */
   CqlSession open() {
     CqlSessionBuilder builder =
         CqlSession.builder()
@@ -60,8 +57,7 @@ record SessionFactory(CassandraConfig config, CommitLog commitLog) {
     return builder.build();
   }
 
-  /**  Resolves the addresses on every attempt, because containerized nodes change addresses.
- */
+  /** Resolves the addresses on every attempt, because containerized nodes change addresses. */
   private List<InetSocketAddress> resolved() {
     List<InetSocketAddress> addresses = new ArrayList<>();
     for (Address point : config.contactPoints()) {

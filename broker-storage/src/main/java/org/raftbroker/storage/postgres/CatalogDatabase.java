@@ -16,14 +16,21 @@ import org.raftbroker.storage.Password;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  The connections to the catalog. The first call connects and creates the tables; if that fails, a later call tries again. Thread-safe. 
- * <p>No call blocks for much longer than the connection timeout and the query timeout together, whatever the server does: both are enforced at the socket.
+/**
+ * The connections to the catalog. The first call connects and creates the tables; if that fails, a
+ * later call tries again. Thread-safe.
+ *
+ * <p>No call blocks for much longer than the connection timeout and the query timeout together,
+ * whatever the server does: both are enforced at the socket.
  */
 final class CatalogDatabase implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(CatalogDatabase.class);
 
-  /**  Maximum number of connections per node. The archiver of a shard needs one for a short transaction every second, so four serve many shards. PostgreSQL allows 100 by default, for all nodes together.
- */
+  /**
+   * Maximum number of connections per node. The archiver of a shard needs one for a short
+   * transaction every second, so four serve many shards. PostgreSQL allows 100 by default, for all
+   * nodes together.
+   */
   static final int MAX_CONNECTIONS = 4;
 
   // SQLSTATEs
@@ -49,15 +56,16 @@ final class CatalogDatabase implements AutoCloseable {
     this.failures = new Failures(config);
   }
 
-  /**  The work to perform in a transaction.
- */
+  /** The work to perform in a transaction. */
   interface Work<T> {
     T in(Connection connection) throws SQLException;
   }
 
-  /**  Runs {@code work} in its own transaction: READ COMMITTED, committed unless {@code work} throws.
- * @throws ArchiveException if the database cannot be used, or if {@code work} throws it
- */
+  /**
+   * Runs {@code work} in its own transaction: READ COMMITTED, committed unless {@code work} throws.
+   *
+   * @throws ArchiveException if the database cannot be used, or if {@code work} throws it
+   */
   <T> T call(Work<T> work) {
     HikariDataSource pool = pool();
     try {
@@ -212,8 +220,7 @@ final class CatalogDatabase implements AutoCloseable {
     }
   }
 
-  /**  Rounds up, because the driver counts whole seconds, and 0 would mean forever.
- */
+  /** Rounds up, because the driver counts whole seconds, and 0 would mean forever. */
   private static int seconds(long millis) {
     return Math.toIntExact((millis + 999) / 1000);
   }

@@ -32,14 +32,19 @@ record CatalogSchema(PostgresConfig config, String clusterName, int shards) {
 
   private static final String INSUFFICIENT_PRIVILEGE = "42501"; // a SQLSTATE
 
-  /**  The number of attempts to acquire Flyway's lock, one second apart, while another node migrates.
- */
+  /**
+   * The number of attempts to acquire Flyway's lock, one second apart, while another node migrates.
+   */
   private static final int LOCK_RETRIES = 30;
 
-  /**  Prepares the schema for the first feature level, unless it has a higher one. Safe when several nodes run it concurrently: Flyway holds a lock in the database, and one row decides which cluster owns the catalog.
- * @throws org.flywaydb.core.api.FlywayException if a migration fails
- * @throws ArchiveException if the schema is newer, or belongs to another cluster
- */
+  /**
+   * Prepares the schema for the first feature level, unless it has a higher one. Safe when several
+   * nodes run it concurrently: Flyway holds a lock in the database, and one row decides which
+   * cluster owns the catalog.
+   *
+   * @throws org.flywaydb.core.api.FlywayException if a migration fails
+   * @throws ArchiveException if the schema is newer, or belongs to another cluster
+   */
   void prepare(DataSource database) throws SQLException {
     try (Connection connection = database.getConnection()) {
       connection.setAutoCommit(true);
@@ -77,8 +82,9 @@ record CatalogSchema(PostgresConfig config, String clusterName, int shards) {
     }
   }
 
-  /**  Checks that the schema exists or may be created; Flyway would take nine seconds to report this.
- */
+  /**
+   * Checks that the schema exists or may be created; Flyway would take nine seconds to report this.
+   */
   private void requireSchemaOrRight(Connection connection) throws SQLException {
     boolean isUsable =
         Sql.query(
@@ -121,8 +127,9 @@ record CatalogSchema(PostgresConfig config, String clusterName, int shards) {
     }
   }
 
-  /**  Returns the user's privileges, or throws an {@link ArchiveException} if they are insufficient.
- */
+  /**
+   * Returns the user's privileges, or throws an {@link ArchiveException} if they are insufficient.
+   */
   String requirePrivileges(Connection connection) throws SQLException {
     String sql =
         """

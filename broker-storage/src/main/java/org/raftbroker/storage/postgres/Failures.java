@@ -4,8 +4,7 @@ import java.sql.SQLException;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.storage.ArchiveException;
 
-/**  Translates driver failures into actionable, operator-facing errors.
- */
+/** Translates driver failures into actionable, operator-facing errors. */
 record Failures(PostgresConfig config) {
   ArchiveException of(Throwable failure) {
     SQLException reason = reason(failure);
@@ -16,8 +15,9 @@ record Failures(PostgresConfig config) {
     return new ArchiveException("PostgreSQL at " + config.url() + " " + message, failure);
   }
 
-  /**  Returns the deepest exception with an SQLSTATE: the pool and Flyway wrappers are less specific.
- */
+  /**
+   * Returns the deepest exception with an SQLSTATE: the pool and Flyway wrappers are less specific.
+   */
   private static @Nullable SQLException reason(Throwable failure) {
     SQLException reason = null;
     for (Throwable cause = failure; cause != null; cause = cause.getCause()) {

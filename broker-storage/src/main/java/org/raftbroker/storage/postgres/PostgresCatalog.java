@@ -30,11 +30,12 @@ import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.StorageCheck;
 import org.raftbroker.storage.TakeoverException;
 
-/**  The catalog, stored in a dedicated PostgreSQL schema. Recovers automatically after a database outage. Errors state the cause and the remedy.
+/**
+ * The catalog, stored in a dedicated PostgreSQL schema. Recovers automatically after a database
+ * outage. Errors state the cause and the remedy.
  */
 public final class PostgresCatalog implements Catalog {
-  /**  Maximum number of rows per statement, which bounds its memory usage and execution time.
- */
+  /** Maximum number of rows per statement, which bounds its memory usage and execution time. */
   private static final int MAX_ROWS = 5000;
 
   private static final String BEGIN =
@@ -84,23 +85,20 @@ public final class PostgresCatalog implements Catalog {
         updated_at = EXCLUDED.updated_at
       WHERE known.last_id <= EXCLUDED.last_id""";
 
-  /**  A shard created by a split does not need to be opened.
- */
+  /** A shard created by a split does not need to be opened. */
   private static final String BEGIN_CHILD =
       """
       INSERT INTO shards (shard, incarnation, log_id, archived_index, backlog_messages)
       VALUES (?, ?, ?, -1, 0) ON CONFLICT (shard) DO NOTHING""";
 
-  /**  A recovery may undo splits. This stops the archivers of the child shards.
- */
+  /** A recovery may undo splits. This stops the archivers of the child shards. */
   private static final String END_CHILDREN =
       """
       UPDATE shards SET incarnation = ?, log_id = ?, archived_index = -1, archived_at = NULL,
         backlog_messages = 0
       WHERE shard % ? = ? AND incarnation < ?""";
 
-  /**  A run may occur twice in one step, if it was extended.
- */
+  /** A run may occur twice in one step, if it was extended. */
   private static final String UPSERT_RESERVED =
       """
       INSERT INTO reserved_ids AS known (subject, from_id, to_id)
@@ -115,10 +113,14 @@ public final class PostgresCatalog implements Catalog {
   private final CatalogSchema schema;
   private final int firstShards;
 
-  /**  Creates a catalog that connects on first use, and retries on later calls if that fails.
- * @param clusterName the first node that connects claims the schema for its cluster; nodes of other clusters are rejected
- * @param shards the initial shard count. Subjects are listed under the initial shards, even after splits
- */
+  /**
+   * Creates a catalog that connects on first use, and retries on later calls if that fails.
+   *
+   * @param clusterName the first node that connects claims the schema for its cluster; nodes of
+   *     other clusters are rejected
+   * @param shards the initial shard count. Subjects are listed under the initial shards, even after
+   *     splits
+   */
   public PostgresCatalog(PostgresConfig config, String clusterName, int shards) {
     this.config = config;
     this.firstShards = shards;
@@ -126,8 +128,10 @@ public final class PostgresCatalog implements Catalog {
     this.database = new CatalogDatabase(config, schema);
   }
 
-  /**  Migrates the tables to a feature level. Versions that lack one of its migrations reject the catalog afterwards. Blocks; idempotent.
- */
+  /**
+   * Migrates the tables to a feature level. Versions that lack one of its migrations reject the
+   * catalog afterwards. Blocks; idempotent.
+   */
   public void raiseLevel(int level) {
     database.migrate(level);
   }
@@ -202,8 +206,9 @@ public final class PostgresCatalog implements Catalog {
         StorageCheck.run("postgres privileges", () -> database.call(schema::requirePrivileges)));
   }
 
-  /**  Returns the SQL that creates the schema and grants the broker's user the required privileges.
- */
+  /**
+   * Returns the SQL that creates the schema and grants the broker's user the required privileges.
+   */
   public String schema() {
     return schema.script();
   }
@@ -230,7 +235,7 @@ public final class PostgresCatalog implements Catalog {
     database.call(
         connection -> {
           if (!begin(connection, new HashRange(shard, firstShards), incarnation)) {
-            refuseIfTakenOver(shard, incarnation, newest(connection, shard));
+            requireNotTakenOver(shard, incarnation, newest(connection, shard));
           }
           return true;
         });
@@ -255,9 +260,17 @@ public final class PostgresCatalog implements Catalog {
     return isNew;
   }
 
-  /**  {@inheritDoc} 
- * <p>Concurrent leaders are safe under READ COMMITTED. The first statement locks the shard's row until the end of the transaction, so steps of one shard are serialized. If two steps wait for the lock, the second one checks its condition again, on the row that the first has committed. A step therefore writes only if it advances past all earlier steps, and its values are absolute and cover what the others wrote. Each subject belongs to one shard, so no other transaction touches its row, except for a step from before a split. Such a step cannot replace the row of a later message.
- */
+  /**
+   * {@inheritDoc}
+   *
+   * <p>Concurrent leaders are safe under READ COMMITTED. The first statement locks the shard's row
+   * until the end of the transaction, so steps of one shard are serialized. If two steps wait for
+   * the lock, the second one checks its condition again, on the row that the first has committed. A
+   * step therefore writes only if it advances past all earlier steps, and its values are absolute
+   * and cover what the others wrote. Each subject belongs to one shard, so no other transaction
+   * touches its row, except for a step from before a split. Such a step cannot replace the row of a
+   * later message.
+   */
   @Override
   public void record(ArchiveStep step) {
     database.call(
@@ -357,8 +370,7 @@ public final class PostgresCatalog implements Catalog {
     return all.subList(from, Math.min(all.size(), from + MAX_ROWS));
   }
 
-  /**  Records the step's progress. Returns false if it does not advance the recorded progress.
- */
+  /** Records the step's progress. Returns false if it does not advance the recorded progress. */
   private boolean advance(Connection connection, ArchiveStep step) throws SQLException {
     if (step.shard() >= firstShards) {
       Sql.update(
@@ -384,7 +396,7 @@ public final class PostgresCatalog implements Catalog {
       return true;
     }
     Incarnation newest = newest(connection, step.shard());
-    refuseIfTakenOver(step.shard(), step.incarnation(), newest);
+    requireNotTakenOver(step.shard(), step.incarnation(), newest);
     if (newest.number() < step.incarnation().number()) {
       throw new ArchiveException(
           String.format(
@@ -403,7 +415,7 @@ public final class PostgresCatalog implements Catalog {
     return false;
   }
 
-  private void refuseIfTakenOver(int shard, Incarnation incarnation, Incarnation newest) {
+  private void requireNotTakenOver(int shard, Incarnation incarnation, Incarnation newest) {
     boolean isOther =
         newest.number() == incarnation.number() && newest.logId() != incarnation.logId();
     if (newest.number() > incarnation.number() || isOther) {
@@ -476,8 +488,7 @@ public final class PostgresCatalog implements Catalog {
     return rows.stream().mapToInt(column).toArray();
   }
 
-  /**  Reads a timestamp column as milliseconds, or 0 if it is null.
- */
+  /** Reads a timestamp column as milliseconds, or 0 if it is null. */
   private static long millis(ResultSet row, int column) throws SQLException {
     OffsetDateTime time = row.getObject(column, OffsetDateTime.class);
     return time == null ? 0 : time.toInstant().toEpochMilli();

@@ -10,7 +10,10 @@ import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.Incarnation;
 
-/**  The catalog tables for disaster recovery: metadata snapshots, heartbeats and past recoveries. Below feature level 3, reads find nothing and writes fail. Thread-safe; every method blocks, and throws {@link ArchiveException} if the database fails.
+/**
+ * The catalog tables for disaster recovery: metadata snapshots, heartbeats and past recoveries.
+ * Below feature level 3, reads find nothing and writes fail. Thread-safe; every method blocks, and
+ * throws {@link ArchiveException} if the database fails.
  */
 public final class RecoveryTables {
   /** A snapshot from before a split stands in for the new shard until that shard has its own. */
@@ -148,8 +151,7 @@ public final class RecoveryTables {
     database.call(connection -> Sql.update(connection, sql, timeMillis, skippedIds));
   }
 
-  /**  Returns the highest total of skipped IDs among the recoveries since a time, or 0 if none.
- */
+  /** Returns the highest total of skipped IDs among the recoveries since a time, or 0 if none. */
   public long skippedIdsSince(long timeMillis) {
     return query(
             "SELECT skipped_ids FROM recoveries WHERE time_millis >= ?",

@@ -7,8 +7,7 @@ import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.List;
 
-/**  Runs single parameterized statements.
- */
+/** Runs single parameterized statements. */
 final class Sql {
   private Sql() {}
 

@@ -34,19 +34,19 @@ import org.rocksdb.Status;
 import org.rocksdb.WriteBatch;
 import org.rocksdb.WriteOptions;
 
-/**  An open RocksDB database: rows by key, in two column families. Reads and writes hold a shared lock, because native memory must not be released while they use it. Thread-safe; fails with a {@link StoreException}, including after it has been closed.
+/**
+ * An open RocksDB database: rows by key, in two column families. Reads and writes hold a shared
+ * lock, because native memory must not be released while they use it. Thread-safe; fails with a
+ * {@link StoreException}, including after it has been closed.
  */
 final class Database implements AutoCloseable {
-  /**  Short compared with a flush or compaction, which is what ends a write stall.
- */
+  /** Short compared with a flush or compaction, which is what ends a write stall. */
   private static final long ROOM_POLL_NANOS = 1_000_000;
 
-  /**  Write throttling may end at any time, so a delayed write retries at least this often.
- */
+  /** Write throttling may end at any time, so a delayed write retries at least this often. */
   private static final long MAX_DELAY_NANOS = 1_000_000_000;
 
-  /**  Returned by {@link #messageInMemory} if a disk read is required.
- */
+  /** Returned by {@link #messageInMemory} if a disk read is required. */
   static final byte[] NOT_IN_MEMORY = {};
 
   private final RocksDB db;
@@ -56,19 +56,18 @@ final class Database implements AutoCloseable {
   private final Path directory;
   private final WriteOptions noWal = new WriteOptions().setDisableWAL(true).setNoSlowdown(true);
   private final ReadOptions fromMemory = new ReadOptions().setReadTier(ReadTier.BLOCK_CACHE_TIER);
-  private final CompactRangeOptions besideOthers =
+  private final CompactRangeOptions compactOptions =
       new CompactRangeOptions().setExclusiveManualCompaction(false);
   private final ReentrantReadWriteLock open = new ReentrantReadWriteLock();
   private boolean closed;
 
-  /**  A key and its value. Rows are never compared, so array components are safe.
- */
+  /** A key and its value. Rows are never compared, so array components are safe. */
   @SuppressWarnings("ArrayRecordComponent")
   record Row(byte[] key, byte[] value) {}
 
-  /** 
- * @param families the default and message column families, which are closed with the database
- */
+  /**
+   * @param families the default and message column families, which are closed with the database
+   */
   Database(RocksDB db, List<ColumnFamilyHandle> families, Path directory) {
     this.db = db;
     this.families = List.copyOf(families);
@@ -81,9 +80,11 @@ final class Database implements AutoCloseable {
     T run() throws RocksDBException;
   }
 
-  /**  Runs an action, and keeps the database open meanwhile.
- * @param verb describes the action in error messages
- */
+  /**
+   * Runs an action, and keeps the database open meanwhile.
+   *
+   * @param verb describes the action in error messages
+   */
   <T> T whileOpen(String verb, Action<T> action) {
     open.readLock().lock();
     try {
@@ -106,8 +107,7 @@ final class Database implements AutoCloseable {
     return whileOpen("read", () -> db.get(family, key));
   }
 
-  /**  Returns a frame from memory, or null if there is none, or {@link #NOT_IN_MEMORY}.
- */
+  /** Returns a frame from memory, or null if there is none, or {@link #NOT_IN_MEMORY}. */
   byte @Nullable [] messageInMemory(byte[] key) {
     return whileOpen(
         "read",
@@ -123,14 +123,15 @@ final class Database implements AutoCloseable {
         });
   }
 
-  /**  Passes rows before {@code end} to {@code wanted}, in ascending key order, until it returns false.
- */
+  /**
+   * Passes rows before {@code end} to {@code wanted}, in ascending key order, until it returns
+   * false.
+   */
   void scan(ColumnFamilyHandle family, byte[] from, byte[] end, Predicate<Row> wanted) {
     iterate(family, from, end, iterator -> wanted.test(row(iterator)));
   }
 
-  /**  Like {@link #scan}, but passes only message frames and does not copy keys.
- */
+  /** Like {@link #scan}, but passes only message frames and does not copy keys. */
   void scanFrames(byte[] from, byte[] end, Predicate<byte[]> wanted) {
     iterate(messages, from, end, iterator -> wanted.test(iterator.value()));
   }
@@ -153,8 +154,10 @@ final class Database implements AutoCloseable {
         });
   }
 
-  /**  Returns the first rows of a range, converted by {@code as}, which can return null to skip a row.
- */
+  /**
+   * Returns the first rows of a range, converted by {@code as}, which can return null to skip a
+   * row.
+   */
   <T> List<T> list(
       ColumnFamilyHandle family,
       byte[] from,
@@ -178,15 +181,15 @@ final class Database implements AutoCloseable {
     return found;
   }
 
-  /**  Returns the first row of a range, or null if the range is empty.
- */
+  /** Returns the first row of a range, or null if the range is empty. */
   @Nullable Row first(ColumnFamilyHandle family, byte[] from, byte[] end) {
     List<Row> first = list(family, from, end, 1, row -> row);
     return first.isEmpty() ? null : first.get(0);
   }
 
-  /**  Returns the last row from {@code from} up to {@code to}, inclusive, or null if there is none.
- */
+  /**
+   * Returns the last row from {@code from} up to {@code to}, inclusive, or null if there is none.
+   */
   @Nullable Row last(byte[] from, byte[] to) {
     Optional<Row> last =
         whileOpen(
@@ -214,8 +217,10 @@ final class Database implements AutoCloseable {
     return new Row(iterator.key(), iterator.value());
   }
 
-  /**  Writes a batch atomically. RocksDB's write stalls have no timeout, and last forever on a full disk. This method also waits, but fails once a file write has failed.
- */
+  /**
+   * Writes a batch atomically. RocksDB's write stalls have no timeout, and last forever on a full
+   * disk. This method also waits, but fails once a file write has failed.
+   */
   void write(WriteBatch batch) throws RocksDBException {
     while (true) {
       try {
@@ -234,8 +239,11 @@ final class Database implements AutoCloseable {
     }
   }
 
-  /**  Returns how long a rejected batch must wait while RocksDB throttles writes because compaction is behind. Both the rejected attempt and the next attempt count against the rate. Faster retries would use up the rate, and none would succeed until the compaction ends.
- */
+  /**
+   * Returns how long a rejected batch must wait while RocksDB throttles writes because compaction
+   * is behind. Both the rejected attempt and the next attempt count against the rate. Faster
+   * retries would use up the rate, and none would succeed until the compaction ends.
+   */
   private long delayNanos(WriteBatch batch) throws RocksDBException {
     long bytesPerSecond = db.getLongProperty("rocksdb.actual-delayed-write-rate");
     return bytesPerSecond == 0
@@ -249,8 +257,7 @@ final class Database implements AutoCloseable {
     return status != null && status.getCode() == Status.Code.Incomplete;
   }
 
-  /**  Flushes the memtables, and hard-links all files into a new directory.
- */
+  /** Flushes the memtables, and hard-links all files into a new directory. */
   void checkpoint(Path target) {
     whileOpen(
         "copy",
@@ -262,15 +269,13 @@ final class Database implements AutoCloseable {
         });
   }
 
-  /**  Returns the size of the unflushed data.
- */
+  /** Returns the size of the unflushed data. */
   long bufferedBytes() {
     return whileOpen(
         "measure", () -> db.getAggregatedLongProperty("rocksdb.cur-size-all-mem-tables"));
   }
 
-  /**  Flushes the memtables and waits for completion.
- */
+  /** Flushes the memtables and waits for completion. */
   void flush() {
     whileOpen(
         "flush",
@@ -282,15 +287,17 @@ final class Database implements AutoCloseable {
         });
   }
 
-  /**  Compacts a key range, which drops deleted data. Closing the database cancels the compaction.
- * @return the size of the new files, which may extend beyond the range
- */
+  /**
+   * Compacts a key range, which drops deleted data. Closing the database cancels the compaction.
+   *
+   * @return the size of the new files, which may extend beyond the range
+   */
   long compact(ColumnFamilyHandle family, byte[] from, byte[] end) {
     Set<String> before = files(family).map(SstFileMetaData::fileName).collect(Collectors.toSet());
     whileOpen(
         "compact",
         () -> {
-          db.compactRange(family, from, end, besideOthers);
+          db.compactRange(family, from, end, compactOptions);
           return true;
         });
     return files(family)
@@ -299,9 +306,8 @@ final class Database implements AutoCloseable {
         .sum();
   }
 
-  /**  Pauses or resumes automatic compaction of the message column family.
- */
-  void pauseMerges(boolean paused) {
+  /** Pauses or resumes automatic compaction of the message column family. */
+  void pauseCompactions(boolean paused) {
     whileOpen(
         "configure",
         () -> {
@@ -312,8 +318,7 @@ final class Database implements AutoCloseable {
         });
   }
 
-  /**  Changes the size of future write buffers and of their arena blocks.
- */
+  /** Changes the size of future write buffers and of their arena blocks. */
   void resizeBuffers(long bufferBytes, long blockBytes) {
     whileOpen(
         "configure",
@@ -335,8 +340,10 @@ final class Database implements AutoCloseable {
         .flatMap(level -> level.files().stream());
   }
 
-  /**  Returns the exclusive end key of the next SST files after {@code from}: at least one file, totalling about {@code bytes}. The result is capped at {@code end}.
- */
+  /**
+   * Returns the exclusive end key of the next SST files after {@code from}: at least one file,
+   * totalling about {@code bytes}. The result is capped at {@code end}.
+   */
   byte[] keyAfter(ColumnFamilyHandle family, byte[] from, byte[] end, long bytes) {
     List<SstFileMetaData> files =
         files(family)
@@ -354,14 +361,12 @@ final class Database implements AutoCloseable {
     return end;
   }
 
-  /**  Returns whether a file write has failed, in which case the database must be reopened.
- */
+  /** Returns whether a file write has failed, in which case the database must be reopened. */
   boolean hasFailed() {
     return whileOpen("ask", () -> db.getLongProperty("rocksdb.background-errors") > 0);
   }
 
-  /**  Returns the approximate size of a key range in SST files and write buffers.
- */
+  /** Returns the approximate size of a key range in SST files and write buffers. */
   long bytes(ColumnFamilyHandle family, byte[] from, byte[] end) {
     return whileOpen(
         "measure",
@@ -377,8 +382,7 @@ final class Database implements AutoCloseable {
         });
   }
 
-  /**  Returns the size on disk plus the size of the unflushed data.
- */
+  /** Returns the size on disk plus the size of the unflushed data. */
   long bytes() {
     return whileOpen(
         "measure",
@@ -390,7 +394,7 @@ final class Database implements AutoCloseable {
   @Override
   public synchronized void close() {
     if (!closed) {
-      besideOthers.setCanceled(true); // a compaction holds the lock, perhaps for minutes
+      compactOptions.setCanceled(true); // a compaction holds the lock, perhaps for minutes
     }
     open.writeLock().lock();
     try {
@@ -399,7 +403,7 @@ final class Database implements AutoCloseable {
         db.cancelAllBackgroundWork(true);
         fromMemory.close();
         noWal.close();
-        besideOthers.close();
+        compactOptions.close();
         families.forEach(ColumnFamilyHandle::close);
         db.close();
       }

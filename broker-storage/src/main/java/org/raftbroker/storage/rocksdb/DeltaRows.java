@@ -20,21 +20,23 @@ import org.raftbroker.storage.GroupChanges.CursorKey;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
-/**  A table with one value per group and subject. All values changed by a log entry share one row, a <em>delta</em>, and the values of all deltas are also kept in memory. When the oldest delta is retired, only those of its values that have not changed since get rows of their own. So a busy subject costs neither a read nor a row per message. Only the apply thread writes; any thread may read.
+/**
+ * A table with one value per group and subject. All values changed by a log entry share one row, a
+ * <em>delta</em>, and the values of all deltas are also kept in memory. When the oldest delta is
+ * retired, only those of its values that have not changed since get rows of their own. So a busy
+ * subject costs neither a read nor a row per message. Only the apply thread writes; any thread may
+ * read.
  */
 final class DeltaRows {
   /** The value that deletes a row. */
   static final byte[] DELETED = {};
 
-  /**  Heap usage of a value, its key and its map entry, excluding the name and content.
- */
+  /** Heap usage of a value, its key and its map entry, excluding the name and content. */
   private static final int VALUE_BYTES = 200;
 
-  /**  Observes changes to the table. Runs on the apply thread.
- */
+  /** Observes changes to the table. Runs on the apply thread. */
   interface Observer {
-    /**  Called when an in-memory value changes. Null means that there is no value in memory.
- */
+    /** Called when an in-memory value changes. Null means that there is no value in memory. */
     default void replaced(CursorKey key, byte @Nullable [] before, byte @Nullable [] after) {}
 
     /** Called when a value leaves its delta. Returns whether its row must be written. */
@@ -68,14 +70,14 @@ final class DeltaRows {
     }
   }
 
-  /** 
- * @param bytes the heap usage of the delta's values, ignoring sharing with other deltas
- */
+  /**
+   * @param bytes the heap usage of the delta's values, ignoring sharing with other deltas
+   */
   private record Delta(long logIndex, List<Recent> values, long bytes) {}
 
-  /** 
- * @param maxBytes the heap budget for delta values, which the latest delta may exceed
- */
+  /**
+   * @param maxBytes the heap budget for delta values, which the latest delta may exceed
+   */
   DeltaRows(Database db, byte rowTag, byte deltaTag, LongSupplier maxBytes, Observer observer) {
     this.db = db;
     this.rowTag = rowTag;
@@ -106,8 +108,10 @@ final class DeltaRows {
     return recent.containsKey(key);
   }
 
-  /**  Adds an entry's changes to its batch. The returned callback must be run once the batch is written.
- */
+  /**
+   * Adds an entry's changes to its batch. The returned callback must be run once the batch is
+   * written.
+   */
   <T> Runnable write(
       WriteBatch batch,
       long logIndex,
@@ -142,8 +146,7 @@ final class DeltaRows {
     };
   }
 
-  /**  Retires the oldest deltas until this many bytes are free, and returns their number.
- */
+  /** Retires the oldest deltas until this many bytes are free, and returns their number. */
   private int retire(WriteBatch batch, long excessBytes) throws RocksDBException {
     int retired = 0;
     long left = excessBytes;

@@ -12,32 +12,32 @@ import org.rocksdb.ColumnFamilyHandle;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
-/**  Tracks deleted data that still occupies disk space. RocksDB reclaims it during compaction, which only new writes trigger. That is sufficient while writes keep pace with deletions, but a shrinking store needs manual compaction. 
- * <p>The counts are estimates, and differ between replicas. The apply thread updates them, and one other thread compacts.
+/**
+ * Tracks deleted data that still occupies disk space. RocksDB reclaims it during compaction, which
+ * only new writes trigger. That is sufficient while writes keep pace with deletions, but a
+ * shrinking store needs manual compaction.
+ *
+ * <p>The counts are estimates, and differ between replicas. The apply thread updates them, and one
+ * other thread compacts.
  */
 final class Garbage {
-  /**  The minimum amount of garbage that justifies a compaction.
- */
+  /** The minimum amount of garbage that justifies a compaction. */
   private static final long MIN_BYTES = 4L << 20;
 
   private static final long MIN_BYTES_IF_URGENT = 128L << 10;
 
-  /**  A compaction rewrites at most this many bytes for each byte that it frees.
- */
+  /** A compaction rewrites at most this many bytes for each byte that it frees. */
   private static final long MAX_REWRITTEN = 16;
 
   private static final long MAX_REWRITTEN_IF_URGENT = 256;
 
-  /**  Removal comes in bursts, so a store counts as shrunk only after this many checks in a row.
- */
+  /** Removal comes in bursts, so a store counts as shrunk only after this many checks in a row. */
   static final int CHECKS = 5;
 
-  /**  The approximate size of an idempotency key or an expiry index row.
- */
+  /** The approximate size of an idempotency key or an expiry index row. */
   private static final long ROW_BYTES = 64;
 
-  /**  The approximate size of a subject's rows and one cursor.
- */
+  /** The approximate size of a subject's rows and one cursor. */
   private static final long SUBJECT_BYTES = 128;
 
   private final Database db;
@@ -71,8 +71,10 @@ final class Garbage {
     }
   }
 
-  /**  Accounts for an entry's deletions. {@code deadLetterBytes} is the size of the deleted dead letters.
- */
+  /**
+   * Accounts for an entry's deletions. {@code deadLetterBytes} is the size of the deleted dead
+   * letters.
+   */
   synchronized void write(WriteBatch batch, Changes changes, long deadLetterBytes)
       throws RocksDBException {
     long before = messageBytes + rowBytes;
@@ -120,14 +122,13 @@ final class Garbage {
             .array());
   }
 
-  /**  Implements {@link RocksShardStore#compact}.
- */
+  /** Implements {@link RocksShardStore#compact}. */
   boolean compact(boolean urgent, long roomBytes) {
     if (work.isEmpty() && !plan(urgent)) {
-      pauseMerges(false);
+      pauseCompactions(false);
       return false;
     }
-    pauseMerges(urgent);
+    pauseCompactions(urgent);
     for (long left = roomBytes; left > 0 && !work.isEmpty(); ) {
       Range range = work.element();
       left -= range.compactNext(db, roomBytes / 2);
@@ -135,15 +136,17 @@ final class Garbage {
         forget(work.remove());
       }
     }
-    pauseMerges(urgent && !work.isEmpty());
+    pauseCompactions(urgent && !work.isEmpty());
     return true;
   }
 
-  /**  Pauses or resumes automatic compaction, which would rewrite all files affected by the deletions at once, regardless of free space.
- */
-  private void pauseMerges(boolean paused) {
+  /**
+   * Pauses or resumes automatic compaction, which would rewrite all files affected by the deletions
+   * at once, regardless of free space.
+   */
+  private void pauseCompactions(boolean paused) {
     if (paused != isPaused) {
-      db.pauseMerges(paused);
+      db.pauseCompactions(paused);
       isPaused = paused;
     }
   }
@@ -154,7 +157,8 @@ final class Garbage {
     long worthBytes;
     synchronized (this) {
       if (urgent && !wasUrgent) {
-        newBytes = messageBytes + rowBytes; // previously skipped garbage may now be worth compacting
+        newBytes =
+            messageBytes + rowBytes; // previously skipped garbage may now be worth compacting
       }
       wasUrgent = urgent;
       // Ignore any garbage beyond this amount, because RocksDB has probably reclaimed it already.
@@ -172,7 +176,7 @@ final class Garbage {
                   messageBytes),
               new Range(db.rows, new byte[] {0}, new byte[] {Byte.MAX_VALUE}, rowBytes));
     }
-    pauseMerges(urgent);
+    pauseCompactions(urgent);
     db.flush();
     for (Range range : ranges) {
       long gain = Math.min(range.garbageBytes, worthBytes);
@@ -184,8 +188,7 @@ final class Garbage {
     return true;
   }
 
-  /**  Returns the minimum shrinkage over the recent checks, or 0 until enough checks have run.
- */
+  /** Returns the minimum shrinkage over the recent checks, or 0 until enough checks have run. */
   private long check() {
     if (checks == 0) {
       lastingBytes = shrunkBytes;
@@ -219,8 +222,7 @@ final class Garbage {
         });
   }
 
-  /**  A key range that contains garbage, and is compacted in ascending key order.
- */
+  /** A key range that contains garbage, and is compacted in ascending key order. */
   private static final class Range {
     final ColumnFamilyHandle family;
     final byte[] end;
@@ -234,8 +236,7 @@ final class Garbage {
       this.garbageBytes = garbageBytes;
     }
 
-    /**  Compacts about {@code bytes} of SST files, and returns the size of the output.
- */
+    /** Compacts about {@code bytes} of SST files, and returns the size of the output. */
     long compactNext(Database db, long bytes) {
       byte[] to = db.keyAfter(family, from, end, bytes);
       long written = db.compact(family, from, to);

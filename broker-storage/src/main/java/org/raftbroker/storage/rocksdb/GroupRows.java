@@ -33,14 +33,15 @@ import org.raftbroker.storage.ShardReader.Failure;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
-/**  Stores groups and their workers, failure reasons and dead letters. The groups are also kept in memory, because each publish needs them. Only the apply thread writes; any thread may read.
+/**
+ * Stores groups and their workers, failure reasons and dead letters. The groups are also kept in
+ * memory, because each publish needs them. Only the apply thread writes; any thread may read.
  */
 final class GroupRows {
   /** This many pattern comparisons take about as long as updating one group for one subject. */
   private static final int COMPARISONS_PER_UPDATE = 16;
 
-  /**  Maximum number of dead-letter bytes to measure exactly. The rest is estimated.
- */
+  /** Maximum number of dead-letter bytes to measure exactly. The rest is estimated. */
   private static final long MAX_MEASURED_BYTES = 16 << 20;
 
   private final Database db;
@@ -80,8 +81,7 @@ final class GroupRows {
     return byName.tailMap(afterName, false).values().stream().limit(limit).toList();
   }
 
-  /**  Returns the groups that match a subject, in the same order on every replica.
- */
+  /** Returns the groups that match a subject, in the same order on every replica. */
   List<Group> of(Subject subject) {
     PatternIndex<String> index = namesBySubject;
     if (index.isEmpty()) {
@@ -163,8 +163,7 @@ final class GroupRows {
     return byName.values().stream().filter(group -> group.progress().isSearching()).toList();
   }
 
-  /**  Updates the in-memory groups after an entry's batch has been written.
- */
+  /** Updates the in-memory groups after an entry's batch has been written. */
   void remember(GroupChanges changes) {
     boolean hasOtherPatterns = !changes.endedGroups().isEmpty();
     for (Map.Entry<String, Optional<Group>> changed : changes.groups().entrySet()) {
@@ -322,8 +321,7 @@ final class GroupRows {
     }
   }
 
-  /**  Returns the approximate size of the dead letters that the changes will delete.
- */
+  /** Returns the approximate size of the dead letters that the changes will delete. */
   long deletedBytes(GroupChanges changes) {
     long bytes = 0;
     for (Map.Entry<DeadLetterKey, Optional<LogDeadLetter>> changed :

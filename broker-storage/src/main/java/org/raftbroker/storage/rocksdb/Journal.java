@@ -20,16 +20,18 @@ import org.raftbroker.storage.ShardReader;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
-/**  The IDs of a shard's newest messages in publish order, one row per log entry. Messages are stored by subject, so only the journal can tell what is new in a million subjects. 
- * <p>It has two halves; when the newer one is full, the older one is dropped. Replicas may differ in how far they reach back. Only the apply thread writes; any thread may read.
+/**
+ * The IDs of a shard's newest messages in publish order, one row per log entry. Messages are stored
+ * by subject, so only the journal can tell what is new in a million subjects.
+ *
+ * <p>It has two halves; when the newer one is full, the older one is dropped. Replicas may differ
+ * in how far they reach back. Only the apply thread writes; any thread may read.
  */
 final class Journal {
-  /**  Enough for five million messages on distinct subjects, and for more with fewer subjects.
- */
+  /** Enough for five million messages on distinct subjects, and for more with fewer subjects. */
   static final long DEFAULT_BYTES = 256L << 20;
 
-  /**  Maximum number of bytes scanned per read, so that other reads are not starved.
- */
+  /** Maximum number of bytes scanned per read, so that other reads are not starved. */
   private static final int MAX_READ_BYTES = 256 << 10;
 
   private static final int KEY_BYTES = 17;
@@ -44,9 +46,9 @@ final class Journal {
   private JournalPosition middle;
   private long newerBytes;
 
-  /** 
- * @param end the position after the store's last message, where a new journal starts
- */
+  /**
+   * @param end the position after the store's last message, where a new journal starts
+   */
   Journal(Database db, LongSupplier maxBytes, JournalPosition end) {
     this.db = db;
     this.maxBytes = maxBytes;
@@ -91,8 +93,7 @@ final class Journal {
             .array());
   }
 
-  /**  Implements {@link ShardReader#journal}, up to {@code end}.
- */
+  /** Implements {@link ShardReader#journal}, up to {@code end}. */
   @Nullable JournalPage read(
       JournalPosition from, JournalPosition end, Predicate<Subject> wanted, int maxRuns) {
     List<JournalPage.Range> runs = new ArrayList<>();
@@ -125,8 +126,7 @@ final class Journal {
     return Rows.numbers(Rows.JOURNAL, position.timeMillis(), position.logIndex());
   }
 
-  /**  Writes the subject, first ID, number of messages and bytes of each run.
- */
+  /** Writes the subject, first ID, number of messages and bytes of each run. */
   private static byte[] encode(List<StoredMessage> messages) {
     ByteArrayOutputStream row = new ByteArrayOutputStream();
     CodedOutputStream out = CodedOutputStream.newInstance(row, 512);

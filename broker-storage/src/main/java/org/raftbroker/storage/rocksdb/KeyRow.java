@@ -11,18 +11,24 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.storage.KeyState;
 
-/**  A row of idempotency keys that differ only in their last character, which must be ASCII. A row has at most {@value #ALONE} of them. Any other key has a row of its own. A row holds each key for one subject only, so it stays small; see {@link #spill}. 
- * <p>A row stays encoded in memory. Nearly every key is new, so it is only appended; per-key objects would add garbage collection pressure.
+/**
+ * A row of idempotency keys that differ only in their last character, which must be ASCII. A row
+ * has at most {@value #ALONE} of them. Any other key has a row of its own. A row holds each key for
+ * one subject only, so it stays small; see {@link #spill}.
+ *
+ * <p>A row stays encoded in memory. Nearly every key is new, so it is only appended; per-key
+ * objects would add garbage collection pressure.
  */
 final class KeyRow {
   private static final int ALONE = 128;
 
-  /**  The suffix of a marker entry, which records the time until which other rows hold keys spilled from this row.
- */
+  /**
+   * The suffix of a marker entry, which records the time until which other rows hold keys spilled
+   * from this row.
+   */
   private static final int SPILLED = ALONE + 1;
 
-  /**  Maximum entry size: a suffix, three varints of up to ten bytes, and a hash.
- */
+  /** Maximum entry size: a suffix, three varints of up to ten bytes, and a hash. */
   private static final int MAX_BYTES_OF_ONE = 40;
 
   private final BitSet ends = new BitSet(SPILLED + 1);
@@ -41,8 +47,7 @@ final class KeyRow {
     return row;
   }
 
-  /**  Returns the key's prefix, which identifies its row.
- */
+  /** Returns the key's prefix, which identifies its row. */
   static String beginning(String key) {
     return end(key) == ALONE ? key : key.substring(0, key.length() - 1);
   }
@@ -72,8 +77,10 @@ final class KeyRow {
     replace(new Known(end(key), subjectNumber, state));
   }
 
-  /**  Records that, until the given log time, another row holds a key that was already taken in this row.
- */
+  /**
+   * Records that, until the given log time, another row holds a key that was already taken in this
+   * row.
+   */
   void spill(long forgottenAtMillis) {
     Known before = find(SPILLED);
     if (before == null || before.state.forgottenAtMillis() < forgottenAtMillis) {
@@ -104,8 +111,7 @@ final class KeyRow {
     return length == 0;
   }
 
-  /**  Returns when the row's last key expires.
- */
+  /** Returns when the row's last key expires. */
   long lastForgottenAtMillis() {
     return lastForgottenAtMillis;
   }
@@ -123,8 +129,7 @@ final class KeyRow {
     all.stream().filter(stays).forEach(this::append);
   }
 
-  /**  Appends a key, delta-encoded against the previous key, because adjacent values are close.
- */
+  /** Appends a key, delta-encoded against the previous key, because adjacent values are close. */
   private void append(Known known) {
     if (length + MAX_BYTES_OF_ONE > encoded.length) {
       encoded = Arrays.copyOf(encoded, 2 * length + MAX_BYTES_OF_ONE);

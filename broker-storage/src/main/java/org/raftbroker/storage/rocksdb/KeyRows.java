@@ -13,16 +13,24 @@ import org.raftbroker.storage.ShardView.ExpiringKeys;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
-/**  The idempotency keys of a shard. Keys that differ only in their last character share a row. The row belongs to one subject or, if the keys begin with {@value #OF_ALL_SUBJECTS}, to all subjects. So a client that numbers its keys, as ours do, reads and writes one row for dozens of messages. With one row per key, keys took several times the work of the messages themselves. 
- * <p>Each row is indexed by the time at which some of its keys expire. Confined to the apply thread.
+/**
+ * The idempotency keys of a shard. Keys that differ only in their last character share a row. The
+ * row belongs to one subject or, if the keys begin with {@value #OF_ALL_SUBJECTS}, to all subjects.
+ * So a client that numbers its keys, as ours do, reads and writes one row for dozens of messages.
+ * With one row per key, keys took several times the work of the messages themselves.
+ *
+ * <p>Each row is indexed by the time at which some of its keys expire. Confined to the apply
+ * thread.
  */
 final class KeyRows {
-  /**  If several subjects use the same key with this prefix, the first subject stores it in the shared row, and the others in their own rows. The shared row records this, so that other keys need no second read.
- */
+  /**
+   * If several subjects use the same key with this prefix, the first subject stores it in the
+   * shared row, and the others in their own rows. The shared row records this, so that other keys
+   * need no second read.
+   */
   private static final char OF_ALL_SUBJECTS = '#';
 
-  /**  Heap usage of an empty row and its map entry.
- */
+  /** Heap usage of an empty row and its map entry. */
   private static final int ROW_BYTES = 400;
 
   private static final int KEY_BYTES = 25;
@@ -54,8 +62,7 @@ final class KeyRows {
     this.maxBytes = maxBytes;
   }
 
-  /**  Returns the state of a key, even if it has expired, or null if none is stored.
- */
+  /** Returns the state of a key, even if it has expired, or null if none is stored. */
   @Nullable KeyState find(long subjectNumber, String key) {
     KeyRow row = row(Name.of(subjectNumber, key));
     KeyState state = row.get(subjectNumber, key);
@@ -75,8 +82,7 @@ final class KeyRows {
     return row;
   }
 
-  /**  Removes the expired keys, then adds the new keys.
- */
+  /** Removes the expired keys, then adds the new keys. */
   void write(WriteBatch batch, Changes changes) throws RocksDBException {
     Map<Name, KeyRow> changed = new LinkedHashMap<>();
     Set<Name> unlisted = new HashSet<>();

@@ -17,7 +17,10 @@ import org.raftbroker.storage.GroupChanges.CursorKey;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
-/**  The pending-work index, by subject and by due time. Work that is settled before its delta is retired never gets a row, so a queue that keeps up leaves no tombstones at the front of its index. Only the apply thread writes; any thread may read.
+/**
+ * The pending-work index, by subject and by due time. Work that is settled before its delta is
+ * retired never gets a row, so a queue that keeps up leaves no tombstones at the front of its
+ * index. Only the apply thread writes; any thread may read.
  */
 final class PendingRows {
   private final Database db;
@@ -36,8 +39,7 @@ final class PendingRows {
     return decode(key, bySubject.get(key));
   }
 
-  /**  Implements {@code ShardReader.pending}.
- */
+  /** Implements {@code ShardReader.pending}. */
   List<Pending> list(Pending from, int limit, HashRange range) {
     // Read memory first: an entry leaves memory only after its row is written.
     NavigableSet<Pending> found = new TreeSet<>();
@@ -63,8 +65,10 @@ final class PendingRows {
     return found.stream().limit(limit).toList();
   }
 
-  /**  Adds an entry's changes to its batch. The returned callback must be run once the batch is written.
- */
+  /**
+   * Adds an entry's changes to its batch. The returned callback must be run once the batch is
+   * written.
+   */
   Runnable write(
       WriteBatch batch,
       long logIndex,
@@ -78,8 +82,7 @@ final class PendingRows {
     return written;
   }
 
-  /**  Keeps the due-time index consistent with the subject table.
- */
+  /** Keeps the due-time index consistent with the subject table. */
   private final class ByTime implements DeltaRows.Observer {
     @Override
     public void replaced(CursorKey key, byte @Nullable [] before, byte @Nullable [] after) {

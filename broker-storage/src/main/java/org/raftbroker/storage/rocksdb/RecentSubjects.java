@@ -8,11 +8,12 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.SubjectState;
 
-/**  A size-bounded cache of the states of recently changed subjects. Only the apply thread adds states, so a reader can never replace a new state with an old one. Any thread may read.
+/**
+ * A size-bounded cache of the states of recently changed subjects. Only the apply thread adds
+ * states, so a reader can never replace a new state with an old one. Any thread may read.
  */
 final class RecentSubjects {
-  /**  Heap usage of a state, its subject and its map entry, excluding the name.
- */
+  /** Heap usage of a state, its subject and its map entry, excluding the name. */
   private static final int STATE_BYTES = 350;
 
   private final LongSupplier maxBytes;
@@ -25,8 +26,7 @@ final class RecentSubjects {
     this.maxBytes = maxBytes;
   }
 
-  /**  Returns a subject's state, or null if it is not cached.
- */
+  /** Returns a subject's state, or null if it is not cached. */
   @Nullable SubjectState get(Subject subject) {
     return states.get(subject);
   }

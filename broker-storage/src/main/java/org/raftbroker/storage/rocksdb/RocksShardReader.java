@@ -36,8 +36,7 @@ import org.raftbroker.storage.SubjectState;
 import org.raftbroker.storage.VersionedMap;
 import org.raftbroker.storage.rocksdb.Database.Row;
 
-/**  Reads a replica's applied state. Thread-safe.
- */
+/** Reads a replica's applied state. Thread-safe. */
 class RocksShardReader implements ShardReader {
   /**
    * Up to this many messages are read by key, which uses the Bloom filters. An iterator loads a
@@ -172,8 +171,7 @@ class RocksShardReader implements ShardReader {
     return state == null ? null : new KnownSubject(subject, state, settings(subject));
   }
 
-  /**  Lists rows that are keyed by subject number. A subject may be forgotten concurrently.
- */
+  /** Lists rows that are keyed by subject number. A subject may be forgotten concurrently. */
   private <T> List<T> named(
       byte tag, long fromNumber, int limit, BiFunction<Subject, Row, @Nullable T> as) {
     return store.db.list(
@@ -224,8 +222,10 @@ class RocksShardReader implements ShardReader {
     return first[0];
   }
 
-  /**  Visits the reserved runs, starting at the first that ends at or after an ID, until {@code wanted} returns false.
- */
+  /**
+   * Visits the reserved runs, starting at the first that ends at or after an ID, until {@code
+   * wanted} returns false.
+   */
   void forEachReservedRun(Subject subject, long fromId, Predicate<Changes.ReservedRange> wanted) {
     SubjectState state = subject(subject);
     if (state == null) {

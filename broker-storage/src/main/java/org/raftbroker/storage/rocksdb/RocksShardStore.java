@@ -34,16 +34,23 @@ import org.rocksdb.ColumnFamilyHandle;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
-/**  One replica's copy of a shard on this node's disk: a dedicated RocksDB database, whose content {@link Rows} describes. Each log entry is one write batch. The Raft log is the write-ahead log: after a crash, it restores what the store has lost, from {@link #appliedIndex()} on. 
- * <p>{@link #write} and {@link #view} are confined to the shard's apply thread; {@link #reader()} and {@link #checkpoint} are thread-safe.
+/**
+ * One replica's copy of a shard on this node's disk: a dedicated RocksDB database, whose content
+ * {@link Rows} describes. Each log entry is one write batch. The Raft log is the write-ahead log:
+ * after a crash, it restores what the store has lost, from {@link #appliedIndex()} on.
+ *
+ * <p>{@link #write} and {@link #view} are confined to the shard's apply thread; {@link #reader()}
+ * and {@link #checkpoint} are thread-safe.
  */
 public final class RocksShardStore implements AutoCloseable {
-  /**  Minimum number of messages for a range delete; fewer are deleted individually. A range tombstone slightly slows every read of its files, but covers all messages of an archiver step with a single row.
- */
+  /**
+   * Minimum number of messages for a range delete; fewer are deleted individually. A range
+   * tombstone slightly slows every read of its files, but covers all messages of an archiver step
+   * with a single row.
+   */
   private static final int MIN_RANGE_MESSAGES = 16;
 
-  /**  Minimum size of removed messages for which their size marks are also range-deleted.
- */
+  /** Minimum size of removed messages for which their size marks are also range-deleted. */
   private static final long MIN_RANGE_MARKED_BYTES = 64L << 20;
 
   /**
@@ -126,8 +133,7 @@ public final class RocksShardStore implements AutoCloseable {
     }
   }
 
-  /**  Returns the state against which the next entry is applied.
- */
+  /** Returns the state against which the next entry is applied. */
   public ShardView view() {
     return view;
   }
@@ -136,20 +142,19 @@ public final class RocksShardStore implements AutoCloseable {
     return reader;
   }
 
-  /**  Returns the log index of the last entry in this store, in memory or on disk, or -1 if none.
- */
+  /** Returns the log index of the last entry in this store, in memory or on disk, or -1 if none. */
   public long appliedIndex() {
     return position.logIndex();
   }
 
-  /**  Returns the Raft term of the last entry, or 0 if none.
- */
+  /** Returns the Raft term of the last entry, or 0 if none. */
   public long appliedTerm() {
     return position.term();
   }
 
-  /**  Applies one entry's changes atomically. After a failed write, the store rejects further writes.
- */
+  /**
+   * Applies one entry's changes atomically. After a failed write, the store rejects further writes.
+   */
   public void write(Changes changes) {
     if (failed) {
       throw db.problem("failed before and accepts no more writes");
@@ -312,8 +317,10 @@ public final class RocksShardStore implements AutoCloseable {
     }
   }
 
-  /**  Returns whether a subject existed before its change. This can usually be derived from its new state.
- */
+  /**
+   * Returns whether a subject existed before its change. This can usually be derived from its new
+   * state.
+   */
   private boolean existed(Subject subject, SubjectState changed, long nowMillis) {
     if (changed.number() > position.lastSubjectNumber()) {
       return false;
@@ -332,8 +339,9 @@ public final class RocksShardStore implements AutoCloseable {
                 && message.expiresAtMillis() - changes.timeMillis() <= MAX_LOCAL_EXPIRY_MILLIS));
   }
 
-  /**  Returns the archived runs that leave the store immediately, as they do below feature level 3.
- */
+  /**
+   * Returns the archived runs that leave the store immediately, as they do below feature level 3.
+   */
   static List<BacklogRange> moved(Changes changes) {
     return changes.archived().isEmpty()
         ? List.of()
@@ -405,8 +413,10 @@ public final class RocksShardStore implements AutoCloseable {
     }
   }
 
-  /**  Deletes the reserved runs of forgotten subjects. Usually a single seek shows that there are none.
- */
+  /**
+   * Deletes the reserved runs of forgotten subjects. Usually a single seek shows that there are
+   * none.
+   */
   private void deleteReservedRuns(WriteBatch batch, Changes changes) throws RocksDBException {
     long[] numbers =
         changes.kept().forgotten().stream()
@@ -454,8 +464,7 @@ public final class RocksShardStore implements AutoCloseable {
     }
   }
 
-  /**  Deletes rows one by one; there are few of them, even if the run of IDs is long.
- */
+  /** Deletes rows one by one; there are few of them, even if the run of IDs is long. */
   private void deleteEach(
       WriteBatch batch, ColumnFamilyHandle family, byte tag, Changes.RemovedRange run)
       throws RocksDBException {
@@ -533,31 +542,33 @@ public final class RocksShardStore implements AutoCloseable {
     db.checkpoint(directory);
   }
 
-  /**  Reclaims the disk space of deleted data, if the store has been a few megabytes smaller for the last few calls. Must be called every second, on one thread. Blocks while it rewrites files; entries are applied meanwhile. A checkpoint keeps the files that it links to.
- * @param urgent whether the disk is short of space, in which case compaction starts immediately, even if the store has not shrunk, and at a higher cost
- * @param roomBytes stops after it has written about this many bytes; the next call continues
- * @return whether there was anything to do
- */
+  /**
+   * Reclaims the disk space of deleted data, if the store has been a few megabytes smaller for the
+   * last few calls. Must be called every second, on one thread. Blocks while it rewrites files;
+   * entries are applied meanwhile. A checkpoint keeps the files that it links to.
+   *
+   * @param urgent whether the disk is short of space, in which case compaction starts immediately,
+   *     even if the store has not shrunk, and at a higher cost
+   * @param roomBytes stops after it has written about this many bytes; the next call continues
+   * @return whether there was anything to do
+   */
   public boolean compact(boolean urgent, long roomBytes) {
     return garbage.compact(urgent, roomBytes);
   }
 
-  /**  Flushes the write buffers unless they are nearly empty, so that a checkpoint is quick.
- */
+  /** Flushes the write buffers unless they are nearly empty, so that a checkpoint is quick. */
   public void flushIfWorthwhile() {
     if (db.bufferedBytes() >= StoreBudget.MIN_WRITE_BUFFER_BYTES) {
       db.flush();
     }
   }
 
-  /**  Returns whether a file write has failed, in which case the store must be reopened.
- */
+  /** Returns whether a file write has failed, in which case the store must be reopened. */
   public boolean hasFailed() {
     return db.hasFailed();
   }
 
-  /**  Returns the approximate size on disk.
- */
+  /** Returns the approximate size on disk. */
   public long diskBytes() {
     return db.bytes();
   }
@@ -580,8 +591,7 @@ public final class RocksShardStore implements AutoCloseable {
     return name;
   }
 
-  /**  Returns the subject with the given number, or null if it was forgotten.
- */
+  /** Returns the subject with the given number, or null if it was forgotten. */
   @Nullable Subject nameIfKnown(long number) {
     byte[] name = db.get(Rows.numbers(Rows.NAME, number));
     return name == null ? null : Subject.accepted(new String(name, StandardCharsets.UTF_8));

@@ -22,11 +22,12 @@ import org.raftbroker.storage.ShardView.ExpiringKeys;
 import org.raftbroker.storage.ShardView.ExpiringMessage;
 import org.raftbroker.storage.SubjectState;
 
-/**  The shard state against which the next entry is applied. Confined to the apply thread.
- */
+/** The shard state against which the next entry is applied. Confined to the apply thread. */
 final class RocksShardView extends RocksShardReader implements ShardView {
-  /**  Maximum number of subjects from which one entry removes messages. Must be identical on all replicas.
- */
+  /**
+   * Maximum number of subjects from which one entry removes messages. Must be identical on all
+   * replicas.
+   */
   private static final int MAX_REMOVAL_SUBJECTS = 16_384;
 
   RocksShardView(RocksShardStore store) {

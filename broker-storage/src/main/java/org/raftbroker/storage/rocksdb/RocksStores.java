@@ -33,8 +33,14 @@ import org.rocksdb.RocksObject;
 import org.rocksdb.SstFileReader;
 import org.rocksdb.WriteBufferManager;
 
-/**  Opens the stores of a node's shards, creates stores from checkpoints, and holds their shared block cache and write buffer memory. Must be closed after its stores. Thread-safe. 
- * <p>Safety-critical options: RocksDB's own write-ahead log is off, because the Raft log replaces it (see {@link RocksShardStore}); all column families are flushed atomically, so that none is behind the applied position; checksums are verified on every read; paranoid checks reject a corrupt file when a store is opened.
+/**
+ * Opens the stores of a node's shards, creates stores from checkpoints, and holds their shared
+ * block cache and write buffer memory. Must be closed after its stores. Thread-safe.
+ *
+ * <p>Safety-critical options: RocksDB's own write-ahead log is off, because the Raft log replaces
+ * it (see {@link RocksShardStore}); all column families are flushed atomically, so that none is
+ * behind the applied position; checksums are verified on every read; paranoid checks reject a
+ * corrupt file when a store is opened.
  */
 public final class RocksStores implements AutoCloseable {
   /** Files of a checkpoint that must be copied, because the store changes or replaces them. */
@@ -43,16 +49,24 @@ public final class RocksStores implements AutoCloseable {
   private static final long MAX_FILE_BYTES = 64L << 20;
   private static final long MAX_BYTES_PER_SECOND = 1L << 40;
 
-  /**  The number of level-0 files that are compacted together. These files overlap if messages arrive on many subjects. A higher number rewrites the lower levels less often, but a read may have to check more files.
- */
+  /**
+   * The number of level-0 files that are compacted together. These files overlap if messages arrive
+   * on many subjects. A higher number rewrites the lower levels less often, but a read may have to
+   * check more files.
+   */
   private static final int MERGED_FILES = 16;
 
-  /**  The number of level-0 files for non-message rows. Each new idempotency key is looked up in all of these files.
- */
+  /**
+   * The number of level-0 files for non-message rows. Each new idempotency key is looked up in all
+   * of these files.
+   */
   private static final int MERGED_ROW_FILES = 4;
 
-  /**  The number of flush and compaction threads, shared by all stores. Uses half of the CPUs, because publishing needs the rest, but at least two threads, so that a flush can run during a compaction.
- */
+  /**
+   * The number of flush and compaction threads, shared by all stores. Uses half of the CPUs,
+   * because publishing needs the rest, but at least two threads, so that a flush can run during a
+   * compaction.
+   */
   private static final int BACKGROUND_THREADS =
       Math.max(2, Math.min(Runtime.getRuntime().availableProcessors() / 2, 8));
 
@@ -69,22 +83,24 @@ public final class RocksStores implements AutoCloseable {
   private final ColumnFamilyOptions rowOptions;
   private final StoreBudget budget;
 
-  /**  Creates the shared resources for stores on a large disk.
- */
+  /** Creates the shared resources for stores on a large disk. */
   public RocksStores(StoreConfig config, int shards) {
     this(config, shards, Long.MAX_VALUE, Long.MAX_VALUE);
   }
 
-  /**  Creates the shared resources for stores on a small disk.
- * @param journalBytes maximum disk space for each store's journal
- * @param mergeBytes the temporary disk space that one compaction may use. Values below a gigabyte result in smaller buffers and files, and slower writes
- */
-  public RocksStores(StoreConfig config, int shards, long journalBytes, long mergeBytes) {
+  /**
+   * Creates the shared resources for stores on a small disk.
+   *
+   * @param journalBytes maximum disk space for each store's journal
+   * @param compactionBytes the temporary disk space that one compaction may use. Values below a
+   *     gigabyte result in smaller buffers and files, and slower writes
+   */
+  public RocksStores(StoreConfig config, int shards, long journalBytes, long compactionBytes) {
 
     long bufferBytes =
         Math.min(
             config.writeBufferBytes(),
-            Math.max(2 * StoreBudget.MIN_WRITE_BUFFER_BYTES, mergeBytes / 4));
+            Math.max(2 * StoreBudget.MIN_WRITE_BUFFER_BYTES, compactionBytes / 4));
     RocksDB.loadLibrary();
     long heapBytes = Runtime.getRuntime().maxMemory() / 8;
     budget =
@@ -96,7 +112,7 @@ public final class RocksStores implements AutoCloseable {
     writeBuffers = new WriteBufferManager(bufferBytes, writeBufferAccount);
     filter = new BloomFilter(10);
     // The files that a compaction replaces stay until the next snapshot, up to a second later.
-    writeRate = new RateLimiter(Math.min(mergeBytes, MAX_BYTES_PER_SECOND));
+    writeRate = new RateLimiter(Math.min(compactionBytes, MAX_BYTES_PER_SECOND));
     Env.getDefault().setBackgroundThreads(BACKGROUND_THREADS);
     options =
         new DBOptions()
@@ -116,7 +132,8 @@ public final class RocksStores implements AutoCloseable {
             .setStatsDumpPeriodSec(0);
     long writeBufferBytes = budget.writeBufferBytes();
     // Level-0 files are compacted into a level of twice their size.
-    int mergedFiles = (int) Math.max(2, Math.min(mergeBytes / 3 / writeBufferBytes, MERGED_FILES));
+    int mergedFiles =
+        (int) Math.max(2, Math.min(compactionBytes / 3 / writeBufferBytes, MERGED_FILES));
     messageOptions =
         ColumnFamilyOptions.getColumnFamilyOptionsFromProps(inRows())
             .setWriteBufferSize(writeBufferBytes)
@@ -129,8 +146,8 @@ public final class RocksStores implements AutoCloseable {
             // larger than all level-0 files together.
             .setMaxBytesForLevelBase(2L * mergedFiles * writeBufferBytes)
             // At lower levels, a file is compacted with about ten files of the next level.
-            .setTargetFileSizeBase(Math.min(mergeBytes / 12, MAX_FILE_BYTES))
-            .setMaxCompactionBytes(Math.min(mergeBytes, 25 * MAX_FILE_BYTES))
+            .setTargetFileSizeBase(Math.min(compactionBytes / 12, MAX_FILE_BYTES))
+            .setMaxCompactionBytes(Math.min(compactionBytes, 25 * MAX_FILE_BYTES))
             // Use the same compression for all levels, so that a file that overlaps no other moves
             // down unchanged. RocksDB stores blocks uncompressed if compression does not make them
             // smaller.
@@ -161,8 +178,11 @@ public final class RocksStores implements AutoCloseable {
             .setMemtablePrefixBloomSizeRatio(0.01);
   }
 
-  /**  Returns an option that makes the memtable keep an insert hint per subject, because a new row usually follows the subject's last row. RocksDB's Java API exposes this option only as a string.
- */
+  /**
+   * Returns an option that makes the memtable keep an insert hint per subject, because a new row
+   * usually follows the subject's last row. RocksDB's Java API exposes this option only as a
+   * string.
+   */
   private static Properties inRows() {
     Properties hints = new Properties();
     hints.setProperty(
@@ -195,8 +215,7 @@ public final class RocksStores implements AutoCloseable {
     }
   }
 
-  /**  Opens or creates a store; fails if it is corrupt, or locked by another process.
- */
+  /** Opens or creates a store; fails if it is corrupt, or locked by another process. */
   public RocksShardStore open(Path directory) {
     try {
       Files.createDirectories(directory);
@@ -257,10 +276,15 @@ public final class RocksStores implements AutoCloseable {
     return Files.exists(directory.resolve("CURRENT"));
   }
 
-  /**  Creates a store at {@code directory} from a checkpoint ({@link RocksShardStore#checkpoint}). Hard-links the immutable SST files, and copies the others. The directory appears complete and durable, or not at all.
- * @param directory must not exist, and must be on the checkpoint's file system
- * @throws IOException if it cannot be created; the unfinished part stays beside it under another name, and the next call removes it
- */
+  /**
+   * Creates a store at {@code directory} from a checkpoint ({@link RocksShardStore#checkpoint}).
+   * Hard-links the immutable SST files, and copies the others. The directory appears complete and
+   * durable, or not at all.
+   *
+   * @param directory must not exist, and must be on the checkpoint's file system
+   * @throws IOException if it cannot be created; the unfinished part stays beside it under another
+   *     name, and the next call removes it
+   */
   public void restore(Path checkpoint, Path directory) throws IOException {
     Path parent = directory.toAbsolutePath().getParent();
     if (parent == null || Files.exists(directory)) {
@@ -287,8 +311,7 @@ public final class RocksStores implements AutoCloseable {
     sync(parent);
   }
 
-  /**  Returns the immutable SST files of a store or checkpoint.
- */
+  /** Returns the immutable SST files of a store or checkpoint. */
   public List<Path> tables(Path directory) throws IOException {
     return files(directory).stream().filter(RocksStores::isTable).sorted().toList();
   }
@@ -297,9 +320,12 @@ public final class RocksStores implements AutoCloseable {
     return file.getFileName().toString().endsWith(".sst");
   }
 
-  /**  Reads a whole SST file and verifies its checksums. Does not fail if the file was deleted meanwhile, because it is then no longer part of the store.
- * @throws StoreException if it is corrupt or unreadable
- */
+  /**
+   * Reads a whole SST file and verifies its checksums. Does not fail if the file was deleted
+   * meanwhile, because it is then no longer part of the store.
+   *
+   * @throws StoreException if it is corrupt or unreadable
+   */
   public void verify(Path table) {
     try (Options tableOptions = new Options();
         SstFileReader reader = new SstFileReader(tableOptions)) {
@@ -327,8 +353,7 @@ public final class RocksStores implements AutoCloseable {
     }
   }
 
-  /**  Fsyncs a file or a directory.
- */
+  /** Fsyncs a file or a directory. */
   private static void sync(Path path) throws IOException {
     try (FileChannel channel = FileChannel.open(path, StandardOpenOption.READ)) {
       channel.force(true);

@@ -28,12 +28,13 @@ import org.raftbroker.storage.SubjectState.Stored;
 import org.raftbroker.storage.VersionedMap;
 
 /**
- * Encodes the keys and values of the store. The first byte of a key identifies the row type; numbers are
- * big-endian, so that key order matches numeric order.
+ * Encodes the keys and values of the store. The first byte of a key identifies the row type;
+ * numbers are big-endian, so that key order matches numeric order.
  *
  * <p>Messages have a column family of their own, because they arrive in key order. So their files
  * overlap little or not at all, and RocksDB moves them from level to level instead of rewriting
- * them. In a column family shared with frequently updated rows, each message was written several times.
+ * them. In a column family shared with frequently updated rows, each message was written several
+ * times.
  *
  * <pre>
  * P                                    position: level, term, log index, log time, last subject number, archive, subjects
@@ -151,10 +152,10 @@ final class Rows {
         names.length == 2 ? new SplitState.Pruned(names[0], names[1], id) : null);
   }
 
-  /** 
- * @param level the feature level; it comes first, because it decides how to read the rest
- * @param subjects the number of existing subjects
- */
+  /**
+   * @param level the feature level; it comes first, because it decides how to read the rest
+   * @param subjects the number of existing subjects
+   */
   record Position(
       int level,
       long term,
@@ -214,8 +215,7 @@ final class Rows {
     }
   }
 
-  /**  Returns a subject's key, or the key prefix for a name prefix.
- */
+  /** Returns a subject's key, or the key prefix for a name prefix. */
   static byte[] subjectKey(String name) {
     return numbersAndText(name, SUBJECT);
   }
@@ -370,8 +370,7 @@ final class Rows {
         out.writeInt32NoTag(outcome.size());
         long previous = 0;
         for (int i = 0; i < outcome.size(); i++) {
-          out.writeSInt64NoTag(
-              outcome.id(i) - previous); // deltas are small, usually one byte each
+          out.writeSInt64NoTag(outcome.id(i) - previous); // deltas are small, usually one byte each
           previous = outcome.id(i);
         }
         List<Integer> reused = outcome.keyReused();

@@ -8,11 +8,12 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.storage.SubjectState;
 
-/**  Stores subject settings. Each publish needs them, so they are cached in memory up to a size limit. Only the apply thread writes; any thread may read.
+/**
+ * Stores subject settings. Each publish needs them, so they are cached in memory up to a size
+ * limit. Only the apply thread writes; any thread may read.
  */
 final class SettingsRows {
-  /**  Heap usage of the settings, their subject and their map entry, excluding the name.
- */
+  /** Heap usage of the settings, their subject and their map entry, excluding the name. */
   private static final int SETTINGS_BYTES = 200;
 
   private final SubjectRows subjects;
@@ -47,8 +48,9 @@ final class SettingsRows {
     return row == null ? SubjectSettings.DEFAULT : Rows.settings(row);
   }
 
-  /**  Returns the subject's maximum body size (0 for no limit), or empty if a disk read is required.
- */
+  /**
+   * Returns the subject's maximum body size (0 for no limit), or empty if a disk read is required.
+   */
   OptionalInt maxBodyBytesInMemory(Subject subject) {
     SubjectSettings inMemory = known.get(subject);
     if (inMemory != null) {
@@ -57,8 +59,7 @@ final class SettingsRows {
     return lacksBodyLimits ? OptionalInt.empty() : OptionalInt.of(0);
   }
 
-  /**  Caches a subject's current settings.
- */
+  /** Caches a subject's current settings. */
   void remember(Subject subject, SubjectSettings settings) {
     int taken = SETTINGS_BYTES + subject.name().length();
     if (settings.equals(SubjectSettings.DEFAULT)) {

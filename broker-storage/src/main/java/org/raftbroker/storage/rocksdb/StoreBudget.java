@@ -2,7 +2,9 @@ package org.raftbroker.storage.rocksdb;
 
 import org.raftbroker.message.HashRange;
 
-/**  One store's share of the node's storage budgets. Immutable.
+/**
+ * One store's share of the node's storage budgets. Immutable.
+ *
  * @param shares the number of shares into which the node's budgets are divided
  * @param heapBytes the heap for subject states in all stores; settings get the same amount
  * @param bufferBytes the memory for the write buffers of all stores
@@ -13,12 +15,10 @@ record StoreBudget(int shares, long heapBytes, long bufferBytes, long journalByt
 
   private static final long FAMILIES = 2;
 
-  /**  Minimum number of arena blocks per write buffer.
- */
+  /** Minimum number of arena blocks per write buffer. */
   private static final long BLOCKS = 8;
 
-  /**  Returns the budget of a store with the given hash range. Each split halves the budget.
- */
+  /** Returns the budget of a store with the given hash range. Each split halves the budget. */
   StoreBudget of(HashRange range) {
     int now = Math.max(shares, range.modulus());
     return new StoreBudget(now, heapBytes, bufferBytes, journalBytes * shares / now);
@@ -28,8 +28,9 @@ record StoreBudget(int shares, long heapBytes, long bufferBytes, long journalByt
     return heapBytes / shares;
   }
 
-  /**  Returns the heap budget for each of three caches: idempotency keys, cursors and pending work.
- */
+  /**
+   * Returns the heap budget for each of three caches: idempotency keys, cursors and pending work.
+   */
   long cacheBytes() {
     return subjectBytes() / 16;
   }
@@ -38,8 +39,10 @@ record StoreBudget(int shares, long heapBytes, long bufferBytes, long journalByt
     return Math.max(MIN_WRITE_BUFFER_BYTES, bufferBytes / (FAMILIES * shares));
   }
 
-  /**  Returns the arena block size of a write buffer. If the first blocks of all stores filled the shared memory, every write would have to flush, and nothing would progress.
- */
+  /**
+   * Returns the arena block size of a write buffer. If the first blocks of all stores filled the
+   * shared memory, every write would have to flush, and nothing would progress.
+   */
   long blockBytes() {
     return Math.min(writeBufferBytes() / BLOCKS, bufferBytes / (BLOCKS * FAMILIES * shares));
   }

@@ -7,17 +7,21 @@ import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.SubjectState;
 
-/**  Stores subject states. The row of a busy subject lags a few messages behind, and a read adds the missing messages to the state. Otherwise, a load on many subjects would write two rows per message. Thread-safe.
+/**
+ * Stores subject states. The row of a busy subject lags a few messages behind, and a read adds the
+ * missing messages to the state. Otherwise, a load on many subjects would write two rows per
+ * message. Thread-safe.
  */
 record SubjectRows(Database db, RecentSubjects recent) {
-  /**  An exclusive upper bound on a row's lag, in messages. The row of a subject with fewer IDs never lags, and needs only one read.
- */
+  /**
+   * An exclusive upper bound on a row's lag, in messages. The row of a subject with fewer IDs never
+   * lags, and needs only one read.
+   */
   private static final int LAG_MESSAGES = 16;
 
   private static final int LAG_BYTES = 32 * 1024;
 
-  /**  Returns whether a subject's new state can be reconstructed without writing its row.
- */
+  /** Returns whether a subject's new state can be reconstructed without writing its row. */
   boolean mayLag(Subject subject, SubjectState changed) {
     SubjectState before = recent.get(subject);
     return before != null
@@ -27,8 +31,7 @@ record SubjectRows(Database db, RecentSubjects recent) {
         && changed.onlyAppendsTo(before);
   }
 
-  /**  Returns a subject's current state, or null if it has none.
- */
+  /** Returns a subject's current state, or null if it has none. */
   @Nullable SubjectState get(Subject subject) {
     SubjectState known = recent.get(subject);
     if (known != null) {
@@ -38,8 +41,10 @@ record SubjectRows(Database db, RecentSubjects recent) {
     return row == null ? null : complete(subject, row);
   }
 
-  /**  Returns a state that may lack the last messages, with one read at most, or null if there is none.
- */
+  /**
+   * Returns a state that may lack the last messages, with one read at most, or null if there is
+   * none.
+   */
   @Nullable SubjectState lagging(Subject subject) {
     SubjectState known = recent.get(subject);
     byte[] row = known == null ? db.get(Rows.subjectKey(subject.name())) : null;
@@ -63,7 +68,8 @@ record SubjectRows(Database db, RecentSubjects recent) {
     // If some of these messages were removed meanwhile, the row was written, too.
     return Arrays.equals(row, db.get(Rows.subjectKey(subject.name())))
         ? state
-        : Objects.requireNonNullElse(get(subject), state); // the subject may just have been forgotten
+        : Objects.requireNonNullElse(
+            get(subject), state); // the subject may just have been forgotten
   }
 
   private byte @Nullable [] frameAfter(SubjectState state) {

@@ -15,12 +15,12 @@ import org.rocksdb.WriteBatch;
 
 /** The rows that describe the archive's contents: evicted ranges, and pending removals. */
 record TierRows(Database db) {
-  /**  Minimum number of IDs for a range delete, because there may be one row per ID.
- */
+  /** Minimum number of IDs for a range delete, because there may be one row per ID. */
   private static final long MIN_RANGE_IDS = 65_536;
 
-  /**  Returns a subject's evicted ranges, from the first that ends at or after an ID. Thread-safe.
- */
+  /**
+   * Returns a subject's evicted ranges, from the first that ends at or after an ID. Thread-safe.
+   */
   List<EvictedRange> ranges(long number, long fromId, int limit) {
     byte[] from = Rows.numbers(Rows.EVICTED, number, fromId);
     Row before = db.last(Rows.numbers(Rows.EVICTED, number, 0), from);

@@ -1,5 +1,4 @@
-/**  The embedded store: one RocksDB per shard. The only package that imports RocksDB.
- */
+/** The embedded store: one RocksDB per shard. The only package that imports RocksDB. */
 @NullMarked
 package org.raftbroker.storage.rocksdb;
 

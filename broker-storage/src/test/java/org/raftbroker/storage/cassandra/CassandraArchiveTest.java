@@ -175,8 +175,10 @@ final class CassandraArchiveTest {
     assertSame(read(subject, 1, 2_000, ALL), messages(subject, 1_501, 1_502), 2_000);
   }
 
-  /**  Regression test: with time-window compaction, deleting old messages never freed their disk space.
- */
+  /**
+   * Regression test: with time-window compaction, deleting old messages never freed their disk
+   * space.
+   */
   @Test
   void migratesToLeveledCompactionAtLevelThree(CassandraServer server) {
     CassandraConfig own = server.config();
@@ -269,8 +271,9 @@ final class CassandraArchiveTest {
     }
   }
 
-  /**  A broker that initially saw only one of three nodes used to create a keyspace with one replica.
- */
+  /**
+   * A broker that initially saw only one of three nodes used to create a keyspace with one replica.
+   */
   @Test
   void neverGuessesALowerReplicationFactor(CassandraServer server) {
     var three = new KeyspaceOwner("ours", KeyspaceOwner.Claim.OPTIONAL, 3);
@@ -352,8 +355,7 @@ final class CassandraArchiveTest {
     assertSame(read(subject, 1, 8_000_000_000_000L, ALL), List.of(), 8_000_000_000_000L);
   }
 
-  /**  Removes messages in several calls, like the archiver, and returns the last removed ID.
- */
+  /** Removes messages in several calls, like the archiver, and returns the last removed ID. */
   private static long removeAll(Subject subject, long fromId, long toId) {
     long removed = fromId - 1;
     while (removed < toId) {
@@ -597,7 +599,7 @@ final class CassandraArchiveTest {
     write(List.of(lasting));
     // Written by another broker, which does not know of the first write.
     try (CassandraArchive other = CassandraServer.connect(config)) {
-      CassandraServer.awaitAnswer(other);
+      CassandraServer.awaitResponse(other);
       other.write(List.of(message(subject, 1_501, now, now + 1_000, 10)), any -> 1, now).join();
     }
 

@@ -21,8 +21,7 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.testservers.NeedsCassandra;
 
-/**  Tests a Cassandra outage and recovery while the archive stays open.
- */
+/** Tests a Cassandra outage and recovery while the archive stays open. */
 @NeedsCassandra
 @ExtendWith(WithCassandra.class)
 @Tag("slow")
@@ -53,7 +52,7 @@ final class CassandraOutageTest {
         server.resume();
       }
 
-      CassandraServer.awaitAnswer(archive);
+      CassandraServer.awaitResponse(archive);
       archive.write(MORE, subject -> 1, 0).join();
       assertThat(archive.read(ORDERS, 1, 3_100, Integer.MAX_VALUE).join().messages())
           .hasSize(3_100);
@@ -79,7 +78,7 @@ final class CassandraOutageTest {
 
       try (during) {
         for (CassandraArchive archive : List.of(before, during)) {
-          CassandraServer.awaitAnswer(archive);
+          CassandraServer.awaitResponse(archive);
           archive.write(MORE, subject -> 1, 0).join();
           assertThat(archive.read(ORDERS, 1, 3_100, Integer.MAX_VALUE).join().messages())
               .hasSize(3_100);
@@ -88,8 +87,10 @@ final class CassandraOutageTest {
     }
   }
 
-  /**  Regression test: the driver only retried the address that it had connected to, until the broker restarted.
- */
+  /**
+   * Regression test: the driver only retried the address that it had connected to, until the broker
+   * restarted.
+   */
   @Test
   void returnsToTheContactPointsWhenAllNodesHaveMoved(@TempDir Path directory) {
     List<CassandraSettings> places =
@@ -113,7 +114,7 @@ final class CassandraOutageTest {
       }
 
       try (LocalCassandra after = LocalCassandra.start(places.get(1))) {
-        CassandraServer.awaitAnswer(archive);
+        CassandraServer.awaitResponse(archive);
         assertThat(archive.message(ORDERS, 3_001).join()).as(after.contactPoint()).isNotNull();
       }
     }

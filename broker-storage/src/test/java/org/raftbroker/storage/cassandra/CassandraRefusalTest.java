@@ -29,8 +29,7 @@ import org.raftbroker.time.Scheduler;
 import org.raftbroker.time.SystemScheduler;
 import org.raftbroker.tls.SelfSigned;
 
-/**  Tests that an unusable archive reports actionable errors.
- */
+/** Tests that an unusable archive reports actionable errors. */
 @NeedsCassandra
 @ExtendWith(WithCassandra.class)
 @Tag("slow")
@@ -43,7 +42,7 @@ final class CassandraRefusalTest {
     CassandraConfig wrong =
         server.config("refused", new Credentials("cassandra", Password.of("s3cret")), TIMEOUT);
 
-    String message = awaitRefusal(wrong);
+    String message = awaitRejection(wrong);
 
     assertThat(message)
         .contains(server.config().where(), "refused the login of \"cassandra\"")
@@ -73,15 +72,15 @@ final class CassandraRefusalTest {
             directory.resolve("ca.crt"), SelfSigned.forLoopback().getCertificatePEM());
 
     server.archive(trusting.apply(server.caFile(), mutual)).close();
-    assertThat(awaitRefusal(trusting.apply(other, mutual))).contains("cassandra.caFile");
-    assertThat(awaitRefusal(trusting.apply(server.caFile(), CassandraServer.LOGIN)))
+    assertThat(awaitRejection(trusting.apply(other, mutual))).contains("cassandra.caFile");
+    assertThat(awaitRejection(trusting.apply(server.caFile(), CassandraServer.LOGIN)))
         .as("without a client certificate")
         .contains(server.config().where());
   }
 
   @Test
   void reportsMissingCredentials(CassandraServer server) {
-    assertThat(awaitRefusal(server.config("refused", Credentials.NONE, TIMEOUT)))
+    assertThat(awaitRejection(server.config("refused", Credentials.NONE, TIMEOUT)))
         .contains("wants a login", "cassandra.username and cassandra.password");
   }
 
@@ -99,7 +98,7 @@ final class CassandraRefusalTest {
             null,
             TIMEOUT);
 
-    assertThat(awaitRefusal(wrong))
+    assertThat(awaitRejection(wrong))
         .contains("no datacenter \"mars\"", "[datacenter1]", "cassandra.localDatacenter");
   }
 
@@ -114,7 +113,7 @@ final class CassandraRefusalTest {
               + ".schema_version (name, version) VALUES ('archive', 99)");
     }
 
-    assertThat(awaitRefusal(config))
+    assertThat(awaitRejection(config))
         .contains("feature level 99", "keyspace " + config.keyspace(), "run a newer version");
   }
 
@@ -129,7 +128,7 @@ final class CassandraRefusalTest {
       session.execute("CREATE TABLE " + config.keyspace() + ".messages (a int PRIMARY KEY)");
     }
 
-    assertThat(awaitRefusal(config)).contains("a table messages", "that no broker made");
+    assertThat(awaitRejection(config)).contains("a table messages", "that no broker made");
   }
 
   @Test
@@ -146,7 +145,7 @@ final class CassandraRefusalTest {
             null,
             TIMEOUT);
 
-    assertThat(awaitRefusal(three))
+    assertThat(awaitRejection(three))
         .contains("1 of the 2 replicas that LOCAL_QUORUM needs", "replication of keyspace");
   }
 
@@ -164,7 +163,7 @@ final class CassandraRefusalTest {
             null,
             TIMEOUT);
 
-    assertThat(awaitRefusal(nowhere))
+    assertThat(awaitRejection(nowhere))
         .contains("Cassandra at 127.0.0.1:" + port, "cannot be reached");
   }
 
@@ -188,8 +187,9 @@ final class CassandraRefusalTest {
     }
   }
 
-  /**  A node used to create a mistyped keyspace, and then treated all archived messages as expired.
- */
+  /**
+   * A node used to create a mistyped keyspace, and then treated all archived messages as expired.
+   */
   @Test
   void reportsAMissingKeyspaceInsteadOfCreatingIt(CassandraServer server) {
     try (Scheduler scheduler = SystemScheduler.create("test", 1);
@@ -223,7 +223,7 @@ final class CassandraRefusalTest {
 
       Files.writeString(file, "cassandra\n");
 
-      CassandraServer.awaitAnswer(archive);
+      CassandraServer.awaitResponse(archive);
     }
   }
 
@@ -238,7 +238,7 @@ final class CassandraRefusalTest {
   }
 
   /** Returns the error of an archive that a new cluster tries to create. */
-  private static String awaitRefusal(CassandraConfig config) {
+  private static String awaitRejection(CassandraConfig config) {
     try (CassandraArchive archive = CassandraServer.connect(config)) {
       return failure(archive.create());
     }

@@ -53,8 +53,7 @@ final class CassandraServer implements AutoCloseable {
     }
   }
 
-  /**  Returns the CA of the server's certificate. Skips the test if the server is a container.
- */
+  /** Returns the CA of the server's certificate. Skips the test if the server is a container. */
   Path caFile() {
     assumeTrue(
         Files.exists(directory.resolve("cassandra.yaml")),
@@ -91,7 +90,7 @@ final class CassandraServer implements AutoCloseable {
     return CassandraArchive.connect(config, () -> UNCLAIMED, SystemScheduler.create("test", 1));
   }
 
-  static void awaitAnswer(CassandraArchive archive) {
+  static void awaitResponse(CassandraArchive archive) {
     await().atMost(SLOW).until(() -> answers(archive));
   }
 
@@ -125,8 +124,7 @@ final class CassandraServer implements AutoCloseable {
     server.start();
   }
 
-  /**  Pauses the server: it keeps its connections, but does not respond.
- */
+  /** Pauses the server: it keeps its connections, but does not respond. */
   void pause() {
     server.pause();
   }

@@ -16,8 +16,10 @@ final class Messages {
 
   private Messages() {}
 
-  /**  Returns a message with a small body that never expires. Its ID is also its time in milliseconds.
- */
+  /**
+   * Returns a message with a small body that never expires. Its ID is also its time in
+   * milliseconds.
+   */
   static StoredMessage message(Subject subject, long id) {
     return message(subject, id, id, NEVER, 100);
   }

@@ -28,7 +28,9 @@ import org.raftbroker.testservers.NeedsPostgres;
 import org.raftbroker.tls.SelfSigned;
 import org.slf4j.LoggerFactory;
 
-/**  Tests that the catalog reports clear errors and recovers automatically when the database is down, is misconfigured or denies access.
+/**
+ * Tests that the catalog reports clear errors and recovers automatically when the database is down,
+ * is misconfigured or denies access.
  */
 @NeedsPostgres
 @Tag("slow")
@@ -148,8 +150,10 @@ final class OutageTest {
     }
   }
 
-  /**  Regression test: after a switchover, the pool kept its connections to the old primary for half an hour.
- */
+  /**
+   * Regression test: after a switchover, the pool kept its connections to the old primary for half
+   * an hour.
+   */
   @Test
   void replacesReadOnlyConnections() throws Exception {
     String user = createUser();
@@ -234,7 +238,7 @@ final class OutageTest {
   void errorIdentifiesUnreachableServer() throws IOException {
     String url = "jdbc:postgresql://127.0.0.1:" + PortBlock.onePort() + "/raftbroker";
 
-    assertRefused(
+    assertRejected(
         TestPostgres.config(url, "raftbroker", "raftbroker", "any"),
         "PostgreSQL at " + url + " cannot be reached");
   }
@@ -243,11 +247,11 @@ final class OutageTest {
   void reportsWrongOrMissingPasswordWithoutRevealingIt() {
     String url = TestPostgres.url("raftbroker");
 
-    assertRefused(
+    assertRejected(
         TestPostgres.config(url, "raftbroker", "s3cret", config.schema()),
         "does not accept the password of user \"raftbroker\"; set postgres.username and"
             + " postgres.password");
-    assertRefused(
+    assertRejected(
         TestPostgres.config(url, "raftbroker", "", config.schema()),
         "does not accept the password");
   }
@@ -256,7 +260,7 @@ final class OutageTest {
   void missingDatabaseErrorExplainsHowToCreateIt() {
     String url = TestPostgres.url("nowhere");
 
-    assertRefused(
+    assertRejected(
         TestPostgres.config(url, "raftbroker", "raftbroker", config.schema()),
         "has no such database; create it (CREATE DATABASE ... OWNER raftbroker ENCODING 'UTF8')");
   }
@@ -266,7 +270,7 @@ final class OutageTest {
     String user = "guest_" + System.nanoTime();
     TestPostgres.sql("CREATE ROLE " + user + " LOGIN PASSWORD 'guest'");
 
-    assertRefused(
+    assertRejected(
         TestPostgres.config(TestPostgres.url("raftbroker"), user, "guest", config.schema()),
         "does not permit user \"" + user + "\" what the catalog needs; let it create the schema");
   }
@@ -280,7 +284,8 @@ final class OutageTest {
             + " OWNER raftbroker ENCODING 'LATIN1' TEMPLATE template0 LOCALE 'C'");
     String url = TestPostgres.url(database);
 
-    assertRefused(TestPostgres.config(url, "raftbroker", "raftbroker", "s"), "has encoding LATIN1");
+    assertRejected(
+        TestPostgres.config(url, "raftbroker", "raftbroker", "s"), "has encoding LATIN1");
   }
 
   @Test
@@ -294,7 +299,7 @@ final class OutageTest {
             + " 'V99__later.sql', checksum, installed_by, installed_on, execution_time, success"
             + " FROM %s.flyway_schema_history WHERE version = '1.1'".formatted(config.schema()));
 
-    assertRefused(config, "has version 99, which a newer RaftBroker wrote");
+    assertRejected(config, "has version 99, which a newer RaftBroker wrote");
   }
 
   @Test
@@ -308,7 +313,7 @@ final class OutageTest {
         .hasMessageContaining("closed");
   }
 
-  private static void assertRefused(PostgresConfig config, String message) {
+  private static void assertRejected(PostgresConfig config, String message) {
     try (PostgresCatalog catalog = new PostgresCatalog(config, "ours", 3)) {
       for (int i = 0; i < 2; i++) {
         assertThatThrownBy(() -> catalog.shard(0))

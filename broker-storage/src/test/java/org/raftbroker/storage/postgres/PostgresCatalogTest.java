@@ -47,8 +47,10 @@ final class PostgresCatalogTest {
     catalog.close();
   }
 
-  /**  Regression test: a restore with a new schema shared the keyspace of the running original, and purged its rows.
- */
+  /**
+   * Regression test: a restore with a new schema shared the keyspace of the running original, and
+   * purged its rows.
+   */
   @Test
   void aRestoreNeedsTheOriginalCatalogUnlessItIsADrill() {
     catalog.requireRestorable("original", false);
@@ -579,8 +581,7 @@ final class PostgresCatalogTest {
         SubjectSettings.DEFAULT);
   }
 
-  /**  Runs all calls concurrently, and fails with the first failure.
- */
+  /** Runs all calls concurrently, and fails with the first failure. */
   private static void together(List<Callable<Object>> calls) throws Exception {
     ExecutorService threads = Executors.newFixedThreadPool(calls.size());
     CyclicBarrier barrier = new CyclicBarrier(calls.size());

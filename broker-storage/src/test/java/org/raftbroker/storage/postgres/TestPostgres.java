@@ -35,8 +35,7 @@ final class TestPostgres {
     return server;
   }
 
-  /**  Restarts the server on the same port, as during maintenance.
- */
+  /** Restarts the server on the same port, as during maintenance. */
   static synchronized void restart(Runnable whileDown) {
     server().stop();
     try {
@@ -56,9 +55,11 @@ final class TestPostgres {
     }
   }
 
-  /**  Returns a configuration with a new schema.
- * @param timeout the connection and query timeout. On a busy machine, both take seconds
- */
+  /**
+   * Returns a configuration with a new schema.
+   *
+   * @param timeout the connection and query timeout. On a busy machine, both take seconds
+   */
   static PostgresConfig freshConfig(Duration timeout) {
     String schema = "test_" + System.nanoTime() + "_" + SCHEMAS.incrementAndGet();
     return new PostgresConfig(

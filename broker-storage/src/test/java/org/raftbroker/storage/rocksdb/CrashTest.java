@@ -19,7 +19,10 @@ import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.ShardReader;
 
-/**  Tests the store after its process was killed. The test copies the directory while the store is open, and opens the copy. The copy has all entries up to its applied index, complete, and nothing of later ones.
+/**
+ * Tests the store after its process was killed. The test copies the directory while the store is
+ * open, and opens the copy. The copy has all entries up to its applied index, complete, and nothing
+ * of later ones.
  */
 final class CrashTest {
   private static final Subject EVEN = new Subject("even");
@@ -27,8 +30,7 @@ final class CrashTest {
   private static final int ENTRIES = 400;
   private static final int PER_ENTRY = 20;
 
-  /**  Small, so that flushes and compactions run during the writes.
- */
+  /** Small, so that flushes and compactions run during the writes. */
   private static final StoreConfig SMALL = new StoreConfig(4 << 20, 8 << 20);
 
   @TempDir Path directory;

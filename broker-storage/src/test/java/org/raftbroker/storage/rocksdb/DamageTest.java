@@ -18,8 +18,7 @@ import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.StoreException;
 
-/**  Tests that the store detects corrupt data on disk and never returns it.
- */
+/** Tests that the store detects corrupt data on disk and never returns it. */
 final class DamageTest {
   private static final Subject ORDERS = new Subject("orders");
   private static final int MESSAGES = 500;
@@ -99,8 +98,7 @@ final class DamageTest {
     assertThat(refusal).hasMessageContaining(store.toString());
   }
 
-  /**  Reads all messages, with a scan and one by one. The caches start cold.
- */
+  /** Reads all messages, with a scan and one by one. The caches start cold. */
   private List<StoredMessage> readAll() {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
         RocksShardStore open = stores.open(store)) {

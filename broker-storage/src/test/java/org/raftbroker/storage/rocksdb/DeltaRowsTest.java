@@ -20,7 +20,9 @@ import org.raftbroker.storage.GroupChanges.CursorKey;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
-/**  Checks a real store's delta tables against in-memory maps, while deltas are retired and epochs end.
+/**
+ * Checks a real store's delta tables against in-memory maps, while deltas are retired and epochs
+ * end.
  */
 final class DeltaRowsTest {
 

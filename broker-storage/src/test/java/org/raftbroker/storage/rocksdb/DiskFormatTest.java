@@ -15,7 +15,9 @@ import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.proto.log.LogGroupSettings;
 import org.raftbroker.proto.log.LogProto;
 
-/**  Pins the values of rows that resemble API messages. If these bytes must change, add a feature level.
+/**
+ * Pins the values of rows that resemble API messages. If these bytes must change, add a feature
+ * level.
  */
 final class DiskFormatTest {
   private static final ByteString BODY = ByteString.copyFromUtf8("b");

@@ -101,8 +101,7 @@ final class EntryWriter {
     return this;
   }
 
-  /**  In these tests, each ID is a separate run.
- */
+  /** In these tests, each ID is a separate run. */
   private void toBacklog(BacklogRange run) {
     if (archive.open()) {
       archive = archive.with(run);
@@ -138,8 +137,7 @@ final class EntryWriter {
     return this;
   }
 
-  /**  Writes the entry, and returns the IDs of its messages.
- */
+  /** Writes the entry, and returns the IDs of its messages. */
   List<Long> write() {
     store.write(
         new Changes(

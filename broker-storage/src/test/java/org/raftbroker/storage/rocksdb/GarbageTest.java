@@ -58,8 +58,9 @@ final class GarbageTest {
     }
   }
 
-  /**  Regression test: one compaction rewrote everything while a snapshot still pinned the old files.
- */
+  /**
+   * Regression test: one compaction rewrote everything while a snapshot still pinned the old files.
+   */
   @Test
   void compactionStopsAtItsSpaceBudget() {
     try (RocksShardStore store = stores.open(directory.resolve("store"))) {

@@ -8,7 +8,9 @@ import org.junit.jupiter.api.Test;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.SubjectState;
 
-/**  Regression test: the number of states was limited, not their size, and states with long names filled the heap.
+/**
+ * Regression test: the number of states was limited, not their size, and states with long names
+ * filled the heap.
  */
 class RecentSubjectsTest {
   @Test
@@ -17,8 +19,10 @@ class RecentSubjectsTest {
     assertThat(remembered(250) * 600L).isBetween(1L, 1L << 20);
   }
 
-  /**  Adds many subjects to a cache of one mebibyte, and returns the largest number that it held at once.
- */
+  /**
+   * Adds many subjects to a cache of one mebibyte, and returns the largest number that it held at
+   * once.
+   */
   private static long remembered(int nameBytes) {
     RecentSubjects recent = new RecentSubjects(() -> 1 << 20);
     long most = 0;

@@ -259,8 +259,10 @@ final class RocksShardStoreTest {
     assertThat(store.view().key(ORDERS, "#a-1", 0)).isNull();
   }
 
-  /**  Regression test: a key with '#' was forgotten when another subject used it, so a retry published twice.
- */
+  /**
+   * Regression test: a key with '#' was forgotten when another subject used it, so a retry
+   * published twice.
+   */
   @Test
   void retainsKeysPerSubjectRegardlessOfKeyFormat() {
     long seed = new Random().nextLong();
@@ -292,8 +294,10 @@ final class RocksShardStoreTest {
         .isEmpty();
   }
 
-  /**  Otherwise a malicious client could put a million keys into one row, which is rewritten for each new key.
- */
+  /**
+   * Otherwise a malicious client could put a million keys into one row, which is rewritten for each
+   * new key.
+   */
   @Test
   void boundsKeysPerRowForAnyInput() {
     for (char last = 'а'; last <= 'я'; last++) {
@@ -581,8 +585,10 @@ final class RocksShardStoreTest {
     return text.getBytes(StandardCharsets.UTF_8);
   }
 
-  /**  Regression test: each short read opened an iterator, which loads a block of every uncompacted file.
- */
+  /**
+   * Regression test: each short read opened an iterator, which loads a block of every uncompacted
+   * file.
+   */
   @Test
   void aShortReadLoadsOnlyTheFileThatHasTheMessage() throws IOException {
     Path counters = Path.of("/proc/thread-self/io");

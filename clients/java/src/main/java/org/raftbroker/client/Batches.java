@@ -21,14 +21,23 @@ import org.raftbroker.proto.SettleResult;
 import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.Settlement.Action;
 
-/** Tracks a worker's batches from arrival until the result of their last settlement. Decides which message may start, which handler must stop, and which settlements must be sent. Times are in nanoseconds on a monotonic clock. Not thread-safe. */
+/**
+ * Tracks a worker's batches from arrival until the result of their last settlement. Decides which
+ * message may start, which handler must stop, and which settlements must be sent. Times are in
+ * nanoseconds on a monotonic clock. Not thread-safe.
+ */
 final class Batches {
-  /** Keeps a frame within a node's maximum request size, even with the longest subjects and reasons. */
+  /**
+   * Keeps a frame within a node's maximum request size, even with the longest subjects and reasons.
+   */
   private static final int MAX_FRAME_SETTLEMENTS = 1000;
 
   private static final long LONGEST_TICK = TimeUnit.MILLISECONDS.toNanos(250);
 
-  /** How long before its deadline the worker starts trying other nodes, each for {@link #MOVE_ATTEMPT}. */
+  /**
+   * How long before its deadline the worker starts trying other nodes, each for {@link
+   * #MOVE_ATTEMPT}.
+   */
   private static final long MOVE_BEFORE = TimeUnit.SECONDS.toNanos(3);
 
   private static final long MOVE_ATTEMPT = TimeUnit.SECONDS.toNanos(2);
@@ -65,7 +74,9 @@ final class Batches {
     }
   }
 
-  /** One handler invocation. It counts as stuck if it keeps running after its message was settled. */
+  /**
+   * One handler invocation. It counts as stuck if it keeps running after its message was settled.
+   */
   static final class Run {
     final LeasedMessage message;
     private final Held batch;
@@ -113,7 +124,10 @@ final class Batches {
       return lost || message == null ? null : message.getLease();
     }
 
-    /** Ignores resent settlements: on a slow link, their results may be queued behind a large message on every new stream. */
+    /**
+     * Ignores resent settlements: on a slow link, their results may be queued behind a large
+     * message on every new stream.
+     */
     boolean isAtRisk() {
       return current() != null || (!lost && unanswered.stream().anyMatch(next -> next.sends <= 1));
     }
@@ -274,7 +288,10 @@ final class Batches {
         && byToken.values().stream().anyMatch(Held::isAtRisk);
   }
 
-  /** Returns whether the worker must fail over because the current node is not extending its deadline. */
+  /**
+   * Returns whether the worker must fail over because the current node is not extending its
+   * deadline.
+   */
   boolean mustMove(long now) {
     return isOverdue(now + MOVE_BEFORE) && now - openedAt >= MOVE_ATTEMPT && isUrgent(now);
   }
@@ -334,7 +351,10 @@ final class Batches {
     connected = false;
   }
 
-  /** Returns the leases to report on a new stream, and marks all in-flight settlements for resending. */
+  /**
+   * Returns the leases to report on a new stream, and marks all in-flight settlements for
+   * resending.
+   */
   List<Lease> resume(long now) {
     openedAt = now;
     sentStuck = 0;

@@ -18,7 +18,10 @@ public final class BearerToken extends CallCredentials implements ClientIntercep
 
   private final Supplier<String> token;
 
-  /** Invokes {@code token} for each call, on the calling thread, because a thread handoff would cost more than the call. */
+  /**
+   * Invokes {@code token} for each call, on the calling thread, because a thread handoff would cost
+   * more than the call.
+   */
   public BearerToken(Supplier<String> token) {
     this.token = token;
   }

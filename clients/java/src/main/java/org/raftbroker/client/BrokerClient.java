@@ -34,15 +34,16 @@ import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.PublishResponse;
 
 /**
- * A client for a RaftBroker cluster. Thread-safe; one instance per process is enough. Give it the addresses
- * of several nodes: if a node fails, its calls are retried on the next node. Failed calls throw, or
- * complete their future with, {@link BrokerClientException}. Cancelling a future cancels its call.
+ * A client for a RaftBroker cluster. Thread-safe; one instance per process is enough. Give it the
+ * addresses of several nodes: if a node fails, its calls are retried on the next node. Failed calls
+ * throw, or complete their future with, {@link BrokerClientException}. Cancelling a future cancels
+ * its call.
  *
- * <p>Future callbacks never run on the client's internal threads, so they may block and call
- * the client. Callbacks of different futures may run concurrently and in any order.
+ * <p>Future callbacks never run on the client's internal threads, so they may block and call the
+ * client. Callbacks of different futures may run concurrently and in any order.
  *
- * <p>Until the client has received its first response, calls fail fast if no address accepts a connection.
- * After that, calls wait for a node to become available again.
+ * <p>Until the client has received its first response, calls fail fast if no address accepts a
+ * connection. After that, calls wait for a node to become available again.
  *
  * <pre>{@code
  * try (BrokerClient client = BrokerClient.connect("n1:9091", "n2:9091", "n3:9091")) {
@@ -56,14 +57,17 @@ import org.raftbroker.proto.PublishResponse;
  */
 public final class BrokerClient implements AutoCloseable {
   /** Exceeds any size limit that a node can have, so that the largest message can be read. */
-  private static final int MAX_ANSWER_BYTES = 64 * 1024 * 1024;
+  private static final int MAX_RESPONSE_BYTES = 64 * 1024 * 1024;
 
   /** The idle time after which a connection is pinged. This is gRPC's minimum. */
   private static final Duration KEEPALIVE = Duration.ofSeconds(10);
 
   private static final Duration KEEPALIVE_TIMEOUT = Duration.ofSeconds(3);
 
-  /** If a host name resolves to several addresses, new connections must not always pick the same address. */
+  /**
+   * If a host name resolves to several addresses, new connections must not always pick the same
+   * address.
+   */
   private static final Map<String, ?> ANY_ADDRESS =
       Map.of(
           "loadBalancingConfig", List.of(Map.of("pick_first", Map.of("shuffleAddressList", true))));
@@ -73,7 +77,7 @@ public final class BrokerClient implements AutoCloseable {
   private final UnaryOperator<PublishRequest> inject;
   private final Set<Publisher> publishers;
   private final Set<Worker> workers;
-  private final OwnKeys keys = new OwnKeys();
+  private final IdempotencyKeyGenerator keys = new IdempotencyKeyGenerator();
   private final Callbacks callbacks = new Callbacks();
 
   // The client thread. It starts retries, owns the publisher streams and runs the worker timers.
@@ -94,9 +98,11 @@ public final class BrokerClient implements AutoCloseable {
     this.thread = thread;
   }
 
-  /**  Returns a plaintext client with default timeouts. The client connects on first use.
- * @param addresses node addresses as {@code host:port}, tried in the given order
- */
+  /**
+   * Returns a plaintext client with default timeouts. The client connects on first use.
+   *
+   * @param addresses node addresses as {@code host:port}, tried in the given order
+   */
   public static BrokerClient connect(String... addresses) {
     return builder(addresses).build();
   }
@@ -106,21 +112,29 @@ public final class BrokerClient implements AutoCloseable {
     return new Builder(List.of(addresses));
   }
 
-  /** Returns a view of this client with a different {@link Builder#retryFor}. Closing either client closes both. */
+  /**
+   * Returns a view of this client with a different {@link Builder#retryFor}. Closing either client
+   * closes both.
+   */
   public BrokerClient withRetryFor(Duration retryFor) {
     return new BrokerClient(
         nodes, times.withRetryFor(retryFor), inject, publishers, workers, thread);
   }
 
-  /** Returns a view of this client with a different {@link Builder#attemptTimeout}. Closing either client closes both. */
+  /**
+   * Returns a view of this client with a different {@link Builder#attemptTimeout}. Closing either
+   * client closes both.
+   */
   public BrokerClient withAttemptTimeout(Duration attemptTimeout) {
     return new BrokerClient(
         nodes, times.withAttemptTimeout(attemptTimeout), inject, publishers, workers, thread);
   }
 
-  /**  Adds node addresses, which are tried after the existing addresses.
- * @param addresses node addresses as {@code host:port}; duplicates are ignored
- */
+  /**
+   * Adds node addresses, which are tried after the existing addresses.
+   *
+   * @param addresses node addresses as {@code host:port}; duplicates are ignored
+   */
   public void addServers(List<String> addresses) {
     addresses.forEach(BrokerClient::requireAddress);
     nodes.add(addresses);
@@ -131,10 +145,16 @@ public final class BrokerClient implements AutoCloseable {
     return publish(PublishRequest.newBuilder().setSubject(subject).setBody(body).build());
   }
 
-  /**  Publishes a message exactly once, even if the request is retried. An idempotency key is generated if the message has none. To publish many messages, use a {@link #publisher}, which is faster and preserves their order.
- * @return a future for the message ID. If the request's {@code expected_last_id} is not the subject's highest ID, the future fails with {@code UNEXPECTED_LAST_ID}, and {@link BrokerClientException#lastId} returns the actual ID
- * @throws IllegalArgumentException if a string in the message contains an unpaired surrogate
- */
+  /**
+   * Publishes a message exactly once, even if the request is retried. An idempotency key is
+   * generated if the message has none. To publish many messages, use a {@link #publisher}, which is
+   * faster and preserves their order.
+   *
+   * @return a future for the message ID. If the request's {@code expected_last_id} is not the
+   *     subject's highest ID, the future fails with {@code UNEXPECTED_LAST_ID}, and {@link
+   *     BrokerClientException#lastId} returns the actual ID
+   * @throws IllegalArgumentException if a string in the message contains an unpaired surrogate
+   */
   public CompletableFuture<Long> publish(PublishRequest message) {
     PublishRequest keyed = keys.keyed(Texts.checked(inject.apply(message)));
     return UnaryCall.map(
@@ -166,9 +186,13 @@ public final class BrokerClient implements AutoCloseable {
     return subscribe(SubscriptionOptions.of(subject).startingAt(start));
   }
 
-  /**  Subscribes and blocks until the subscription is established. The subscription receives every message published after this method returns.
- * @throws BrokerClientException if the subscription is rejected, or no node accepts it before the timeout
- */
+  /**
+   * Subscribes and blocks until the subscription is established. The subscription receives every
+   * message published after this method returns.
+   *
+   * @throws BrokerClientException if the subscription is rejected, or no node accepts it before the
+   *     timeout
+   */
   public Subscription subscribe(SubscriptionOptions options) throws InterruptedException {
     Subscription subscription = new Subscription(nodes, options, times);
     subscription.open();
@@ -180,9 +204,13 @@ public final class BrokerClient implements AutoCloseable {
     return consume(WorkerOptions.of(group), handler);
   }
 
-  /**  Starts a consumer group worker and blocks until a node has accepted it. The handler may be called before this method returns. The caller must close the worker.
- * @throws BrokerClientException if the worker is rejected, for example with {@code GROUP_NOT_FOUND}, or no node accepts it before the timeout
- */
+  /**
+   * Starts a consumer group worker and blocks until a node has accepted it. The handler may be
+   * called before this method returns. The caller must close the worker.
+   *
+   * @throws BrokerClientException if the worker is rejected, for example with {@code
+   *     GROUP_NOT_FOUND}, or no node accepts it before the timeout
+   */
   public Worker consume(WorkerOptions options, MessageHandler handler) throws InterruptedException {
     Worker worker = new Worker(nodes, thread, times, options, handler, workers::remove);
     workers.add(worker);
@@ -190,11 +218,15 @@ public final class BrokerClient implements AutoCloseable {
     return worker;
   }
 
-  /**  Receives messages from a consumer group for the caller to settle later. Returns shortly after the first message arrives. Unlike a worker, this method does not renew leases.
- * @param max the maximum number of messages, from 1 to 10,000. An ordered group delivers at most one message per subject
- * @param wait how long to wait for the first message; shorter values are raised to 250 ms
- * @return the messages, or an empty list if none arrived in time
- */
+  /**
+   * Receives messages from a consumer group for the caller to settle later. Returns shortly after
+   * the first message arrives. Unlike a worker, this method does not renew leases.
+   *
+   * @param max the maximum number of messages, from 1 to 10,000. An ordered group delivers at most
+   *     one message per subject
+   * @param wait how long to wait for the first message; shorter values are raised to 250 ms
+   * @return the messages, or an empty list if none arrived in time
+   */
   public List<ReceivedMessage> receive(String group, int max, Duration wait)
       throws InterruptedException {
     return new Receive(nodes, times, group, max, wait)
@@ -210,7 +242,10 @@ public final class BrokerClient implements AutoCloseable {
     return broadcast(PublishRequest.newBuilder().setSubject(subject).setBody(body).build());
   }
 
-  /** Delivers a message at most once to the current subscribers on all nodes. The message is not stored. */
+  /**
+   * Delivers a message at most once to the current subscribers on all nodes. The message is not
+   * stored.
+   */
   public CompletableFuture<BroadcastResponse> broadcast(PublishRequest message) {
     return call(
         BrokerGrpc.getBroadcastMethod(),
@@ -218,10 +253,12 @@ public final class BrokerClient implements AutoCloseable {
         RetryPolicy.IF_NOT_APPLIED);
   }
 
-  /**  Reserves a range of IDs that will never be assigned to a message.
- * @param count the number of IDs, from 1 to 1,000,000
- * @return a future for the last reserved ID; the first is {@code last - count + 1}
- */
+  /**
+   * Reserves a range of IDs that will never be assigned to a message.
+   *
+   * @param count the number of IDs, from 1 to 1,000,000
+   * @return a future for the last reserved ID; the first is {@code last - count + 1}
+   */
   public CompletableFuture<Long> reserve(String subject, int count) {
     IncIdxRequest request = IncIdxRequest.newBuilder().setSubject(subject).setCount(count).build();
     return UnaryCall.map(
@@ -244,7 +281,9 @@ public final class BrokerClient implements AutoCloseable {
     return new Retention(this);
   }
 
-  /** Calls an arbitrary unary method, such as an admin RPC, on the first node that accepts the call. */
+  /**
+   * Calls an arbitrary unary method, such as an admin RPC, on the first node that accepts the call.
+   */
   public <Q, A> CompletableFuture<A> call(
       MethodDescriptor<Q, A> method, Q request, RetryPolicy retryPolicy) {
     return call(nodes::current, method, request, retryPolicy);
@@ -258,15 +297,23 @@ public final class BrokerClient implements AutoCloseable {
     return callbacks.handOver(answer);
   }
 
-  /**  Returns the channel to a specific node, for use with generated stubs. The channel is closed when the client is closed.
- * @param node the address as {@code host:port}; it need not be one of the client's configured addresses
- * @throws BrokerClientException if the client is closed
- */
+  /**
+   * Returns the channel to a specific node, for use with generated stubs. The channel is closed
+   * when the client is closed.
+   *
+   * @param node the address as {@code host:port}; it need not be one of the client's configured
+   *     addresses
+   * @throws BrokerClientException if the client is closed
+   */
   public Channel channel(String node) {
     return nodes.channel(node);
   }
 
-  /** Drains all workers, waits for them to terminate, and then cancels all calls. Close publishers first, so that their in-flight messages can complete. Must not be called from a handler, which would wait for itself. */
+  /**
+   * Drains all workers, waits for them to terminate, and then cancels all calls. Close publishers
+   * first, so that their in-flight messages can complete. Must not be called from a handler, which
+   * would wait for itself.
+   */
   @Override
   public void close() {
     workers.forEach(Worker::drain);
@@ -303,19 +350,30 @@ public final class BrokerClient implements AutoCloseable {
       this.addresses = addresses;
     }
 
-    /** Sets the TLS credentials. {@code TlsChannelCredentials.create()} uses the JVM's default trust store; {@code newBuilder().trustManager(caPem).keyManager(certificatePem, keyPem).build()} trusts your own certificate authority (CA) and presents a client certificate. Default: no TLS. */
+    /**
+     * Sets the TLS credentials. {@code TlsChannelCredentials.create()} uses the JVM's default trust
+     * store; {@code newBuilder().trustManager(caPem).keyManager(certificatePem, keyPem).build()}
+     * trusts your own certificate authority (CA) and presents a client certificate. Default: no
+     * TLS.
+     */
     public Builder credentials(ChannelCredentials credentials) {
       this.credentials = credentials;
       return this;
     }
 
-    /** Sets the bearer token supplier, which is invoked for each call or stream and must not block. Default: no token. */
+    /**
+     * Sets the bearer token supplier, which is invoked for each call or stream and must not block.
+     * Default: no token.
+     */
     public Builder token(Supplier<String> token) {
       this.interceptors = List.of(new BearerToken(token));
       return this;
     }
 
-    /** Sets a callback that adds headers, such as a trace context, to each message. It runs on the caller's thread. */
+    /**
+     * Sets a callback that adds headers, such as a trace context, to each message. It runs on the
+     * caller's thread.
+     */
     public Builder inject(Consumer<Map<String, String>> injector) {
       this.inject =
           message -> {
@@ -327,7 +385,10 @@ public final class BrokerClient implements AutoCloseable {
       return this;
     }
 
-    /** Sets an observer that receives client events for metrics and logging. Events are delivered in order on a dedicated thread. */
+    /**
+     * Sets an observer that receives client events for metrics and logging. Events are delivered in
+     * order on a dedicated thread.
+     */
     public Builder observe(Consumer<ClientEvent> observer) {
       Notifications notifications = new Notifications("observer");
       this.observer = event -> notifications.post(() -> observer.accept(event));
@@ -340,21 +401,34 @@ public final class BrokerClient implements AutoCloseable {
       return this;
     }
 
-    /**  Sets how long a call, or a publisher's message, is retried with backoff after every node has failed once. Default: the overall timeout. If zero, a call fails as soon as each node has been tried once or a node asks the client to back off, which suits interactive tools. 
- * <p>A call is retried if its node is unreachable, unresponsive or temporarily unavailable. Other errors are not retried. For disconnected subscriptions, {@link SubscriptionOptions#resumeFor} applies instead.
- */
+    /**
+     * Sets how long a call, or a publisher's message, is retried with backoff after every node has
+     * failed once. Default: the overall timeout. If zero, a call fails as soon as each node has
+     * been tried once or a node asks the client to back off, which suits interactive tools.
+     *
+     * <p>A call is retried if its node is unreachable, unresponsive or temporarily unavailable.
+     * Other errors are not retried. For disconnected subscriptions, {@link
+     * SubscriptionOptions#resumeFor} applies instead.
+     */
     public Builder retryFor(Duration retryFor) {
       this.retryFor = retryFor;
       return this;
     }
 
-    /** Sets how long to wait for a response before trying the next node. Default: 5 s. An attempt never takes longer than the node's share of the overall timeout. The attempt timeout grows by 4 s per MiB of request size, and doubles after each attempt that times out. */
+    /**
+     * Sets how long to wait for a response before trying the next node. Default: 5 s. An attempt
+     * never takes longer than the node's share of the overall timeout. The attempt timeout grows by
+     * 4 s per MiB of request size, and doubles after each attempt that times out.
+     */
     public Builder attemptTimeout(Duration attemptTimeout) {
       this.attemptTimeout = attemptTimeout;
       return this;
     }
 
-    /** Sets a factory that creates the channel for an address, for example to use interceptors, a proxy or a different transport. Overrides {@link #credentials}. */
+    /**
+     * Sets a factory that creates the channel for an address, for example to use interceptors, a
+     * proxy or a different transport. Overrides {@link #credentials}.
+     */
     public Builder connector(Function<String, ManagedChannelBuilder<?>> connector) {
       this.connector = connector;
       return this;
@@ -382,7 +456,7 @@ public final class BrokerClient implements AutoCloseable {
           // The client implements its own retries, because it can fail over to other nodes.
           .disableRetry()
           .defaultServiceConfig(ANY_ADDRESS)
-          .maxInboundMessageSize(MAX_ANSWER_BYTES)
+          .maxInboundMessageSize(MAX_RESPONSE_BYTES)
           .keepAliveTime(KEEPALIVE.toSeconds(), TimeUnit.SECONDS)
           .keepAliveTimeout(KEEPALIVE_TIMEOUT.toSeconds(), TimeUnit.SECONDS)
           .build();

@@ -18,7 +18,10 @@ import java.util.OptionalLong;
 import javax.net.ssl.SSLHandshakeException;
 import org.jspecify.annotations.Nullable;
 
-/** Indicates that a node rejected a call, or that no node responded in time. {@link #code} and {@link #reason} are part of the public API; the message is only meant for humans. */
+/**
+ * Indicates that a node rejected a call, or that no node responded in time. {@link #code} and
+ * {@link #reason} are part of the public API; the message is only meant for humans.
+ */
 public final class BrokerClientException extends RuntimeException {
   private static final long serialVersionUID = 1L;
 
@@ -49,7 +52,10 @@ public final class BrokerClientException extends RuntimeException {
             .map(delay -> Duration.ofSeconds(delay.getSeconds(), delay.getNanos()));
   }
 
-  /** Converts the error from a call to {@code node}, such as a call made through {@link BrokerClient#channel}. */
+  /**
+   * Converts the error from a call to {@code node}, such as a call made through {@link
+   * BrokerClient#channel}.
+   */
   public static BrokerClientException of(Throwable failure, String node) {
     StatusRuntimeException e =
         failure instanceof StatusRuntimeException known
@@ -84,17 +90,26 @@ public final class BrokerClientException extends RuntimeException {
     return code;
   }
 
-  /** Returns the error reason as listed in {@code docs/reference/errors.md}, or an empty string if no node provided a reason. */
+  /**
+   * Returns the error reason as listed in {@code docs/reference/errors.md}, or an empty string if
+   * no node provided a reason.
+   */
   public String reason() {
     return reason;
   }
 
-  /** Returns the {@code host:port} of the node that failed or rejected the call, or an empty string if the error is not specific to a node. */
+  /**
+   * Returns the {@code host:port} of the node that failed or rejected the call, or an empty string
+   * if the error is not specific to a node.
+   */
   public String node() {
     return node;
   }
 
-  /** Returns the error description from the node or transport, without the status code and address. May be empty. */
+  /**
+   * Returns the error description from the node or transport, without the status code and address.
+   * May be empty.
+   */
   public String description() {
     return description;
   }
@@ -109,7 +124,10 @@ public final class BrokerClientException extends RuntimeException {
     return lastId == null ? OptionalLong.empty() : OptionalLong.of(Long.parseLong(lastId));
   }
 
-  /** Returns whether the node is unreachable, unavailable or unresponsive, in which case another node may succeed. */
+  /**
+   * Returns whether the node is unreachable, unavailable or unresponsive, in which case another
+   * node may succeed.
+   */
   public boolean isOutage() {
     return switch (code) {
       // While the caller is still waiting, CANCELLED can only mean that the node was killed. gRPC
@@ -133,7 +151,7 @@ public final class BrokerClientException extends RuntimeException {
   }
 
   /** Returns whether the call is known to have had no effect and may succeed if retried. */
-  boolean isHarmless() {
+  boolean isSafeToRetry() {
     return wantsPause() || neverSent();
   }
 

@@ -8,7 +8,12 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
-/** Completes the futures returned to callers, which runs their callbacks. A blocking callback never delays the client's internal threads, and delays other futures only briefly. A single thread runs all fast callbacks, and a standby thread takes over if that thread blocks. Idle threads exit. Thread-safe. */
+/**
+ * Completes the futures returned to callers, which runs their callbacks. A blocking callback never
+ * delays the client's internal threads, and delays other futures only briefly. A single thread runs
+ * all fast callbacks, and a standby thread takes over if that thread blocks. Idle threads exit.
+ * Thread-safe.
+ */
 final class Callbacks {
   private static final long STUCK_NANOS = 1_000_000;
 
@@ -55,7 +60,10 @@ final class Callbacks {
     }
   }
 
-  /** Returns the number of completions started, or -1 if the standby thread should stop monitoring and take over. */
+  /**
+   * Returns the number of completions started, or -1 if the standby thread should stop monitoring
+   * and take over.
+   */
   private synchronized long watch(long seen) {
     if (running > 0 && begun != seen && !waiting.isEmpty()) {
       return begun;

@@ -3,7 +3,10 @@ package org.raftbroker.client;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
-/**  Describes a call attempt, a frame received on a stream, or a stream failure. A rejected settlement is reported as a failed {@code Settle}.
+/**
+ * Describes a call attempt, a frame received on a stream, or a stream failure. A rejected
+ * settlement is reported as a failed {@code Settle}.
+ *
  * @param method the RPC name, such as {@code Publish}
  * @param node the address that was called
  * @param count the number of responses or messages received

@@ -6,9 +6,15 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
-/** The channel to one address. The address may resolve to several nodes or point to a proxy, so reconnecting may reach a healthy node. Thread-safe. */
+/**
+ * The channel to one address. The address may resolve to several nodes or point to a proxy, so
+ * reconnecting may reach a healthy node. Thread-safe.
+ */
 final class Connection {
-  /** Minimum age of a connection before it is replaced, because many calls may fail at the same time. */
+  /**
+   * Minimum age of a connection before it is replaced, because many calls may fail at the same
+   * time.
+   */
   private static final Duration SHORTEST_LIFE = Duration.ofSeconds(1);
 
   /** A frozen node accepts connections but never responds, and gRPC would wait for it forever. */
@@ -27,7 +33,10 @@ final class Connection {
     return channel;
   }
 
-  /** Makes subsequent calls resolve the host name again and connect to any of its addresses. In-flight calls finish on the old connection. */
+  /**
+   * Makes subsequent calls resolve the host name again and connect to any of its addresses.
+   * In-flight calls finish on the old connection.
+   */
   void renew() {
     renew(MAX_HANDSHAKES);
   }

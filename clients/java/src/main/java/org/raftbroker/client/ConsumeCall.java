@@ -11,9 +11,15 @@ import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.ConsumeRequest;
 import org.raftbroker.proto.ConsumeResponse;
 
-/** A single Consume call to one node. A {@link Worker} uses one call at a time, under its lock. Reads need no flow control, because the worker's concurrency limits how much the node sends. */
+/**
+ * A single Consume call to one node. A {@link Worker} uses one call at a time, under its lock.
+ * Reads need no flow control, because the worker's concurrency limits how much the node sends.
+ */
 final class ConsumeCall {
-  /** Nodes send a status every 2 s, but a large message on a slow link takes longer. Keepalive, which works at the byte level, detects a dead connection sooner. */
+  /**
+   * Nodes send a status every 2 s, but a large message on a slow link takes longer. Keepalive,
+   * which works at the byte level, detects a dead connection sooner.
+   */
   private static final Duration LONGEST_SILENCE = Duration.ofSeconds(25);
 
   private final String node;
@@ -28,7 +34,10 @@ final class ConsumeCall {
     this.deadlineNanos = System.nanoTime() + timeout.toNanos();
   }
 
-  /** Starts the call. The callbacks run on the transport's thread; status OK means normal completion. */
+  /**
+   * Starts the call. The callbacks run on the transport's thread; status OK means normal
+   * completion.
+   */
   void start(
       ConsumeRequest first,
       BiConsumer<ConsumeCall, ConsumeResponse> onFrame,
@@ -55,7 +64,9 @@ final class ConsumeCall {
     return node;
   }
 
-  /** Records that a frame has arrived, and allows at least the client's timeout for the next frame. */
+  /**
+   * Records that a frame has arrived, and allows at least the client's timeout for the next frame.
+   */
   void heard(Duration timeout) {
     deadlineNanos = System.nanoTime() + Math.max(LONGEST_SILENCE.toNanos(), timeout.toNanos());
   }
@@ -68,7 +79,9 @@ final class ConsumeCall {
     call.sendMessage(frame);
   }
 
-  /** Half-closes the call. The node releases the worker's leases, responds and completes the call. */
+  /**
+   * Half-closes the call. The node releases the worker's leases, responds and completes the call.
+   */
   void leave() {
     left = true;
     call.halfClose();

@@ -9,7 +9,11 @@ import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.Settlement.Action;
 
-/** One attempt to process a message from a consumer group. {@link #retry}, {@link #release} and {@link #deadLetter} set the outcome. The last outcome set is sent when the handler finishes, even if it throws. Durations are clamped to between zero and 366 days. Thread-safe. */
+/**
+ * One attempt to process a message from a consumer group. {@link #retry}, {@link #release} and
+ * {@link #deadLetter} set the outcome. The last outcome set is sent when the handler finishes, even
+ * if it throws. Durations are clamped to between zero and 366 days. Thread-safe.
+ */
 public final class Delivery {
   private final LeasedMessage leased;
   private final BooleanSupplier lost;
@@ -25,7 +29,10 @@ public final class Delivery {
     return leased.getMessage();
   }
 
-  /** Returns the lease, which identifies this delivery in the settlement passed to {@link WorkerListener#settled}. */
+  /**
+   * Returns the lease, which identifies this delivery in the settlement passed to {@link
+   * WorkerListener#settled}.
+   */
   public Lease lease() {
     return leased.getLease();
   }
@@ -35,19 +42,28 @@ public final class Delivery {
     return lease().getAttempt();
   }
 
-  /** Returns the reason why the previous attempt failed, or an empty string on the first attempt. */
+  /**
+   * Returns the reason why the previous attempt failed, or an empty string on the first attempt.
+   */
   public String lastFailure() {
     return leased.getLastFailure();
   }
 
-  /** Returns whether the handler must stop because the message may be redelivered to another worker. This happens if the lease is lost, no node confirms the lease in time, or the handler times out. The worker also interrupts the handler's thread. Stop by throwing an exception, because returning normally may acknowledge the message. */
+  /**
+   * Returns whether the handler must stop because the message may be redelivered to another worker.
+   * This happens if the lease is lost, no node confirms the lease in time, or the handler times
+   * out. The worker also interrupts the handler's thread. Stop by throwing an exception, because
+   * returning normally may acknowledge the message.
+   */
   public boolean isLost() {
     return lost.getAsBoolean();
   }
 
-  /**  Marks the attempt as failed. If no attempts remain, the message becomes a dead letter.
- * @param delay the redelivery delay, or zero to use the group's backoff
- */
+  /**
+   * Marks the attempt as failed. If no attempts remain, the message becomes a dead letter.
+   *
+   * @param delay the redelivery delay, or zero to use the group's backoff
+   */
   public void retry(Duration delay, String reason) {
     chosen = Settlements.of(lease(), Action.RETRY, delay, reason);
   }

@@ -32,7 +32,10 @@ import org.raftbroker.proto.admin.SeekGroupRequest;
 import org.raftbroker.proto.admin.UpdateGroupRequest;
 import org.raftbroker.proto.admin.WorkerDescription;
 
-/** The admin API for consumer groups and their dead letters. Calls fail with {@code GROUP_NOT_FOUND} or {@code DEAD_LETTER_NOT_FOUND} if the group or dead letter does not exist. Thread-safe. */
+/**
+ * The admin API for consumer groups and their dead letters. Calls fail with {@code GROUP_NOT_FOUND}
+ * or {@code DEAD_LETTER_NOT_FOUND} if the group or dead letter does not exist. Thread-safe.
+ */
 public final class Groups {
   private final BrokerClient client;
 
@@ -45,7 +48,10 @@ public final class Groups {
     return create(group, settings, GroupStart.newBuilder().setEarliest(true).build());
   }
 
-  /** Creates a group, or leaves an existing group unchanged. Fails with {@code GROUP_EXISTS} if the existing group differs in its subjects, ordering or fairness depth. */
+  /**
+   * Creates a group, or leaves an existing group unchanged. Fails with {@code GROUP_EXISTS} if the
+   * existing group differs in its subjects, ordering or fairness depth.
+   */
   public CompletableFuture<GroupDescription> create(
       String group, GroupSettings settings, GroupStart start) {
     var request =
@@ -106,7 +112,10 @@ public final class Groups {
     return client.call(AdminGrpc.getSeekGroupMethod(), request.build(), IF_NOT_APPLIED);
   }
 
-  /** Deletes a group and its dead letters, and terminates its workers. The messages in its subjects are not deleted. */
+  /**
+   * Deletes a group and its dead letters, and terminates its workers. The messages in its subjects
+   * are not deleted.
+   */
   public CompletableFuture<Void> delete(String group) {
     var request = DeleteGroupRequest.newBuilder().setName(group).build();
     return UnaryCall.map(
@@ -121,7 +130,10 @@ public final class Groups {
         ListWorkersResponse::getWorkersList);
   }
 
-  /** Returns the messages awaiting a retry, sorted by subject and ID. The stream blocks while it fetches each page. */
+  /**
+   * Returns the messages awaiting a retry, sorted by subject and ID. The stream blocks while it
+   * fetches each page.
+   */
   public Stream<Retry> retries(String group) {
     return new Pages<>(
             client,
@@ -139,7 +151,10 @@ public final class Groups {
         ListPositionsResponse::getPositionsList);
   }
 
-  /** Returns the dead letters without their bodies, sorted by subject and ID. The stream blocks while it fetches each page. */
+  /**
+   * Returns the dead letters without their bodies, sorted by subject and ID. The stream blocks
+   * while it fetches each page.
+   */
   public Stream<DeadLetter> deadLetters(String group) {
     return new Pages<>(
             client,
@@ -155,7 +170,10 @@ public final class Groups {
     return client.call(AdminGrpc.getReadDeadLetterMethod(), letter(group, subject, id), ALWAYS);
   }
 
-  /** Redelivers a dead letter to its group and removes the dead letter. Returns the ID assigned to the resent message. */
+  /**
+   * Redelivers a dead letter to its group and removes the dead letter. Returns the ID assigned to
+   * the resent message.
+   */
   public CompletableFuture<Long> resendDeadLetter(String group, String subject, long id) {
     var request = letter(group, subject, id);
     return UnaryCall.map(

@@ -18,7 +18,11 @@ import org.raftbroker.proto.MessageBatch;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.SubscribeRequest;
 
-/** A single SubscribeBatches call to one node, read by one thread. A {@link Subscription} uses one stream at a time. More frames are requested from the transport only as frames are consumed, so a slow reader applies backpressure instead of filling memory. */
+/**
+ * A single SubscribeBatches call to one node, read by one thread. A {@link Subscription} uses one
+ * stream at a time. More frames are requested from the transport only as frames are consumed, so a
+ * slow reader applies backpressure instead of filling memory.
+ */
 public final class MessageStream implements AutoCloseable {
   /** A frame holds up to 64 KiB, or one larger message. */
   private static final int WINDOW_FRAMES = 16;
@@ -64,9 +68,11 @@ public final class MessageStream implements AutoCloseable {
     return stream;
   }
 
-  /**  Waits until the subscription is established.
- * @throws StatusRuntimeException if the subscription is rejected or the timeout expires
- */
+  /**
+   * Waits until the subscription is established.
+   *
+   * @throws StatusRuntimeException if the subscription is rejected or the timeout expires
+   */
   public void awaitInPlace(Duration timeout) throws InterruptedException {
     Event event = events.poll(timeout.toNanos(), TimeUnit.NANOSECONDS);
     if (event == null) {

@@ -11,7 +11,11 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** The client's known nodes, each with a lazily created channel. To preserve ordering, all calls use the same node until it fails. The exception is publishes, which go to the leader once a node has returned a leader hint. Thread-safe. */
+/**
+ * The client's known nodes, each with a lazily created channel. To preserve ordering, all calls use
+ * the same node until it fails. The exception is publishes, which go to the leader once a node has
+ * returned a leader hint. Thread-safe.
+ */
 final class Nodes implements AutoCloseable {
   // In failover order. A node that fails moves to the end.
   private final List<String> addresses;
@@ -69,7 +73,11 @@ final class Nodes implements AutoCloseable {
     return leader == null ? current() : leader;
   }
 
-  /** Routes subsequent publishes to the leader, to avoid forwarding. Returns false if the leader's address is not configured or not connected, because the leader may then be unreachable. {@code named} is empty if the responding node is the leader. */
+  /**
+   * Routes subsequent publishes to the leader, to avoid forwarding. Returns false if the leader's
+   * address is not configured or not connected, because the leader may then be unreachable. {@code
+   * named} is empty if the responding node is the leader.
+   */
   synchronized boolean follow(String named) {
     if (closed || !addresses.contains(named)) {
       return false;

@@ -9,7 +9,10 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 
-/** Delivers events to an observer or listener in order, on a dedicated thread, so that the receiver cannot block the client. Events are dropped if the receiver falls too far behind. Thread-safe. */
+/**
+ * Delivers events to an observer or listener in order, on a dedicated thread, so that the receiver
+ * cannot block the client. Events are dropped if the receiver falls too far behind. Thread-safe.
+ */
 final class Notifications {
   private static final int MAX_WAITING = 100_000;
   private static final long IDLE_SECONDS = 10;
@@ -18,7 +21,9 @@ final class Notifications {
   private final Executor thread;
   private final AtomicBoolean dropped = new AtomicBoolean();
 
-  /** Creates the queue without starting a thread. {@code receiver} is the name used in log messages. */
+  /**
+   * Creates the queue without starting a thread. {@code receiver} is the name used in log messages.
+   */
   Notifications(String receiver) {
     this.receiver = receiver;
     this.thread =

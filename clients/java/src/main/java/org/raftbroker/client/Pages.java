@@ -6,7 +6,9 @@ import java.util.concurrent.CompletionException;
 import java.util.function.Function;
 import java.util.stream.Stream;
 
-/**  Iterates over a paginated admin RPC.
+/**
+ * Iterates over a paginated admin RPC.
+ *
  * @param request builds the request for a page token
  * @param nextToken extracts the next page token from a response
  */

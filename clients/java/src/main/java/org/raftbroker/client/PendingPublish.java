@@ -3,7 +3,9 @@ package org.raftbroker.client;
 import java.util.concurrent.CompletableFuture;
 import org.raftbroker.proto.PublishRequest;
 
-/**  A message that is awaiting its response.
+/**
+ * A message that is awaiting its response.
+ *
  * @param retryUntilNanos the deadline for retries once all nodes have failed
  * @param deadlineNanos the deadline for a response
  */

@@ -21,8 +21,13 @@ import org.raftbroker.proto.PublishResult;
 import org.raftbroker.proto.PublishStreamRequest;
 import org.raftbroker.proto.PublishStreamResponse;
 
-/**  Sends messages and receives their responses over a series of PublishStream calls. When a call fails, the next call resends all in-flight messages in order; their idempotency keys prevent duplicates. {@link Publisher} limits the number of in-flight messages. 
- * <p>All methods except {@link #send} and {@link #close} run on the client thread, to which all state is confined. gRPC callbacks hand off to that thread.
+/**
+ * Sends messages and receives their responses over a series of PublishStream calls. When a call
+ * fails, the next call resends all in-flight messages in order; their idempotency keys prevent
+ * duplicates. {@link Publisher} limits the number of in-flight messages.
+ *
+ * <p>All methods except {@link #send} and {@link #close} run on the client thread, to which all
+ * state is confined. gRPC callbacks hand off to that thread.
  */
 final class PublishStream {
   private static final String METHOD = "PublishStream";
@@ -136,7 +141,7 @@ final class PublishStream {
       if (refusal.isOutage()) {
         outage = refusal;
         elsewhere.push(message);
-      } else if (refusal.isHarmless()) {
+      } else if (refusal.isSafeToRetry()) {
         retryIfTimeRemains(message, refusal);
       } else {
         message.id().completeExceptionally(refusal);
@@ -183,7 +188,7 @@ final class PublishStream {
     }
     attempt = null;
     nodes.report(ClientEvent.broken(METHOD, why));
-    if (!why.isOutage() && !why.isHarmless()) {
+    if (!why.isOutage() && !why.isSafeToRetry()) {
       failAll(why);
       return;
     }
@@ -192,15 +197,18 @@ final class PublishStream {
       failOutOfTime(why, System.nanoTime() + wait.toNanos());
     }
     pausing = true;
-    later(this::goOn, wait);
+    later(this::resume, wait);
   }
 
-  private void goOn() {
+  private void resume() {
     pausing = false;
     open();
   }
 
-  /** Fails the messages whose retry deadline is before the next attempt. Called after all nodes have failed. */
+  /**
+   * Fails the messages whose retry deadline is before the next attempt. Called after all nodes have
+   * failed.
+   */
   private void failOutOfTime(BrokerClientException why, long nextNanos) {
     for (PendingPublish message : unanswered) {
       if (message.isOutOfTime(nextNanos) || rounds.isHopeless()) {

@@ -11,25 +11,32 @@ import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 import org.raftbroker.proto.PublishRequest;
 
-/**  A streaming publisher, which is the fastest way to publish. Messages published while a frame is being sent are batched into the next frame, so batching adds no delay. 
- * <p>An idempotency key is generated for each message that has none. If a node fails, all in-flight messages are resent to the next node in order, and are still published exactly once. Within a subject, IDs are assigned in call order. The exception is a message that is temporarily rejected with {@code TOO_MANY_PENDING}, which is resent after the accepted messages. 
+/**
+ * A streaming publisher, which is the fastest way to publish. Messages published while a frame is
+ * being sent are batched into the next frame, so batching adds no delay.
+ *
+ * <p>An idempotency key is generated for each message that has none. If a node fails, all in-flight
+ * messages are resent to the next node in order, and are still published exactly once. Within a
+ * subject, IDs are assigned in call order. The exception is a message that is temporarily rejected
+ * with {@code TOO_MANY_PENDING}, which is resent after the accepted messages.
+ *
  * <p>Thread-safe.
  */
 public final class Publisher implements AutoCloseable {
-  private static final int MAX_UNANSWERED = 10_000;
-  private static final long MAX_UNANSWERED_BYTES = 16L * 1024 * 1024;
+  private static final int MAX_IN_FLIGHT = 10_000;
+  private static final long MAX_IN_FLIGHT_BYTES = 16L * 1024 * 1024;
 
   private final PublishStream stream;
   private final Times times;
   private final Callbacks callbacks;
   private final UnaryOperator<PublishRequest> inject;
   private final Consumer<Publisher> onClose;
-  private final OwnKeys keys = new OwnKeys();
+  private final IdempotencyKeyGenerator keys = new IdempotencyKeyGenerator();
 
   // Guarded by this. The callers' futures, starting with the oldest that may be incomplete.
   private final Deque<CompletableFuture<Long>> ids = new ArrayDeque<>();
   private int unanswered;
-  private long unansweredBytes;
+  private long inFlightBytes;
   private boolean closed;
 
   Publisher(
@@ -52,17 +59,21 @@ public final class Publisher implements AutoCloseable {
     return publish(PublishRequest.newBuilder().setSubject(subject).setBody(body).build());
   }
 
-  /**  Publishes a message. Blocks while 10,000 messages or 16 MiB are in flight.
- * @return a future for the message ID. It fails with {@link BrokerClientException} if a node rejects the message or no node responds in time. If there was no response, the message may or may not have been published
- * @throws IllegalArgumentException if a string in the message contains an unpaired surrogate
- */
+  /**
+   * Publishes a message. Blocks while 10,000 messages or 16 MiB are in flight.
+   *
+   * @return a future for the message ID. It fails with {@link BrokerClientException} if a node
+   *     rejects the message or no node responds in time. If there was no response, the message may
+   *     or may not have been published
+   * @throws IllegalArgumentException if a string in the message contains an unpaired surrogate
+   */
   public CompletableFuture<Long> publish(PublishRequest message) throws InterruptedException {
     PublishRequest request = Texts.checked(inject.apply(message));
     synchronized (this) {
       long bytes = message.getBody().size();
       while (!closed
           && unanswered > 0
-          && (unanswered >= MAX_UNANSWERED || unansweredBytes + bytes > MAX_UNANSWERED_BYTES)) {
+          && (unanswered >= MAX_IN_FLIGHT || inFlightBytes + bytes > MAX_IN_FLIGHT_BYTES)) {
         wait();
       }
       if (closed) {
@@ -70,7 +81,7 @@ public final class Publisher implements AutoCloseable {
       }
       PendingPublish pending = new PendingPublish(keys.keyed(request), System.nanoTime(), times);
       unanswered++;
-      unansweredBytes += bytes;
+      inFlightBytes += bytes;
       var unused = pending.id().whenComplete((id, failure) -> answered(pending));
       CompletableFuture<Long> id = callbacks.handOver(pending.id());
       while (!ids.isEmpty() && ids.peek().isDone()) {
@@ -124,7 +135,7 @@ public final class Publisher implements AutoCloseable {
 
   private synchronized void answered(PendingPublish pending) {
     unanswered--;
-    unansweredBytes -= pending.bodyBytes();
+    inFlightBytes -= pending.bodyBytes();
     notifyAll();
   }
 }

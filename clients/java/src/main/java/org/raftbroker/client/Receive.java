@@ -17,7 +17,10 @@ import org.raftbroker.proto.ConsumeRequest;
 import org.raftbroker.proto.ConsumeResponse;
 import org.raftbroker.proto.LeasedMessage;
 
-/** Executes one {@link BrokerClient#receive} call on the caller's thread. Each call has its own session, so that it can release messages without affecting other calls. */
+/**
+ * Executes one {@link BrokerClient#receive} call on the caller's thread. Each call has its own
+ * session, so that it can release messages without affecting other calls.
+ */
 final class Receive {
   private static final String METHOD = "Receive";
 
@@ -124,7 +127,11 @@ final class Receive {
     frame.getBatchesList().forEach(batch -> messages.addAll(batch.getMessagesList()));
   }
 
-  /** Releases the messages that were in flight when the call ended, by opening a new stream for the session. That stream must not receive messages, so it either has no free capacity, or drains and leaves. */
+  /**
+   * Releases the messages that were in flight when the call ended, by opening a new stream for the
+   * session. That stream must not receive messages, so it either has no free capacity, or drains
+   * and leaves.
+   */
   private void releaseUnread() throws InterruptedException {
     String node = nodes.current();
     messages.forEach(message -> self.addHeld(message.getLease()));

@@ -10,7 +10,13 @@ import org.raftbroker.proto.SettleResult;
 import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.Settlement.Action;
 
-/** A message returned by {@link BrokerClient#receive}. Settle the message or extend its lease before the lease expires. Each future completes once a majority of replicas has persisted the settlement, and fails with {@code LEASE_LOST} if the lease has ended. After a node failure, that error can also mean that the call's first attempt took effect. Durations are clamped to between zero and 366 days. Thread-safe. */
+/**
+ * A message returned by {@link BrokerClient#receive}. Settle the message or extend its lease before
+ * the lease expires. Each future completes once a majority of replicas has persisted the
+ * settlement, and fails with {@code LEASE_LOST} if the lease has ended. After a node failure, that
+ * error can also mean that the call's first attempt took effect. Durations are clamped to between
+ * zero and 366 days. Thread-safe.
+ */
 public final class ReceivedMessage {
   private final BrokerClient client;
   private final String group;
@@ -32,7 +38,9 @@ public final class ReceivedMessage {
     return leased.getLease().getAttempt();
   }
 
-  /** Returns the reason why the previous attempt failed, or an empty string on the first attempt. */
+  /**
+   * Returns the reason why the previous attempt failed, or an empty string on the first attempt.
+   */
   public String lastFailure() {
     return leased.getLastFailure();
   }
@@ -42,7 +50,10 @@ public final class ReceivedMessage {
     return settle(Action.ACK, Duration.ZERO, "");
   }
 
-  /** Marks the attempt as failed. The message is redelivered after the delay, or after the group's backoff if the delay is zero. */
+  /**
+   * Marks the attempt as failed. The message is redelivered after the delay, or after the group's
+   * backoff if the delay is zero.
+   */
   public CompletableFuture<Void> retry(Duration delay, String reason) {
     return settle(Action.RETRY, delay, reason);
   }

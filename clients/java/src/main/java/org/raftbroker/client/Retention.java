@@ -13,7 +13,10 @@ import org.raftbroker.proto.admin.RetentionPolicy;
 import org.raftbroker.proto.admin.SetRetentionRequest;
 import org.raftbroker.proto.admin.SetRetentionResponse;
 
-/** The admin API for retention policies, which determine the messages to keep in subjects that match a pattern. Thread-safe. */
+/**
+ * The admin API for retention policies, which determine the messages to keep in subjects that match
+ * a pattern. Thread-safe.
+ */
 public final class Retention {
   private final BrokerClient client;
 

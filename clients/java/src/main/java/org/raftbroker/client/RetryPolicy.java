@@ -5,6 +5,9 @@ public enum RetryPolicy {
   /** Retry even if the first attempt may have succeeded. For idempotent calls. */
   ALWAYS,
 
-  /** Retry only if the first attempt is known to have had no effect. For calls that are not idempotent. */
+  /**
+   * Retry only if the first attempt is known to have had no effect. For calls that are not
+   * idempotent.
+   */
   IF_NOT_APPLIED
 }

@@ -3,7 +3,11 @@ package org.raftbroker.client;
 import io.grpc.Status.Code;
 import java.time.Duration;
 
-/** Chooses the node and the delay for retrying a failed call. A round tries each node once, without delay. If all nodes fail, exponential backoff from 50 ms to 1 s applies between rounds, to avoid overloading nodes that are starting. Not thread-safe. */
+/**
+ * Chooses the node and the delay for retrying a failed call. A round tries each node once, without
+ * delay. If all nodes fail, exponential backoff from 50 ms to 1 s applies between rounds, to avoid
+ * overloading nodes that are starting. Not thread-safe.
+ */
 final class Rounds {
   private static final long FIRST_PAUSE_MILLIS = 50;
   private static final long LONGEST_PAUSE_MILLIS = 1000;
@@ -27,7 +31,10 @@ final class Rounds {
     return Math.max(1, nodes.count() - failed);
   }
 
-  /** Returns the attempt timeout for a request of the given size. A slow link is indistinguishable from an unresponsive node, so the timeout doubles each time it expires. */
+  /**
+   * Returns the attempt timeout for a request of the given size. A slow link is indistinguishable
+   * from an unresponsive node, so the timeout doubles each time it expires.
+   */
   Duration allowance(Duration attemptTimeout, int requestBytes) {
     return attemptTimeout
         .plus(transfer(requestBytes))
@@ -39,7 +46,10 @@ final class Rounds {
     return Duration.ofMillis(1000L * bytes / SLOW_BYTES_PER_SECOND);
   }
 
-  /** Selects the next node and returns the retry delay, which is zero if this round has not tried that node yet. */
+  /**
+   * Selects the next node and returns the retry delay, which is zero if this round has not tried
+   * that node yet.
+   */
   Duration next(BrokerClientException failure) {
     // A node that requests a backoff is healthy, so retry on the same node.
     if (!failure.wantsPause()) {
@@ -54,7 +64,10 @@ final class Rounds {
     return pause(failure.retryAfter().orElse(Duration.ZERO));
   }
 
-  /** Returns whether the addresses are probably wrong because no node has ever been reached. Called after a round. */
+  /**
+   * Returns whether the addresses are probably wrong because no node has ever been reached. Called
+   * after a round.
+   */
   boolean isHopeless() {
     return !nodes.haveAnswered() && timeouts == 0;
   }

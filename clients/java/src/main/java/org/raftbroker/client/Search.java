@@ -5,7 +5,10 @@ import java.util.Collections;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** The failover state of one call. Determines the timeout of each attempt and whether to retry after a failure. The overall timeout starts at construction. Not thread-safe. */
+/**
+ * The failover state of one call. Determines the timeout of each attempt and whether to retry after
+ * a failure. The overall timeout starts at construction. Not thread-safe.
+ */
 final class Search {
   /** A shorter attempt would rarely succeed. */
   private static final Duration SHORTEST_ATTEMPT = Duration.ofSeconds(1);
@@ -26,7 +29,9 @@ final class Search {
     return left.isNegative() ? Duration.ZERO : left;
   }
 
-  /** Returns the timeout for the current node, leaving a share of the time for the remaining nodes. */
+  /**
+   * Returns the timeout for the current node, leaving a share of the time for the remaining nodes.
+   */
   Duration share(int requestBytes) {
     Duration fair = left().dividedBy(rounds.unasked());
     Duration wanted =
@@ -35,7 +40,10 @@ final class Search {
     return Collections.min(List.of(wanted, allowed, left()));
   }
 
-  /** Selects the next node and returns the retry delay. If the timeout or retry period has expired, throws the most informative error so far. */
+  /**
+   * Selects the next node and returns the retry delay. If the timeout or retry period has expired,
+   * throws the most informative error so far.
+   */
   Duration next(BrokerClientException failure) {
     // An error returned by a node is more informative than a missing response.
     BrokerClientException most =

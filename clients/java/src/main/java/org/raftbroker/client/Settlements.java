@@ -9,7 +9,9 @@ import org.raftbroker.proto.Settlement.Action;
 final class Settlements {
   private static final Duration LONGEST = Duration.ofDays(366);
 
-  /** Nodes truncate reasons to this length, and a longer reason could exceed the frame size limit. */
+  /**
+   * Nodes truncate reasons to this length, and a longer reason could exceed the frame size limit.
+   */
   private static final int MAX_REASON_CHARS = 256;
 
   private Settlements() {}
@@ -18,7 +20,10 @@ final class Settlements {
     return Settlement.newBuilder().setLease(lease).setAction(action).build();
   }
 
-  /** Returns a settlement. {@code time} is the new lease duration for an extension, and a delay otherwise. */
+  /**
+   * Returns a settlement. {@code time} is the new lease duration for an extension, and a delay
+   * otherwise.
+   */
   static Settlement of(Lease lease, Action action, Duration time, String reason) {
     long millis = time.isNegative() ? 0 : (time.compareTo(LONGEST) < 0 ? time : LONGEST).toMillis();
     return Settlement.newBuilder()

@@ -16,9 +16,11 @@ public record StartAt(SubscribeRequest request) {
     return new StartAt(SubscribeRequest.newBuilder().setFromEarliest(true).build());
   }
 
-  /**  Starts with the first message whose ID is at least {@code id}. Not supported for patterns.
- * @param id at least 1; may be an ID that has not been assigned yet
- */
+  /**
+   * Starts with the first message whose ID is at least {@code id}. Not supported for patterns.
+   *
+   * @param id at least 1; may be an ID that has not been assigned yet
+   */
   public static StartAt id(long id) {
     return new StartAt(SubscribeRequest.newBuilder().setFromId(id).build());
   }

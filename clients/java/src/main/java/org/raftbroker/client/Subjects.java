@@ -18,7 +18,10 @@ import org.raftbroker.proto.admin.SubjectDescription;
 import org.raftbroker.proto.admin.SubjectSettings;
 import org.raftbroker.proto.admin.UpdateSubjectRequest;
 
-/** The admin API for subjects. Calls fail with {@code SUBJECT_NOT_FOUND} if the subject does not exist. Thread-safe. */
+/**
+ * The admin API for subjects. Calls fail with {@code SUBJECT_NOT_FOUND} if the subject does not
+ * exist. Thread-safe.
+ */
 public final class Subjects {
   private final BrokerClient client;
 
@@ -26,14 +29,20 @@ public final class Subjects {
     this.client = client;
   }
 
-  /** Creates a subject explicitly, ahead of its first publish. Fails with {@code SUBJECT_EXISTS} if the subject already exists. */
+  /**
+   * Creates a subject explicitly, ahead of its first publish. Fails with {@code SUBJECT_EXISTS} if
+   * the subject already exists.
+   */
   public CompletableFuture<SubjectDescription> create(String subject, SubjectSettings settings) {
     var request =
         CreateSubjectRequest.newBuilder().setSubject(subject).setSettings(settings).build();
     return client.call(AdminGrpc.getCreateSubjectMethod(), request, IF_NOT_APPLIED);
   }
 
-  /** Updates a subject's settings. Unset fields are left unchanged, and a value of 0 removes a limit. */
+  /**
+   * Updates a subject's settings. Unset fields are left unchanged, and a value of 0 removes a
+   * limit.
+   */
   public CompletableFuture<SubjectDescription> update(String subject, SubjectSettings settings) {
     var request =
         UpdateSubjectRequest.newBuilder().setSubject(subject).setSettings(settings).build();
@@ -46,7 +55,10 @@ public final class Subjects {
     return client.call(AdminGrpc.getDescribeSubjectMethod(), request, ALWAYS);
   }
 
-  /** Returns the subjects that begin with a prefix, sorted by name. The stream blocks while it fetches each page. */
+  /**
+   * Returns the subjects that begin with a prefix, sorted by name. The stream blocks while it
+   * fetches each page.
+   */
   public Stream<SubjectDescription> list(String prefix) {
     return new Pages<>(
             client,
@@ -56,7 +68,10 @@ public final class Subjects {
         .stream().flatMap(page -> page.getSubjectsList().stream());
   }
 
-  /** Removes the messages up to {@code upToId}, or all messages if it is 0. Returns the lowest ID that may still exist. */
+  /**
+   * Removes the messages up to {@code upToId}, or all messages if it is 0. Returns the lowest ID
+   * that may still exist.
+   */
   public CompletableFuture<Long> purge(String subject, long upToId) {
     var request = PurgeSubjectRequest.newBuilder().setSubject(subject).setUpToId(upToId).build();
     // Repeating a full purge would remove messages published in the meantime.
@@ -66,7 +81,10 @@ public final class Subjects {
         PurgeSubjectResponse::getFirstId);
   }
 
-  /** Deletes a subject, including its messages and settings. Returns the ID that the next published message will get. */
+  /**
+   * Deletes a subject, including its messages and settings. Returns the ID that the next published
+   * message will get.
+   */
   public CompletableFuture<Long> delete(String subject) {
     var request = DeleteSubjectRequest.newBuilder().setSubject(subject).build();
     return UnaryCall.map(

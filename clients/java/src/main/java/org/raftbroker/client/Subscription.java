@@ -11,8 +11,15 @@ import org.raftbroker.proto.MessageBatch;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.SubscribeRequest;
 
-/**  Delivers a subject's messages one at a time, in ID order. If its node fails, the subscription resumes on the next node after the last ID received, so no message is lost or duplicated. Messages are requested only as they are consumed, so a slow reader does not increase memory usage on the client or the server. 
- * <p>A pattern subscription delivers the messages of all matching subjects, in ID order per subject, and resumes after the last position received. 
+/**
+ * Delivers a subject's messages one at a time, in ID order. If its node fails, the subscription
+ * resumes on the next node after the last ID received, so no message is lost or duplicated.
+ * Messages are requested only as they are consumed, so a slow reader does not increase memory usage
+ * on the client or the server.
+ *
+ * <p>A pattern subscription delivers the messages of all matching subjects, in ID order per
+ * subject, and resumes after the last position received.
+ *
  * <p>Only one thread may call {@link #next}. Any thread may close the subscription.
  */
 public final class Subscription implements AutoCloseable {
@@ -35,7 +42,10 @@ public final class Subscription implements AutoCloseable {
     this.times = times;
   }
 
-  /** Subscribes on the first node that accepts the request. All messages published after this method returns are delivered. */
+  /**
+   * Subscribes on the first node that accepts the request. All messages published after this method
+   * returns are delivered.
+   */
   void open() throws InterruptedException {
     connect(times);
     options.listener().opened(node);
@@ -47,9 +57,13 @@ public final class Subscription implements AutoCloseable {
     return current != null && current.ready();
   }
 
-  /**  Blocks until it can return the next message, broadcast (with ID 0) or, if requested, progress frame.
- * @throws BrokerClientException if the subscription is rejected, if no node accepts it in time after a disconnect, or if it was closed ({@code CANCELLED})
- */
+  /**
+   * Blocks until it can return the next message, broadcast (with ID 0) or, if requested, progress
+   * frame.
+   *
+   * @throws BrokerClientException if the subscription is rejected, if no node accepts it in time
+   *     after a disconnect, or if it was closed ({@code CANCELLED})
+   */
   public MessageResponse next() throws InterruptedException {
     while (true) {
       MessageStream current = stream;
@@ -110,7 +124,7 @@ public final class Subscription implements AutoCloseable {
     BrokerClientException failure = BrokerClientException.of(broken, node);
     nodes.report(ClientEvent.broken(METHOD, failure));
     boolean ended = broken.getStatus().isOk(); // a node may close a stream without an error
-    if (options.resumeFor().isZero() || !(ended || failure.isOutage() || failure.isHarmless())) {
+    if (options.resumeFor().isZero() || !(ended || failure.isOutage() || failure.isSafeToRetry())) {
       throw failure;
     }
     options.listener().lost(node, failure);
@@ -129,7 +143,7 @@ public final class Subscription implements AutoCloseable {
       } catch (StatusRuntimeException e) {
         BrokerClientException failure = BrokerClientException.of(e, candidate);
         nodes.report(ClientEvent.broken(METHOD, failure));
-        if (closed || !(failure.isOutage() || failure.isHarmless())) {
+        if (closed || !(failure.isOutage() || failure.isSafeToRetry())) {
           throw failure;
         }
         TimeUnit.NANOSECONDS.sleep(search.next(failure).toNanos());

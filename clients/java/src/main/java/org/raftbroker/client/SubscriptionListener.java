@@ -5,21 +5,34 @@ import java.time.Instant;
 
 /** Receives subscription lifecycle events, on the thread that reads the subscription's messages. */
 public interface SubscriptionListener {
-  /** Called when the subscription is established. All messages published from now on are delivered. */
+  /**
+   * Called when the subscription is established. All messages published from now on are delivered.
+   */
   default void opened(String node) {}
 
-  /** Called when the connection to the node is lost. The subscription then tries to fail over to another node. */
+  /**
+   * Called when the connection to the node is lost. The subscription then tries to fail over to
+   * another node.
+   */
   default void lost(String node, BrokerClientException why) {}
 
-  /**  Called when the subscription has resumed on a node.
- * @param fromId the next ID to be delivered, or 0 for a pattern subscription, which resumes from its position. Also 0 if nothing was received before the disconnect. The subscription then uses its original start position; if it requested only new messages, it misses those published while it was disconnected
- */
+  /**
+   * Called when the subscription has resumed on a node.
+   *
+   * @param fromId the next ID to be delivered, or 0 for a pattern subscription, which resumes from
+   *     its position. Also 0 if nothing was received before the disconnect. The subscription then
+   *     uses its original start position; if it requested only new messages, it misses those
+   *     published while it was disconnected
+   */
   default void resumed(String node, long fromId) {}
 
-  /**  Called when a disaster recovery has lost messages that this subscriber had received. The subscription continues. Logs a warning by default.
- * @param subject the subscription's subject or pattern
- * @param recoveryPoint messages published between this time and the recovery were lost
- */
+  /**
+   * Called when a disaster recovery has lost messages that this subscriber had received. The
+   * subscription continues. Logs a warning by default.
+   *
+   * @param subject the subscription's subject or pattern
+   * @param recoveryPoint messages published between this time and the recovery were lost
+   */
   default void rolledBack(String subject, Instant recoveryPoint) {
     System.getLogger(Subscription.class.getName())
         .log(

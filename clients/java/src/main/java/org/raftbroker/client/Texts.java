@@ -2,7 +2,9 @@ package org.raftbroker.client;
 
 import org.raftbroker.proto.PublishRequest;
 
-/** Validates the strings in a message. Protobuf would silently encode an unpaired surrogate as "?". */
+/**
+ * Validates the strings in a message. Protobuf would silently encode an unpaired surrogate as "?".
+ */
 final class Texts {
   private Texts() {}
 

@@ -15,7 +15,10 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** A unary RPC with failover. The request is sent to each node in turn until a node returns a response or rejects it, or the timeout expires. Attempts never overlap, so no locking is needed. */
+/**
+ * A unary RPC with failover. The request is sent to each node in turn until a node returns a
+ * response or rejects it, or the timeout expires. Attempts never overlap, so no locking is needed.
+ */
 record UnaryCall<Q, A>(
     Nodes nodes,
     Supplier<String> node,
@@ -60,7 +63,7 @@ record UnaryCall<Q, A>(
 
   private void failed(BrokerClientException failure) {
     boolean again =
-        failure.isHarmless() || (retryPolicy == RetryPolicy.ALWAYS && failure.isOutage());
+        failure.isSafeToRetry() || (retryPolicy == RetryPolicy.ALWAYS && failure.isOutage());
     if (!again) {
       if (failure.isOutage()) {
         nodes.failed(failure.node()); // so that the next call uses another node

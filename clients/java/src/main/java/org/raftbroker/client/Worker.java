@@ -23,7 +23,12 @@ import org.raftbroker.proto.ConsumeResponse;
 import org.raftbroker.proto.SettleResult;
 import org.raftbroker.proto.Settlement;
 
-/**  Passes a consumer group's messages to a handler and settles them. Messages of the same subject are processed sequentially, unless the group is unordered. If its node fails, the worker keeps its messages and tries other nodes indefinitely. It renews each message's lease until the handler returns or exceeds {@link WorkerOptions#handlerTimeout}. Thread-safe. 
+/**
+ * Passes a consumer group's messages to a handler and settles them. Messages of the same subject
+ * are processed sequentially, unless the group is unordered. If its node fails, the worker keeps
+ * its messages and tries other nodes indefinitely. It renews each message's lease until the handler
+ * returns or exceeds {@link WorkerOptions#handlerTimeout}. Thread-safe.
+ *
  * <p>The worker uses daemon threads, so call {@link #await} to keep the JVM running.
  */
 public final class Worker implements AutoCloseable {
@@ -33,7 +38,9 @@ public final class Worker implements AutoCloseable {
   private static final Duration FOR_EVER = Duration.ofDays(36_500);
   private static final int MAX_HOST_CHARS = 100;
 
-  /** How long a settlement is delayed so that it can be batched with other handlers' settlements. */
+  /**
+   * How long a settlement is delayed so that it can be batched with other handlers' settlements.
+   */
   private static final Duration LINGER = Duration.ofMillis(1);
 
   /** Maximum reconnect delay while the worker holds messages that are at risk. */
@@ -108,7 +115,12 @@ public final class Worker implements AutoCloseable {
     throwFailure();
   }
 
-  /** Begins a graceful shutdown, after which no new messages are started. Returns immediately and may be called from a handler. The worker terminates once the running handlers have finished and their settlement results have arrived. After {@link WorkerOptions#drainTimeout}, it interrupts the handlers and lets their leases expire. */
+  /**
+   * Begins a graceful shutdown, after which no new messages are started. Returns immediately and
+   * may be called from a handler. The worker terminates once the running handlers have finished and
+   * their settlement results have arrived. After {@link WorkerOptions#drainTimeout}, it interrupts
+   * the handlers and lets their leases expire.
+   */
   public synchronized void drain() {
     if (draining) {
       return;
@@ -119,15 +131,23 @@ public final class Worker implements AutoCloseable {
     flush();
   }
 
-  /**  Blocks until the worker has terminated.
- * @throws BrokerClientException if the worker did not drain cleanly: a node rejected it (for example with {@code GROUP_NOT_FOUND} after the group was deleted), draining timed out ({@code DEADLINE_EXCEEDED}), or closing was interrupted ({@code CANCELLED})
- */
+  /**
+   * Blocks until the worker has terminated.
+   *
+   * @throws BrokerClientException if the worker did not drain cleanly: a node rejected it (for
+   *     example with {@code GROUP_NOT_FOUND} after the group was deleted), draining timed out
+   *     ({@code DEADLINE_EXCEEDED}), or closing was interrupted ({@code CANCELLED})
+   */
   public void await() throws InterruptedException {
     awaitEnd();
     throwFailure();
   }
 
-  /** Drains the worker and waits for it to terminate; {@link #await} reports the outcome. An interrupt terminates the worker immediately. A handler must call {@link #drain} instead, because it would otherwise wait for itself. */
+  /**
+   * Drains the worker and waits for it to terminate; {@link #await} reports the outcome. An
+   * interrupt terminates the worker immediately. A handler must call {@link #drain} instead,
+   * because it would otherwise wait for itself.
+   */
   @Override
   public void close() {
     drain();
@@ -273,7 +293,10 @@ public final class Worker implements AutoCloseable {
     }
   }
 
-  /** Wakes one thread at a time, and that thread wakes the next one if messages are still waiting. Fast handlers therefore need few threads, regardless of the concurrency. */
+  /**
+   * Wakes one thread at a time, and that thread wakes the next one if messages are still waiting.
+   * Fast handlers therefore need few threads, regardless of the concurrency.
+   */
   private void addThreadIfNeeded(long now) {
     if (!threadDue && batches.canStart(now)) {
       threadDue = true;
@@ -390,7 +413,9 @@ public final class Worker implements AutoCloseable {
     }
   }
 
-  /** Runs a task on the client's thread. If it throws, the worker terminates with that exception. */
+  /**
+   * Runs a task on the client's thread. If it throws, the worker terminates with that exception.
+   */
   private void later(Runnable task, Duration pause) {
     Runnable guarded =
         () -> {
@@ -419,7 +444,10 @@ public final class Worker implements AutoCloseable {
     }
   }
 
-  /** Returns the host name and process ID. Returns an empty string if the host name is unknown, in which case the node uses the client's address. */
+  /**
+   * Returns the host name and process ID. Returns an empty string if the host name is unknown, in
+   * which case the node uses the client's address.
+   */
   private static String processName() {
     try {
       String host = InetAddress.getLocalHost().getHostName();

@@ -2,9 +2,12 @@ package org.raftbroker.client;
 
 import java.time.Duration;
 
-/**  The options for a {@link Worker}.
+/**
+ * The options for a {@link Worker}.
+ *
  * @param concurrency the maximum number of concurrent handlers, from 1 to 10,000
- * @param handlerTimeout the maximum processing time per message. When it expires, the handler is asked to stop and the attempt fails
+ * @param handlerTimeout the maximum processing time per message. When it expires, the handler is
+ *     asked to stop and the attempt fails
  * @param drainTimeout how long to wait for running handlers once the worker starts draining
  * @param shutdownHook whether the worker drains on JVM shutdown, for example after SIGTERM
  */
@@ -18,7 +21,10 @@ public record WorkerOptions(
   private static final Duration HANDLER_TIMEOUT = Duration.ofHours(1);
   private static final Duration DRAIN_TIMEOUT = Duration.ofSeconds(30);
 
-  /** Throws {@link IllegalArgumentException} if the concurrency is below 1 or a timeout is not positive. */
+  /**
+   * Throws {@link IllegalArgumentException} if the concurrency is below 1 or a timeout is not
+   * positive.
+   */
   public WorkerOptions {
     if (concurrency < 1) {
       throw new IllegalArgumentException("concurrency is " + concurrency + "; the minimum is 1");
@@ -33,7 +39,10 @@ public record WorkerOptions(
     }
   }
 
-  /** Returns the default options: a concurrency of 1, a 1 h handler timeout, a 30 s drain timeout and a shutdown hook. */
+  /**
+   * Returns the default options: a concurrency of 1, a 1 h handler timeout, a 30 s drain timeout
+   * and a shutdown hook.
+   */
   public static WorkerOptions of(String group) {
     return new WorkerOptions(
         group, 1, HANDLER_TIMEOUT, DRAIN_TIMEOUT, true, new WorkerListener() {});

@@ -9,7 +9,10 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Regression tests: a {@code join()} in a callback used to block the whole client, including its timeouts. */
+/**
+ * Regression tests: a {@code join()} in a callback used to block the whole client, including its
+ * timeouts.
+ */
 @Timeout(60)
 class CallbacksTest {
   private static final ByteString BODY = ByteString.copyFromUtf8("hello");

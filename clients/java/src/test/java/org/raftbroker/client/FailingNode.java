@@ -31,7 +31,10 @@ import org.raftbroker.proto.PublishStreamRequest;
 import org.raftbroker.proto.PublishStreamResponse;
 import org.raftbroker.proto.SubscribeRequest;
 
-/** A fake node with one message in every subject. It fails a given number of calls and then succeeds. */
+/**
+ * A fake node with one message in every subject. It fails a given number of calls and then
+ * succeeds.
+ */
 final class FailingNode extends BrokerGrpc.BrokerImplBase implements AutoCloseable {
   static final com.google.rpc.Status NO_QUORUM =
       refusal(Code.UNAVAILABLE, info("NO_QUORUM")).build();

@@ -19,7 +19,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Tests on which nodes and for how long the client retries; see {@link BrokerClient.Builder#retryFor}. */
+/**
+ * Tests on which nodes and for how long the client retries; see {@link
+ * BrokerClient.Builder#retryFor}.
+ */
 class RetryTest {
   private static final ByteString BODY = ByteString.copyFromUtf8("hello");
 

@@ -15,12 +15,13 @@ import org.junit.jupiter.api.extension.TestInstanceFactoryContext;
 import org.junit.jupiter.api.extension.TestInstancePreConstructCallback;
 
 /**
- * A JUnit extension that runs one empty node, {@code broker-server --dev}, on free ports. All tests in a JVM share the node, so
- * each test should use its own subjects and groups. The node exits with the JVM, even if the JVM is killed.
+ * A JUnit extension that runs one empty node, {@code broker-server --dev}, on free ports. All tests
+ * in a JVM share the node, so each test should use its own subjects and groups. The node exits with
+ * the JVM, even if the JVM is killed.
  *
- * <p>The executable is looked up in {@code $RAFTBROKER_HOME/bin}, or else in {@code $PATH}. The node's address
- * is stored in the system property {@code raftbroker.addresses}, which the Spring Boot starter
- * reads.
+ * <p>The executable is looked up in {@code $RAFTBROKER_HOME/bin}, or else in {@code $PATH}. The
+ * node's address is stored in the system property {@code raftbroker.addresses}, which the Spring
+ * Boot starter reads.
  *
  * <pre>{@code
  * @ExtendWith(DevBroker.class)
@@ -33,7 +34,10 @@ public final class DevBroker implements BeforeAllCallback, TestInstancePreConstr
   private static final String READY = "RaftBroker is ready at ";
   private static final int START_SECONDS = 120;
 
-  /** Stops the server when stdin is closed, which happens after all of this JVM's shutdown hooks have run. */
+  /**
+   * Stops the server when stdin is closed, which happens after all of this JVM's shutdown hooks
+   * have run.
+   */
   private static final String UNTIL_END_OF_INPUT =
       "exec 3<&0; (read -r _ <&3; kill $$) >/dev/null 2>&1 & exec \"$@\"";
 
@@ -56,9 +60,13 @@ public final class DevBroker implements BeforeAllCallback, TestInstancePreConstr
     beforeAll(context); // with the per-class lifecycle, this callback runs first
   }
 
-  /**  Returns the node's {@code host:port}. The first call starts the node and waits until it is ready.
- * @throws IllegalStateException if the node fails to start; the exception message contains the node's output
- */
+  /**
+   * Returns the node's {@code host:port}. The first call starts the node and waits until it is
+   * ready.
+   *
+   * @throws IllegalStateException if the node fails to start; the exception message contains the
+   *     node's output
+   */
   public static synchronized String address() {
     try {
       if (node == null) {

@@ -7,7 +7,10 @@ import tools.jackson.databind.JavaType;
 import tools.jackson.databind.exc.MismatchedInputException;
 import tools.jackson.databind.json.JsonMapper;
 
-/** Converts between objects and message bodies. Byte arrays and strings are passed through; all other types use JSON. */
+/**
+ * Converts between objects and message bodies. Byte arrays and strings are passed through; all
+ * other types use JSON.
+ */
 record Bodies(JsonMapper json) {
   ByteString write(Object value) {
     if (value instanceof String text) {
@@ -17,7 +20,9 @@ record Bodies(JsonMapper json) {
         value instanceof byte[] bytes ? bytes : json.writeValueAsBytes(value));
   }
 
-  /** Throws a {@code JacksonException} if the body cannot be converted to the type or is JSON null. */
+  /**
+   * Throws a {@code JacksonException} if the body cannot be converted to the type or is JSON null.
+   */
   Object read(ByteString body, Type type) {
     if (type.equals(String.class)) {
       return body.toStringUtf8();

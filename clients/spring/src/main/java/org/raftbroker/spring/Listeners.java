@@ -23,7 +23,10 @@ import org.springframework.core.annotation.AnnotatedElementUtils;
 import org.springframework.core.annotation.AnnotationUtils;
 import org.springframework.core.log.LogAccessor;
 
-/** Runs a worker for each {@link BrokerListener}. The workers start after all beans, and drain before any bean is destroyed. */
+/**
+ * Runs a worker for each {@link BrokerListener}. The workers start after all beans, and drain
+ * before any bean is destroyed.
+ */
 final class Listeners implements SmartLifecycle {
   // Avoids the JDK logger, whose handlers are removed when JVM shutdown begins.
   private static final LogAccessor log = new LogAccessor(Listeners.class);

@@ -19,7 +19,11 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import tools.jackson.databind.json.JsonMapper;
 
-/** Creates a {@link BrokerClient} from {@link RaftBrokerProperties} (unless the application defines its own), a {@link BrokerTemplate} and the listeners. Adds a health indicator and metrics if Spring Boot Actuator is present. */
+/**
+ * Creates a {@link BrokerClient} from {@link RaftBrokerProperties} (unless the application defines
+ * its own), a {@link BrokerTemplate} and the listeners. Adds a health indicator and metrics if
+ * Spring Boot Actuator is present.
+ */
 @AutoConfiguration
 @EnableConfigurationProperties(RaftBrokerProperties.class)
 public final class RaftBrokerAutoConfiguration {

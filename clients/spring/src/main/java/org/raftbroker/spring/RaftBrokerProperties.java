@@ -7,7 +7,9 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.bind.DefaultValue;
 
-/**  The {@code raftbroker.*} configuration properties.
+/**
+ * The {@code raftbroker.*} configuration properties.
+ *
  * @param addresses node addresses as {@code host:port}
  * @param timeout the overall timeout of a call, including all retries
  * @param drainTimeout how long to wait for running listeners at application shutdown
@@ -23,7 +25,9 @@ public record RaftBrokerProperties(
     @Nullable String sslBundle,
     @Nullable String token,
     @Nullable Path tokenFile) {
-  /** Rejects a configuration that sets both a token and a token file, or uses a token without TLS. */
+  /**
+   * Rejects a configuration that sets both a token and a token file, or uses a token without TLS.
+   */
   public RaftBrokerProperties {
     if (token != null && tokenFile != null) {
       throw new IllegalArgumentException(

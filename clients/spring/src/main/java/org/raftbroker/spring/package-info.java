@@ -1,4 +1,7 @@
-/** Spring Boot integration: {@link org.raftbroker.spring.BrokerTemplate} publishes messages, and methods annotated with {@link org.raftbroker.spring.BrokerListener} consume from a group. */
+/**
+ * Spring Boot integration: {@link org.raftbroker.spring.BrokerTemplate} publishes messages, and
+ * methods annotated with {@link org.raftbroker.spring.BrokerListener} consume from a group.
+ */
 @NullMarked
 package org.raftbroker.spring;
 

@@ -15,7 +15,9 @@ import java.util.stream.Collectors;
 final class CassandraFiles {
   private static final String MAIN = "org.apache.cassandra.service.CassandraDaemon";
 
-  /** The JDK internals that Cassandra 5.0 needs on Java 17, copied from its jvm17-server.options. */
+  /**
+   * The JDK internals that Cassandra 5.0 needs on Java 17, copied from its jvm17-server.options.
+   */
   private static final List<String> EXPORTS =
       List.of(
           "java.base/jdk.internal.misc",

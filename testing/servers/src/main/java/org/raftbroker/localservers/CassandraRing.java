@@ -10,7 +10,8 @@ import java.util.List;
 import java.util.stream.IntStream;
 
 /**
- * A Cassandra cluster of {@link LocalCassandra} nodes in one datacenter, numbered from 0. Not thread-safe. Closing it kills the nodes.
+ * A Cassandra cluster of {@link LocalCassandra} nodes in one datacenter, numbered from 0. Not
+ * thread-safe. Closing it kills the nodes.
  */
 public final class CassandraRing implements AutoCloseable {
   private static final Duration GOSSIP_LIMIT = Duration.ofMinutes(2);
@@ -82,7 +83,7 @@ public final class CassandraRing implements AutoCloseable {
   }
 
   private void awaitJoined(int n, int logOffset) throws IOException, InterruptedException {
-    nodes.get(n).awaitAnswer();
+    nodes.get(n).awaitResponse();
     long deadline = System.nanoTime() + GOSSIP_LIMIT.toNanos();
     for (int peer = 0; peer < size(); peer++) {
       String up = "InetAddress /127.0.0.1:" + storagePorts.get(peer) + " is now UP";

@@ -18,13 +18,15 @@ import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 
-/**  One node of Apache Cassandra 5.0 in its own process, reachable from this machine only. It runs on the caller's Java, which must be Java 17: Cassandra 5.0 does not support newer versions. 
- * <p>Thread-safe. If the caller does not close the server, it is killed when the caller's JVM exits.
+/**
+ * One node of Apache Cassandra 5.0 in its own process, reachable from this machine only. It runs on
+ * the caller's Java, which must be Java 17: Cassandra 5.0 does not support newer versions.
+ *
+ * <p>Thread-safe. If the caller does not close the server, it is killed when the caller's JVM
+ * exits.
  */
 public final class LocalCassandra implements AutoCloseable {
-  /**
-   * A cold start takes 15 s with two free CPUs, and several times as long on a busy machine.
-   */
+  /** A cold start takes 15 s with two free CPUs, and several times as long on a busy machine. */
   private static final Duration START_LIMIT = Duration.ofMinutes(4);
 
   /** Cassandra flushes its memtables before it stops. */
@@ -50,12 +52,15 @@ public final class LocalCassandra implements AutoCloseable {
     this.killAtExit = new Thread(process::destroyForcibly, "kill-cassandra-" + process.pid());
   }
 
-  /**  Starts a server and waits until it responds.
- * @throws IllegalStateException if its libraries are missing, a port is in use, or it does not start; the message contains the tail of its log
- */
+  /**
+   * Starts a server and waits until it responds.
+   *
+   * @throws IllegalStateException if its libraries are missing, a port is in use, or it does not
+   *     start; the message contains the tail of its log
+   */
   public static LocalCassandra start(CassandraSettings settings) {
     LocalCassandra server = launch(settings, List.of(settings.storagePort()));
-    server.awaitAnswer();
+    server.awaitResponse();
     return server;
   }
 
@@ -133,7 +138,7 @@ public final class LocalCassandra implements AutoCloseable {
     }
   }
 
-  void awaitAnswer() {
+  void awaitResponse() {
     long deadline = System.nanoTime() + START_LIMIT.toNanos();
     try {
       while (!answers()) {

@@ -24,9 +24,11 @@ record LocalCassandraCall(CassandraSettings settings, boolean detach, boolean he
         --detach            exit when Cassandra answers, and leave it running; kill PID stops it
       """;
 
-  /**  Parses a command line.
- * @throws IllegalArgumentException if an argument is invalid
- */
+  /**
+   * Parses a command line.
+   *
+   * @throws IllegalArgumentException if an argument is invalid
+   */
   static LocalCassandraCall parse(String[] arguments) {
     Path directory = Path.of("");
     int cqlPort = CassandraSettings.CQL_PORT;

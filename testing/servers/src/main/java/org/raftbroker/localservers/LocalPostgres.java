@@ -20,8 +20,8 @@ import java.util.regex.Pattern;
  * server keeps running after this JVM has exited, unless it is closed. A later JVM finds it by its
  * directory.
  *
- * <p>{@link PostgresBinaries} finds the binaries, preferring Maven's to the system's. If the
- * user is root, {@link OrdinaryUser} runs them. The directory then contains:
+ * <p>{@link PostgresBinaries} finds the binaries, preferring Maven's to the system's. If the user
+ * is root, {@link OrdinaryUser} runs them. The directory then contains:
  *
  * <pre>
  * postgresql-*   the binaries, if they come from Maven
@@ -91,11 +91,15 @@ public final class LocalPostgres implements AutoCloseable {
     return start(directory, port, Account.DEFAULT);
   }
 
-  /**  Starts a server, and returns when it accepts connections. Initialises the directory if it is empty or missing; otherwise the server keeps its data.
- * @param port 0 for any free port
- * @param account created if it does not exist; its password is always reset
- * @throws IOException if the server does not start, with the reason and the tail of its log; also if a server is already running in this directory
- */
+  /**
+   * Starts a server, and returns when it accepts connections. Initialises the directory if it is
+   * empty or missing; otherwise the server keeps its data.
+   *
+   * @param port 0 for any free port
+   * @param account created if it does not exist; its password is always reset
+   * @throws IOException if the server does not start, with the reason and the tail of its log; also
+   *     if a server is already running in this directory
+   */
   public static LocalPostgres start(Path directory, int port, Account account) throws IOException {
     return start(directory, port, account, "");
   }
@@ -363,7 +367,10 @@ public final class LocalPostgres implements AutoCloseable {
     awaitEnd();
   }
 
-  /** Waits for the process to exit. Java's own wait would take a second longer, because the process is not a child of this JVM. */
+  /**
+   * Waits for the process to exit. Java's own wait would take a second longer, because the process
+   * is not a child of this JVM.
+   */
   private void awaitEnd() throws IOException {
     long start = System.nanoTime();
     while (process.isAlive()) {
@@ -400,7 +407,8 @@ public final class LocalPostgres implements AutoCloseable {
   /**
    * Runs a command for scripts. {@code --dir D --port P} starts a server that keeps running, prints
    * {@code ready pid=... url=...} and exits with 0; it prints the same if the server is already
-   * running. {@code --dir D --stop} stops it. Exits with 1 if that fails, and with 2 if an argument is invalid.
+   * running. {@code --dir D --stop} stops it. Exits with 1 if that fails, and with 2 if an argument
+   * is invalid.
    */
   public static void main(String[] arguments) {
     System.exit(LocalPostgresCommand.run(List.of(arguments), System.out, System.err));

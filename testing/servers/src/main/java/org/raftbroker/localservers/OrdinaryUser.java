@@ -6,7 +6,16 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Runs programs that refuse to run as root. If the user is not root, it runs them unchanged. For root there are two methods: <ol> <li>{@code unshare -U}: a user namespace, in which root has no privileges. Root still owns the files, so the directory may be anywhere, even below /root. Containers often forbid this. <li>{@code runuser -u nobody}: another user, who must own the directory and have access to it. </ol> */
+/**
+ * Runs programs that refuse to run as root. If the user is not root, it runs them unchanged. For
+ * root there are two methods:
+ *
+ * <ol>
+ *   <li>{@code unshare -U}: a user namespace, in which root has no privileges. Root still owns the
+ *       files, so the directory may be anywhere, even below /root. Containers often forbid this.
+ *   <li>{@code runuser -u nobody}: another user, who must own the directory and have access to it.
+ * </ol>
+ */
 enum OrdinaryUser {
   SELF,
   NAMESPACE,
@@ -14,9 +23,11 @@ enum OrdinaryUser {
 
   private static final Duration LIMIT = Duration.ofSeconds(30);
 
-  /**  Returns the first method that works on this machine.
- * @throws IOException if none does
- */
+  /**
+   * Returns the first method that works on this machine.
+   *
+   * @throws IOException if none does
+   */
   static OrdinaryUser find() throws IOException {
     if (!"root".equals(System.getProperty("user.name"))) {
       return SELF;

@@ -9,7 +9,11 @@ import java.util.Optional;
 import java.util.concurrent.ThreadLocalRandom;
 import org.jspecify.annotations.Nullable;
 
-/** Consecutive loopback ports that are reserved for one owner until the block is closed, even while its servers are down. The first port of the block stays bound and reserves the others, so that two programs on one machine never share a block. A program that crashes releases its block. */
+/**
+ * Consecutive loopback ports that are reserved for one owner until the block is closed, even while
+ * its servers are down. The first port of the block stays bound and reserves the others, so that
+ * two programs on one machine never share a block. A program that crashes releases its block.
+ */
 public final class PortBlock implements AutoCloseable {
   /** The number of ports in a block, excluding the port that stays bound. */
   static final int SIZE = 39;

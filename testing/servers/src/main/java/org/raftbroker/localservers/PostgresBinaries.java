@@ -26,7 +26,9 @@ import org.apache.commons.compress.archivers.tar.TarArchiveInputStream;
 import org.jspecify.annotations.Nullable;
 import org.tukaani.xz.XZInputStream;
 
-/**  The binaries of a PostgreSQL server.
+/**
+ * The binaries of a PostgreSQL server.
+ *
  * @param directory contains {@code postgres}, {@code initdb} and {@code pg_ctl}
  * @param majorVersion such as 18; a data directory only works with one major version
  */
@@ -46,9 +48,12 @@ record PostgresBinaries(Path directory, int majorVersion) {
 
   private record Place(String parent, String step) {}
 
-  /**  Returns the bundled server, unpacked below {@code unpackTo}, because it has the same version everywhere. If no bundle fits this CPU or libc, returns a server installed on the system.
- * @throws IOException if there is neither, or the bundle cannot be unpacked
- */
+  /**
+   * Returns the bundled server, unpacked below {@code unpackTo}, because it has the same version
+   * everywhere. If no bundle fits this CPU or libc, returns a server installed on the system.
+   *
+   * @throws IOException if there is neither, or the bundle cannot be unpacked
+   */
   static PostgresBinaries find(Path unpackTo, OrdinaryUser user) throws IOException {
     Optional<PostgresBinaries> bundled = bundled(unpackTo, user);
     Optional<PostgresBinaries> found = bundled.isPresent() ? bundled : system(user);

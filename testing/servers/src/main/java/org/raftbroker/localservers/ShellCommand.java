@@ -13,9 +13,11 @@ import java.util.concurrent.TimeUnit;
 final class ShellCommand {
   private ShellCommand() {}
 
-  /**  The result of a program.
- * @param output standard output and standard error, interleaved as they were written
- */
+  /**
+   * The result of a program.
+   *
+   * @param output standard output and standard error, interleaved as they were written
+   */
   record Answer(int status, String output) {}
 
   /**

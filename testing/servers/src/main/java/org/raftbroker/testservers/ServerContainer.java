@@ -11,7 +11,10 @@ import org.testcontainers.containers.wait.strategy.WaitStrategy;
 import org.testcontainers.images.builder.Transferable;
 import org.testcontainers.utility.DockerImageName;
 
-/** A server in a container. This class chooses the host port, because Docker would choose a different port at each start. */
+/**
+ * A server in a container. This class chooses the host port, because Docker would choose a
+ * different port at each start.
+ */
 final class ServerContainer implements TestServer {
   static final String CASSANDRA_IMAGE = "docker.io/library/cassandra:5.0";
   static final String POSTGRES_IMAGE = "docker.io/library/postgres:18";

@@ -1,6 +1,10 @@
 package org.raftbroker.testservers;
 
-/** A real database server for tests, empty at first. Tests can stop and pause it. It listens on 127.0.0.1 only, and keeps its port and its data until it is closed. Not thread-safe. If it is not closed, it exits with this JVM. */
+/**
+ * A real database server for tests, empty at first. Tests can stop and pause it. It listens on
+ * 127.0.0.1 only, and keeps its port and its data until it is closed. Not thread-safe. If it is not
+ * closed, it exits with this JVM.
+ */
 public interface TestServer extends AutoCloseable {
   int port();
 

@@ -19,23 +19,32 @@ public final class TestServers {
 
   private TestServers() {}
 
-  /**  Starts PostgreSQL with the user, password and database {@code raftbroker}. The superuser {@code postgres} has the same password.
- * @param directory the directory for a local process; a server that an earlier run has left there is killed first
- */
+  /**
+   * Starts PostgreSQL with the user, password and database {@code raftbroker}. The superuser {@code
+   * postgres} has the same password.
+   *
+   * @param directory the directory for a local process; a server that an earlier run has left there
+   *     is killed first
+   */
   public static TestServer postgres(Path directory) {
     return inContainers() ? ServerContainer.postgres() : PostgresProcess.start(directory);
   }
 
-  /**  Starts Cassandra without passwords, with the datacenter {@code datacenter1}.
- * @param directory the directory for a local process
- */
+  /**
+   * Starts Cassandra without passwords, with the datacenter {@code datacenter1}.
+   *
+   * @param directory the directory for a local process
+   */
   public static TestServer cassandra(Path directory) {
     return inContainers()
         ? ServerContainer.cassandra()
         : CassandraProcess.start(CassandraSettings.onFreePorts(directory));
   }
 
-  /** Starts Cassandra like {@link #cassandra}, but clients must log in as {@code cassandra} with the password {@code cassandra}. */
+  /**
+   * Starts Cassandra like {@link #cassandra}, but clients must log in as {@code cassandra} with the
+   * password {@code cassandra}.
+   */
   public static TestServer cassandraWithPasswords(Path directory) {
     return inContainers()
         ? ServerContainer.cassandraWithPasswords()

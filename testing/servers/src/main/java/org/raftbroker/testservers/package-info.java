@@ -1,4 +1,7 @@
-/** Cassandra and PostgreSQL servers for tests, as local processes or containers. Does not depend on the broker. */
+/**
+ * Cassandra and PostgreSQL servers for tests, as local processes or containers. Does not depend on
+ * the broker.
+ */
 @NullMarked
 package org.raftbroker.testservers;
 

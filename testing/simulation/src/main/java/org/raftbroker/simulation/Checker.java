@@ -37,7 +37,10 @@ import org.raftbroker.proto.peer.DispatchedMessage;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.GroupChanges;
 
-/** Checks what leaders send and what clients see against the guarantees of docs/guides/groups.md. It learns messages and dead letters from the log, but never reads the engine's cursors. */
+/**
+ * Checks what leaders send and what clients see against the guarantees of docs/guides/groups.md. It
+ * learns messages and dead letters from the log, but never reads the engine's cursors.
+ */
 final class Checker {
   private static final long MOMENT_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
@@ -137,7 +140,10 @@ final class Checker {
     clocksWereWrong |= millis != world.millis();
   }
 
-  /** Records a committed entry for a store with the given hash range. Changes to foreign subjects are ignored. */
+  /**
+   * Records a committed entry for a store with the given hash range. Changes to foreign subjects
+   * are ignored.
+   */
   void committed(int shard, HashRange range, Changes changes) {
     world.trace("shard", shard, "commits", changes.logIndex());
     for (StoredMessage message : changes.messages()) {
@@ -199,7 +205,10 @@ final class Checker {
     histories.put(job, again);
   }
 
-  /** Checks that messages which a group still needs are removed only by an operator or because of their age. */
+  /**
+   * Checks that messages which a group still needs are removed only by an operator or because of
+   * their age.
+   */
   private void keptFrom(Subject subject, long firstId) {
     long before = Objects.requireNonNullElse(firstIds.put(subject.name(), firstId), 0L);
     for (StoredMessage removed :
@@ -344,7 +353,10 @@ final class Checker {
     }
   }
 
-  /** Checks that a paused group gets no grants. Tolerates the grants of a single instant, because a leader that was suspended may serve before it sees the commit. */
+  /**
+   * Checks that a paused group gets no grants. Tolerates the grants of a single instant, because a
+   * leader that was suspended may serve before it sees the commit.
+   */
   private void checkNotPaused(String group, int shard) {
     Pause pause = pauses.get(List.of(group, shard));
     if (pause != null && world.nanos() - pause.sinceNanos > MOMENT_NANOS) {

@@ -334,7 +334,9 @@ final class Clients {
     workers.forEach(SimulatedWorker::kill);
   }
 
-  /** Returns the unfinished work of workers and subscribers, and the groups that report a backlog. */
+  /**
+   * Returns the unfinished work of workers and subscribers, and the groups that report a backlog.
+   */
   List<String> unfinished() {
     List<String> unfinished = new ArrayList<>(cluster.checker.unfinished());
     subscribers.forEach(

@@ -16,8 +16,8 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.engine.queue.Groups;
 import org.raftbroker.engine.queue.Leaders;
 import org.raftbroker.engine.queue.dispatch.Dispatchers;
+import org.raftbroker.engine.queue.dispatch.GroupErrors;
 import org.raftbroker.engine.queue.dispatch.Link;
-import org.raftbroker.engine.queue.dispatch.Refusals;
 import org.raftbroker.engine.queue.dispatch.RemoteDispatchers;
 import org.raftbroker.engine.retention.RetentionPolicies;
 import org.raftbroker.engine.retention.Sweepers;
@@ -49,7 +49,8 @@ import org.raftbroker.storage.Outcome;
 import org.raftbroker.time.Scheduler;
 
 /** The real components of one node process, wired as in {@code BrokerNode}. */
-final class Engine implements Peers, RemoteDispatchers, PatternDelivery.Elsewhere, CommitObserver {
+final class Engine
+    implements Peers, RemoteDispatchers, PatternDelivery.RemoteReplicas, CommitObserver {
   /** Small enough that every group gets the smallest limits, which a thousand subjects exceed. */
   private static final long GROUP_HEAP_BYTES = 64 * 1024;
 
@@ -129,7 +130,10 @@ final class Engine implements Peers, RemoteDispatchers, PatternDelivery.Elsewher
     process.main.every(ofSeconds(1), ofSeconds(1), this::split);
   }
 
-  /** Splits even while replicas are down or behind, which simulates a failure just after the split starts. */
+  /**
+   * Splits even while replicas are down or behind, which simulates a failure just after the split
+   * starts.
+   */
   private void split() {
     if (cluster.world.chance(0.5)) {
       shards.extendTo(cluster.shards()); // the cluster map has arrived
@@ -175,7 +179,7 @@ final class Engine implements Peers, RemoteDispatchers, PatternDelivery.Elsewher
       this.shard = attach.getShard();
       var broken =
           DispatchResponse.newBuilder()
-              .setRefusal(Refusals.noLeader(attach.getShard(), "the connection broke").toProto())
+              .setRefusal(GroupErrors.noLeader(attach.getShard(), "the connection broke").toProto())
               .build();
       connection =
           cluster.network.new Connection(process, leader.process, () -> frames.accept(broken));

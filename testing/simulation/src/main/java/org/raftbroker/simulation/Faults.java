@@ -5,7 +5,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** Injects faults. Each simulation uses a random half of the fault kinds, so that no kind hides another (Groce et al., Swarm Testing, 2012). */
+/**
+ * Injects faults. Each simulation uses a random half of the fault kinds, so that no kind hides
+ * another (Groce et al., Swarm Testing, 2012).
+ */
 final class Faults {
   /** Every fault ends within this time. */
   static final int LONGEST_MILLIS = 9_000;
@@ -140,7 +143,9 @@ final class Faults {
     world.anyOf(cluster.logs).stall(duration);
   }
 
-  /** Transfers leadership during publishes, which reach the old leader before it notices the change. */
+  /**
+   * Transfers leadership during publishes, which reach the old leader before it notices the change.
+   */
   private void transferLeadership() {
     world.anyOf(cluster.logs).transferLeadership();
     world.after(world.between(0, 20), () -> clients.publishNow(2));

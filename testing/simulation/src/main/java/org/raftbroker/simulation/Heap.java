@@ -14,7 +14,9 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.PatternIndex;
 
-/** Counts the objects that the engine's components retain, by traversing their fields reflectively. */
+/**
+ * Counts the objects that the engine's components retain, by traversing their fields reflectively.
+ */
 final class Heap {
   /** The name under which the entries of all collections are counted. */
   static final String ENTRIES = "entries of collections";

@@ -14,7 +14,11 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 
-/** Simulates TCP between hosts. Each direction of a link can be cut: its data then waits, and arrives late unless the connection is reset. A connection delivers in order, and breaks when one of its processes dies. */
+/**
+ * Simulates TCP between hosts. Each direction of a link can be cut: its data then waits, and
+ * arrives late unless the connection is reset. A connection delivers in order, and breaks when one
+ * of its processes dies.
+ */
 final class Network {
   private static final Duration CALL_TIMEOUT = ofSeconds(4);
 

@@ -8,9 +8,14 @@ import java.util.Set;
 import java.util.stream.IntStream;
 import org.raftbroker.message.Subject;
 
-/** Checks the timing guarantees, which hold only in a cluster without faults. Uses the first group. */
+/**
+ * Checks the timing guarantees, which hold only in a cluster without faults. Uses the first group.
+ */
 record Scenarios(Cluster cluster, Clients clients) {
-  /** For a message that kills its worker, each attempt and each redelivery as a suspect waits for the worker's session to expire. */
+  /**
+   * For a message that kills its worker, each attempt and each redelivery as a suspect waits for
+   * the worker's session to expire.
+   */
   private static final Duration KILLER = ofSeconds(200);
 
   void runAny() {

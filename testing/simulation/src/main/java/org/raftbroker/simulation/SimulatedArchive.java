@@ -28,7 +28,10 @@ import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.MessageRange;
 
-/** A model of Cassandra. It fails, responds late, loses writes that are not fsynced, and stops returning rows until an operator has repaired it. */
+/**
+ * A model of Cassandra. It fails, responds late, loses writes that are not fsynced, and stops
+ * returning rows until an operator has repaired it.
+ */
 final class SimulatedArchive implements Archive {
   private final World world;
   private final long fsyncNanos;

@@ -9,7 +9,10 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.time.BackgroundTasks;
 import org.raftbroker.time.Scheduler;
 
-/** One incarnation of a process on a host. It can be paused or killed, together with all its threads. */
+/**
+ * One incarnation of a process on a host. It can be paused or killed, together with all its
+ * threads.
+ */
 final class SimulatedProcess {
   final String host;
   final Scheduler main = new Threads(1);

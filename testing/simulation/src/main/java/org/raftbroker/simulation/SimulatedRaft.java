@@ -40,7 +40,11 @@ import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.time.Scheduler;
 
-/** The log of one shard, with the guarantees of Raft but not its protocol: one leader per term, commits only with a majority, and a new leader has all committed entries. A deposed leader does not notice immediately, and some of its entries are committed without its knowledge. */
+/**
+ * The log of one shard, with the guarantees of Raft but not its protocol: one leader per term,
+ * commits only with a majority, and a new leader has all committed entries. A deposed leader does
+ * not notice immediately, and some of its entries are committed without its knowledge.
+ */
 final class SimulatedRaft {
   private static final Duration HEARTBEAT = ofMillis(250);
   private static final long ELECTION_NANOS = TimeUnit.SECONDS.toNanos(1);
@@ -88,7 +92,10 @@ final class SimulatedRaft {
     }
   }
 
-  /** One node's copy of the log. Its term and its store outlive a crash. It is inactive until it has a store. */
+  /**
+   * One node's copy of the log. Its term and its store outlive a crash. It is inactive until it has
+   * a store.
+   */
   final class Replica implements ReplicatedLog, ReplicatedShard.Replica {
     @Nullable RocksShardStore store;
 
@@ -110,7 +117,10 @@ final class SimulatedRaft {
       replicas.add(this);
     }
 
-    /** Returns a reader that, like a real node's reader, rejects reads without a store and reads of foreign subjects. */
+    /**
+     * Returns a reader that, like a real node's reader, rejects reads without a store and reads of
+     * foreign subjects.
+     */
     ShardReader reader() {
       InvocationHandler guard =
           (proxy, method, arguments) -> {
@@ -287,7 +297,9 @@ final class SimulatedRaft {
       }
     }
 
-    /** Creates the child replica, as a real node does before it applies a split entry to its store. */
+    /**
+     * Creates the child replica, as a real node does before it applies a split entry to its store.
+     */
     private void makeChild(RocksShardStore parent, Entry entry, int number) {
       if (number == cluster.shards()) {
         cluster.splitOff().continueFrom(SimulatedRaft.this, (int) entry.logIndex());

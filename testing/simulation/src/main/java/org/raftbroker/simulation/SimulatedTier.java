@@ -32,7 +32,11 @@ import org.raftbroker.storage.Catalog.ArchivedShard;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.LostRange;
 
-/** Runs the real archiver, resynchronizer and evictor of each shard against a {@link SimulatedArchive}. The cluster starts with embedded storage, and enables the archive at a random time. This class also acts as their catalog, which accepts everything. */
+/**
+ * Runs the real archiver, resynchronizer and evictor of each shard against a {@link
+ * SimulatedArchive}. The cluster starts with embedded storage, and enables the archive at a random
+ * time. This class also acts as their catalog, which accepts everything.
+ */
 final class SimulatedTier implements Catalog, Ownership, ArchiveObserver {
   final SimulatedArchive archive;
 
@@ -103,7 +107,9 @@ final class SimulatedTier implements Catalog, Ownership, ArchiveObserver {
     }
   }
 
-  /** Simulates blocking by running other events until the wait is over and the process is running. */
+  /**
+   * Simulates blocking by running other events until the wait is over and the process is running.
+   */
   private final class NestedWait implements Waiter {
     private final SimulatedProcess process;
 

@@ -31,7 +31,10 @@ import org.raftbroker.proto.peer.DispatchedMessage;
 import org.raftbroker.proto.peer.SettleStatus;
 import org.raftbroker.time.Scheduler;
 
-/** A simulated worker process. It follows broker.proto as the client libraries do, and its handlers fail, delay, hang and kill the process. */
+/**
+ * A simulated worker process. It follows broker.proto as the client libraries do, and its handlers
+ * fail, delay, hang and kill the process.
+ */
 final class SimulatedWorker {
   /** A message with this body prefix fails in every attempt. */
   static final String POISON = "poison";

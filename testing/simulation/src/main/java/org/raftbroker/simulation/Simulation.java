@@ -12,11 +12,17 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 
-/** The simulation of one seed: a cluster starts, works under faults, recovers, finishes its work and becomes idle. */
+/**
+ * The simulation of one seed: a cluster starts, works under faults, recovers, finishes its work and
+ * becomes idle.
+ */
 final class Simulation {
   private static final Duration FAULTS = ofSeconds(20);
 
-  /** The time allowed after the last fault. Covers a lease, clock skew, and all attempts of a few poison messages. */
+  /**
+   * The time allowed after the last fault. Covers a lease, clock skew, and all attempts of a few
+   * poison messages.
+   */
   private static final Duration PROGRESS = ofSeconds(90);
 
   /** A leader keeps a group without workers for a minute. */
@@ -25,10 +31,16 @@ final class Simulation {
   /** The time until leaders stop waiting for the workers that the operator has restarted. */
   private static final Duration SESSIONS = ofSeconds(11);
 
-  /** The bound for two groups on a leader of two shards, each with about 150 idle subjects and as many busy subjects. */
+  /**
+   * The bound for two groups on a leader of two shards, each with about 150 idle subjects and as
+   * many busy subjects.
+   */
   private static final int MAX_SUBJECTS = 600;
 
-  /** The extra objects allowed per class, node and new shard, such as the timers that the first shard does not have. */
+  /**
+   * The extra objects allowed per class, node and new shard, such as the timers that the first
+   * shard does not have.
+   */
   private static final int SPLIT_OBJECTS = 3;
 
   /** Every fourth seed has an archive. */
@@ -175,7 +187,10 @@ final class Simulation {
                     idle.getOrDefault(what, 0)));
   }
 
-  /** Counts the objects and the timers of all nodes. Takes the minimum of several samples, because idle nodes also do background work. */
+  /**
+   * Counts the objects and the timers of all nodes. Takes the minimum of several samples, because
+   * idle nodes also do background work.
+   */
   private SortedMap<String, Integer> memory() {
     SortedMap<String, Integer> least = null;
     for (int moment = 0; moment < 3; moment++) {

@@ -3,7 +3,9 @@ package org.raftbroker.simulation;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
-/** A violated guarantee. It is an Error, so that the engine's exception handlers do not catch it. */
+/**
+ * A violated guarantee. It is an Error, so that the engine's exception handlers do not catch it.
+ */
 final class Violation extends AssertionError {
   private static final long serialVersionUID = 1;
 

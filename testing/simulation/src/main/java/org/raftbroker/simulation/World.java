@@ -58,7 +58,10 @@ final class World {
     return START_MILLIS + TimeUnit.NANOSECONDS.toMillis(nanos);
   }
 
-  /** Schedules a task for a time that is not in the past. Tasks with the same time run in call order. */
+  /**
+   * Schedules a task for a time that is not in the past. Tasks with the same time run in call
+   * order.
+   */
   void at(long dueNanos, Runnable task) {
     events.add(new Event(dueNanos, sequence++, task));
   }

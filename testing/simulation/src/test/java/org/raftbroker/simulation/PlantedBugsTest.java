@@ -14,7 +14,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** Mutation tests: each changes one expression in the production code, compiles it, and expects a seed to fail with the right message. */
+/**
+ * Mutation tests: each changes one expression in the production code, compiles it, and expects a
+ * seed to fail with the right message.
+ */
 @Tag("slow")
 final class PlantedBugsTest {
   private static final String DISPATCH =
@@ -37,8 +40,9 @@ final class PlantedBugsTest {
         "false",
         "a planned election ends a lease"),
     EVERY_DEATH_COUNTS(
-        DISPATCH + "Leases", "!batch.isToBlame()", "false", "blamed without evidence"),
-    NO_DEATH_COUNTS(DISPATCH + "Leases", "!batch.isToBlame()", "true", "kills workers for ever"),
+        DISPATCH + "Leases", "!batch.countsAsAttempt()", "false", "blamed without evidence"),
+    NO_DEATH_COUNTS(
+        DISPATCH + "Leases", "!batch.countsAsAttempt()", "true", "kills workers for ever"),
     RETENTION_IGNORES_A_GROUP(
         "broker-storage/src/main/java/org/raftbroker/storage/RetentionPlan",
         "firstId() - 1",
@@ -153,7 +157,10 @@ final class PlantedBugsTest {
     assertThat(status).as("the compiler's exit code").isZero();
   }
 
-  /** Describes the first of a thousand seeds whose failure contains a pattern. A bug may break several rules, and any timing change can affect which violation occurs first. */
+  /**
+   * Describes the first of a thousand seeds whose failure contains a pattern. A bug may break
+   * several rules, and any timing change can affect which violation occurs first.
+   */
   public record FirstFailure(String pattern) implements Supplier<String> {
     @Override
     public String get() {

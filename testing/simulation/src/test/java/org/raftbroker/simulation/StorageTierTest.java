@@ -78,7 +78,10 @@ final class StorageTierTest {
         .containsExactly(new LostRange(ORDERS, 2, 2), new LostRange(INVOICES, 1, 1));
   }
 
-  /** A corrupt message used to look like an outage, which no health check reported and no operator could skip. */
+  /**
+   * A corrupt message used to look like an outage, which no health check reported and no operator
+   * could skip.
+   */
   @Test
   void corruptMessageIsReportedAsLost() {
     publishAndEvict(ORDERS);

@@ -20,7 +20,11 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Benchmarks RaftBroker and other brokers, and writes the medians to the documentation. The systems take turns, so that other load on the machine affects all of them. Implements {@code testing/compare}. */
+/**
+ * Benchmarks RaftBroker and other brokers, and writes the medians to the documentation. The systems
+ * take turns, so that other load on the machine affects all of them. Implements {@code
+ * testing/compare}.
+ */
 @Command(
     name = "testing/compare",
     showDefaultValues = true,

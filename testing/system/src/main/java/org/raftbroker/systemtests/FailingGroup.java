@@ -26,7 +26,11 @@ import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 
-/** Fails every message of an unordered group once, as an outage of a downstream service would. Meanwhile it measures the time from a publish to its handler in another group. The baseline has the same load with handlers that succeed, because any load delays others on a small machine. */
+/**
+ * Fails every message of an unordered group once, as an outage of a downstream service would.
+ * Meanwhile it measures the time from a publish to its handler in another group. The baseline has
+ * the same load with handlers that succeed, because any load delays others on a small machine.
+ */
 final class FailingGroup {
   private static final ByteString BODY = ByteString.copyFromUtf8("x");
   private static final String REASON = "the database is down".repeat(13);
@@ -34,7 +38,10 @@ final class FailingGroup {
   private static final int MESSAGES_A_SECOND = 5_000;
   private static final int BASELINE_MESSAGES = 40 * MESSAGES_A_SECOND;
 
-  /** Close to the limit of unsettled messages per subject, so that cursors become as large as possible. */
+  /**
+   * Close to the limit of unsettled messages per subject, so that cursors become as large as
+   * possible.
+   */
   private static final int MESSAGES_A_SUBJECT = 1_000;
 
   private static final long PROBE_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
@@ -54,7 +61,10 @@ final class FailingGroup {
     this.out = out;
   }
 
-  /** Returns whether all nodes survive the load and a restart, and the other group's p99 at most doubles. */
+  /**
+   * Returns whether all nodes survive the load and a restart, and the other group's p99 at most
+   * doubles.
+   */
   boolean passes(int failures) throws InterruptedException, TimeoutException {
     create("other", GroupSettings.newBuilder());
     Worker other =
@@ -68,7 +78,7 @@ final class FailingGroup {
           beside("failing", failures, delivery -> delivery.retry(Duration.ofHours(1), REASON));
       boolean survives = allRun();
       cluster.restart(cluster.killLeader(0));
-      cluster.awaitWhole();
+      cluster.awaitAllReplicas();
       long backlog = countedBacklog();
       survives &= allRun() && backlog == failures;
       boolean passed = survives && failing <= 2 * baseline;
@@ -96,7 +106,7 @@ final class FailingGroup {
     return IntStream.rangeClosed(1, cluster.size()).allMatch(n -> cluster.node(n).isRunning());
   }
 
-  private Duration processorTime() {
+  private Duration cpuTime() {
     return IntStream.rangeClosed(1, cluster.size())
         .mapToObj(
             n ->
@@ -110,7 +120,10 @@ final class FailingGroup {
     clients.get(0).groups().create(group, settings.addSubjects(group + ".>").build()).join();
   }
 
-  /** Returns the other group's p99 in milliseconds, while a new group settles the given number of messages. */
+  /**
+   * Returns the other group's p99 in milliseconds, while a new group settles the given number of
+   * messages.
+   */
   private double beside(String group, int messages, MessageHandler handler)
       throws InterruptedException, TimeoutException {
     create(group, GroupSettings.newBuilder().setUnordered(true));
@@ -124,7 +137,7 @@ final class FailingGroup {
           }
         };
     long beginNanos = System.nanoTime();
-    Duration processorBefore = processorTime();
+    Duration cpuBefore = cpuTime();
     long deadlineNanos =
         beginNanos + BOUND.plusSeconds(2L * messages / MESSAGES_A_SECOND).toNanos();
     Worker worker =
@@ -146,14 +159,17 @@ final class FailingGroup {
         group,
         messages,
         (System.nanoTime() - beginNanos) / 1e9,
-        processorTime().minus(processorBefore).dividedBy(messages).toNanos() / 1_000,
+        cpuTime().minus(cpuBefore).dividedBy(messages).toNanos() / 1_000,
         millis[millis.length / 2],
         p99,
         millis[millis.length - 1]);
     return p99;
   }
 
-  /** Publishes at a constant rate, round-robin over all subjects, so that each step updates a different cursor. */
+  /**
+   * Publishes at a constant rate, round-robin over all subjects, so that each step updates a
+   * different cursor.
+   */
   private void publish(String group, int messages) {
     int subjects = (messages + MESSAGES_A_SUBJECT - 1) / MESSAGES_A_SUBJECT;
     long beginNanos = System.nanoTime();

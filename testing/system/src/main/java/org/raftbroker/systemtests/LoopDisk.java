@@ -18,7 +18,10 @@ public record LoopDisk(Path mount) {
     return mountAt(mount, mebibytes, "has_journal");
   }
 
-  /** Mounts a disk whose writes can be throttled. It has no journal, because journal writes would bypass the cgroup. */
+  /**
+   * Mounts a disk whose writes can be throttled. It has no journal, because journal writes would
+   * bypass the cgroup.
+   */
   static LoopDisk mountWithoutJournalAt(Path mount, int mebibytes) {
     return mountAt(mount, mebibytes, "^has_journal");
   }

@@ -23,18 +23,22 @@ public final class PoweredCluster implements AutoCloseable {
   private final List<ForgetfulDisk> disks = new ArrayList<>();
   private final LocalCluster cluster;
 
-  /**  Starts the nodes and waits until all are ready. Needs {@link ForgetfulDisk#prepare}.
- * @param directory for configuration, and for the disks while they are mounted
- * @param logs for the logs of nodes and disks, one file each
- * @param random determines which data is lost in a power failure
- */
+  /**
+   * Starts the nodes and waits until all are ready. Needs {@link ForgetfulDisk#prepare}.
+   *
+   * @param directory for configuration, and for the disks while they are mounted
+   * @param logs for the logs of nodes and disks, one file each
+   * @param random determines which data is lost in a power failure
+   */
   PoweredCluster(ClusterSpec spec, Path directory, Path logs, Random random) {
     this(directory, logs, random, onDisk -> LocalCluster.start(spec, directory, logs, onDisk));
   }
 
-  /**  Starts a cluster with a custom start function.
- * @param starter starts the nodes, and passes each {@code NodePlace} through the given operator
- */
+  /**
+   * Starts a cluster with a custom start function.
+   *
+   * @param starter starts the nodes, and passes each {@code NodePlace} through the given operator
+   */
   public PoweredCluster(
       Path directory,
       Path logs,
@@ -51,7 +55,9 @@ public final class PoweredCluster implements AutoCloseable {
     }
   }
 
-  /** Mounts a disk for the next node, and returns a {@code NodePlace} with its data on that disk. */
+  /**
+   * Mounts a disk for the next node, and returns a {@code NodePlace} with its data on that disk.
+   */
   public NodePlace onNewDisk(NodePlace place) {
     int n = disks.size() + 1;
     try {
@@ -90,7 +96,10 @@ public final class PoweredCluster implements AutoCloseable {
     disks.set(n - 1, mountNewDisk(n));
   }
 
-  /** Cuts the power to the given nodes simultaneously, if it is still on, and then restores it. The nodes stay down. */
+  /**
+   * Cuts the power to the given nodes simultaneously, if it is still on, and then restores it. The
+   * nodes stay down.
+   */
   public void failPower(List<Integer> failing) {
     failing.forEach(n -> disk(n).cutPower());
     failing.forEach(n -> cluster.node(n).kill());

@@ -101,7 +101,8 @@ public final class Queues implements Callable<Integer> {
       String name, String unit, double target, boolean isFloor, Callable<Double> measure) {}
 
   /**
-   * Exits with code 0 if all medians reach their targets, 1 otherwise, and 2 if an option is invalid.
+   * Exits with code 0 if all medians reach their targets, 1 otherwise, and 2 if an option is
+   * invalid.
    */
   public static void main(String[] args) {
     System.exit(new CommandLine(new Queues()).execute(args));
@@ -282,7 +283,9 @@ public final class Queues implements Callable<Integer> {
     return value;
   }
 
-  /** Returns messages per second, from the creation of the group to the last confirmed settlement. */
+  /**
+   * Returns messages per second, from the creation of the group to the last confirmed settlement.
+   */
   private double rate(String subjects, int batchSize, int messages) throws Exception {
     CountDownLatch unsettled = new CountDownLatch(messages);
     WorkerListener counter =

@@ -22,7 +22,10 @@ import org.raftbroker.proto.admin.GroupDescription;
 import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 
-/** Shows that a group's cost depends on its pending work, not on the number of subjects that it has ever had. */
+/**
+ * Shows that a group's cost depends on its pending work, not on the number of subjects that it has
+ * ever had.
+ */
 record Reminders(LocalCluster cluster, BrokerClient client, PrintStream out) {
   private static final String GROUP = "reminders";
   private static final Duration BOUND = Duration.ofMinutes(5);

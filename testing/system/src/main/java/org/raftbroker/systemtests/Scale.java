@@ -110,7 +110,10 @@ public final class Scale implements Callable<Integer> {
   private final long startedAtNanos = System.nanoTime();
   private final List<String> findings = new ArrayList<>();
 
-  /** Exits with code 0 on success, 1 if something was lost, reordered or unbalanced, and 2 if an option is invalid. */
+  /**
+   * Exits with code 0 on success, 1 if something was lost, reordered or unbalanced, and 2 if an
+   * option is invalid.
+   */
   public static void main(String[] args) {
     System.exit(new CommandLine(new Scale()).execute(args));
   }
@@ -139,9 +142,11 @@ public final class Scale implements Callable<Integer> {
     return 1;
   }
 
-  /**  Runs the test and prints a report.
- * @return one line per loss, reordering or imbalance
- */
+  /**
+   * Runs the test and prints a report.
+   *
+   * @return one line per loss, reordering or imbalance
+   */
   List<String> run(Path directory, Path logs) throws InterruptedException {
     ClusterSpec planned =
         new ClusterSpec(nodes, shards, "placement:\n  maxMoves: " + maxMoves + "\n");

@@ -22,7 +22,11 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Measures how the throughput and the capacity of a cluster grow with its shards, at three nodes per shard. Every node gets a slow and small disk, so that one machine behaves like several small machines. Implements {@code testing/shards}. */
+/**
+ * Measures how the throughput and the capacity of a cluster grow with its shards, at three nodes
+ * per shard. Every node gets a slow and small disk, so that one machine behaves like several small
+ * machines. Implements {@code testing/shards}.
+ */
 @Command(
     name = "testing/shards",
     showDefaultValues = true,
@@ -226,7 +230,10 @@ public final class ShardScaling implements Callable<Integer> {
     return work;
   }
 
-  /** Publishes until the cluster stays full, and returns the bytes of the acknowledged bodies. Stopping at the first rejection would be too early, because compaction uses space temporarily. */
+  /**
+   * Publishes until the cluster stays full, and returns the bytes of the acknowledged bodies.
+   * Stopping at the first rejection would be too early, because compaction uses space temporarily.
+   */
   private static long fill(GrowingCluster cluster) {
     long bytes = 0;
     long more;

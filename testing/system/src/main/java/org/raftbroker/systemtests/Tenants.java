@@ -23,7 +23,10 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Measures a well-behaved tenant's p99 while its neighbour stays within its quota, and while the neighbour sends ten times as much. Implements {@code testing/tenants}. */
+/**
+ * Measures a well-behaved tenant's p99 while its neighbour stays within its quota, and while the
+ * neighbour sends ten times as much. Implements {@code testing/tenants}.
+ */
 @Command(
     name = "testing/tenants",
     showDefaultValues = true,
@@ -129,7 +132,9 @@ public final class Tenants implements Callable<Integer> {
     return passed;
   }
 
-  /** Returns the well-behaved tenant's p99 in milliseconds. Throws if one of its publishes fails. */
+  /**
+   * Returns the well-behaved tenant's p99 in milliseconds. Throws if one of its publishes fails.
+   */
   private double turn(
       String name, BrokerClient modest, GreedyTenant greedy, int greedyRate, int length)
       throws IOException {

@@ -1,4 +1,8 @@
-/** The benchmark commands, such as {@code testing/compare} and {@code testing/scale}, and the disks that they share with the fault runner. Like any test, they use only the public classes of clusters, load and histories. */
+/**
+ * The benchmark commands, such as {@code testing/compare} and {@code testing/scale}, and the disks
+ * that they share with the fault runner. Like any test, they use only the public classes of
+ * clusters, load and histories.
+ */
 @NullMarked
 package org.raftbroker.systemtests;
 

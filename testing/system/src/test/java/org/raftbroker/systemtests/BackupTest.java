@@ -92,7 +92,7 @@ class BackupTest {
     // A restored cluster restarts like any other, and replaces a disk without its backup.
     DirectoryTree.delete(Path.of(backups));
     restored.killAll();
-    restored.makeWhole();
+    restored.restoreAllNodes();
     restored.replaceDisk(2);
     assertThat(ctl(restored, "groups describe jobs")).contains("paused: yes", "backlog: 3");
     ctl(restored, "groups resume jobs");
@@ -185,7 +185,10 @@ class BackupTest {
             "--yes"));
   }
 
-  /** Restores a cluster that went through the given shard counts, with one message per subject published at each count. */
+  /**
+   * Restores a cluster that went through the given shard counts, with one message per subject
+   * published at each count.
+   */
   private void assertRestores(String section, List<Integer> counts) throws IOException {
     LocalCluster restored =
         clusters.start(
@@ -222,17 +225,17 @@ class BackupTest {
     node.environment().put("BROKER_RESTORE_FROM", backups.toString());
 
     Files.write(file, flipped);
-    requireRefusal(
+    requireRejection(
         cluster, backups, file.getFileName() + " in " + backups + " is not what was written");
     Files.delete(file);
-    requireRefusal(cluster, backups, file.getFileName() + " is missing");
+    requireRejection(cluster, backups, file.getFileName() + " is missing");
     Files.write(file, written);
 
-    cluster.awaitWhole();
+    cluster.awaitAllReplicas();
     assertThat(fetch(cluster, "orders", 1)).isEqualTo("kept");
   }
 
-  private void requireRefusal(LocalCluster cluster, Path backups, String why) {
+  private void requireRejection(LocalCluster cluster, Path backups, String why) {
     assertThatThrownBy(() -> ctl(cluster, "backup verify " + backups))
         .hasMessageContainingAll("ended with 1", why);
     BrokerProcess node = cluster.node(1);

@@ -33,7 +33,10 @@ class BitFlipTest {
 
   private static final String NOTICED = "replica taken out of service";
 
-  /** Frequent snapshots write messages to SST files, and with little memory nodes have to read them from there. */
+  /**
+   * Frequent snapshots write messages to SST files, and with little memory nodes have to read them
+   * from there.
+   */
   private static final String SETTINGS =
       """
       raft:
@@ -62,7 +65,7 @@ class BitFlipTest {
         reporter.publishEntry("stopped", flips.flip(stopped.place().dataDirectory(), files));
       }
       cluster.restart(1);
-      cluster.awaitWhole();
+      cluster.awaitAllReplicas();
       load.awaitAcknowledged(100, BOUND);
 
       for (int i = 0; i < TABLE_FLIPS; i++) {

@@ -28,7 +28,10 @@ import org.raftbroker.proto.admin.ListSubscriptionsRequest;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 
-/** Tests the page of {@code clients/web} in a real Chromium. It uses a real Envoy and real nodes, which are killed during the test. Screenshots are in {@code target/web}. */
+/**
+ * Tests the page of {@code clients/web} in a real Chromium. It uses a real Envoy and real nodes,
+ * which are killed during the test. Screenshots are in {@code target/web}.
+ */
 @Tag("system")
 @SharedCluster.Usual
 @Tag("slow")
@@ -249,7 +252,7 @@ class BrowserClientTest {
   }
 
   @Test
-  void aPhoneShowsAllOfItAndEverybodyCanReadIt(LocalCluster cluster) {
+  void pagesAreCompleteAndAccessibleOnAPhone(LocalCluster cluster) {
     assertThat(cluster.client(1).publish("web.phone", "wide ".repeat(40))).isEqualTo(1);
     browser.screen(360, 740, true);
     for (String scheme : List.of("light", "dark")) {

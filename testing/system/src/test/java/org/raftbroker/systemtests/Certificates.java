@@ -42,7 +42,10 @@ final class Certificates {
     server = signed(new CertificateBuilder().subject("CN=envoy").addSanIpAddress("127.0.0.1"));
   }
 
-  /** Writes the files that Envoy needs: its certificate, its key, and the CA for client certificates. */
+  /**
+   * Writes the files that Envoy needs: its certificate, its key, and the CA for client
+   * certificates.
+   */
   void writeServers(Path directory) {
     write(directory, server);
   }

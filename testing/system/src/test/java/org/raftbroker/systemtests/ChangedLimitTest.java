@@ -17,7 +17,11 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.load.Load;
 import org.raftbroker.systemtests.load.LoadPlan;
 
-/** The maximum body size is a per-node setting, so nodes may temporarily differ. Each node used to apply its own limit to log entries too. A log with a larger entry was then permanently treated as corrupt on every node. */
+/**
+ * The maximum body size is a per-node setting, so nodes may temporarily differ. Each node used to
+ * apply its own limit to log entries too. A log with a larger entry was then permanently treated as
+ * corrupt on every node.
+ */
 @Tag("system")
 @SharedCluster.Usual
 @Tag("slow")
@@ -31,8 +35,8 @@ class ChangedLimitTest {
       List.of("limit.a", "limit.b", "limit.c", "limit.d", "limit.e", "limit.f");
 
   @Test
-  void shardsStayAvailableDuringRollingLimitChanges(
-      LocalCluster cluster, TestReporter reporter) throws InterruptedException {
+  void shardsStayAvailableDuringRollingLimitChanges(LocalCluster cluster, TestReporter reporter)
+      throws InterruptedException {
     try (Load load = Load.start(LoadPlan.mixed("limit.load"), cluster.clients(), 13)) {
       restartWith(cluster, 2, "8MiB");
       publishAt(cluster, 2, 6 << 20);
@@ -87,7 +91,7 @@ class ChangedLimitTest {
   }
 
   private static void assertEveryReplicaServes(LocalCluster cluster) {
-    cluster.awaitWhole();
+    cluster.awaitAllReplicas();
     for (int n = 1; n <= cluster.size(); n++) {
       assertThat(cluster.describe(n).getReplicasList())
           .hasSize(cluster.shards())

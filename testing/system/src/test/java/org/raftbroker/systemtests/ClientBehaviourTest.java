@@ -38,7 +38,10 @@ import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.admin.ListSubscriptionsRequest;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 
-/** Tests each row of the feature table in {@code clients/README.md} against each installed client package. */
+/**
+ * Tests each row of the feature table in {@code clients/README.md} against each installed client
+ * package.
+ */
 @Tag("system")
 @SharedCluster.Shape(nodes = 3, shards = 1)
 @Isolated // timing-sensitive
@@ -315,7 +318,9 @@ class ClientBehaviourTest {
         .contains("has not drained in time");
   }
 
-  /** Regression test: calling a generator runs none of its code, yet its messages were acknowledged. */
+  /**
+   * Regression test: calling a generator runs none of its code, yet its messages were acknowledged.
+   */
   @Test
   @EnabledIf(value = "isDynamic", disabledReason = "the others have no generators")
   void refusesAHandlerThatIsAGenerator() {
@@ -330,7 +335,10 @@ class ClientBehaviourTest {
     assertThat(handled(client, "a")).containsExactly("1 1");
   }
 
-  /** Regression test: Go retained the caller's slice, Node truncated typed arrays, and Java replaced unpaired surrogates. */
+  /**
+   * Regression test: Go retained the caller's slice, Node truncated typed arrays, and Java replaced
+   * unpaired surrogates.
+   */
   @Test
   void storesExactlyWhatItWasGivenOrRefuses() {
     assertThat(client.ask("awkward", subject)).isEqualTo("ok");
@@ -340,7 +348,9 @@ class ClientBehaviourTest {
     assertThat(stored.getHeadersMap()).isEqualTo(Map.of("h", "v"));
   }
 
-  /** Regression test: a forked child waited forever for a thread that existed only in its parent. */
+  /**
+   * Regression test: a forked child waited forever for a thread that existed only in its parent.
+   */
   @Test
   @EnabledIf(value = "isBlockingPython", disabledReason = "only Python forks")
   void worksInAForkedChildOrSaysWhyNot() throws InterruptedException {

@@ -37,7 +37,10 @@ import org.raftbroker.systemtests.cluster.EnvoyProcess;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 
-/** Tests clients with a single address, behind which the node or the link fails. The tests wait for timers, so all languages run at the same time. */
+/**
+ * Tests clients with a single address, behind which the node or the link fails. The tests wait for
+ * timers, so all languages run at the same time.
+ */
 @Tag("system")
 @SharedCluster.Shape(nodes = 3, shards = 1)
 @Isolated // timing-sensitive
@@ -45,7 +48,10 @@ import org.raftbroker.systemtests.cluster.NodeClient;
 class ClientConnectionsTest {
   private static final List<String> LANGUAGES = List.of("java", "go", "python", "node");
 
-  /** The failover time guaranteed in docs/operations/envoy.md. It is also shorter than the keepalive detection time. */
+  /**
+   * The failover time guaranteed in docs/operations/envoy.md. It is also shorter than the keepalive
+   * detection time.
+   */
   private static final Duration FAILOVER = Duration.ofSeconds(10);
 
   private static final int FOUR_MBITS = 500_000;
@@ -68,7 +74,10 @@ class ClientConnectionsTest {
     wires.values().forEach(LossyWire::close);
   }
 
-  /** Regression test: clients stayed connected to the Envoy of a dead node, and its stream resets ended their subscriptions. */
+  /**
+   * Regression test: clients stayed connected to the Envoy of a dead node, and its stream resets
+   * ended their subscriptions.
+   */
   @ParameterizedTest
   @ValueSource(strings = {"killed", "frozen"})
   void clientsFailOverThroughEnvoyWhenTheLeaderFails(String fault, @TempDir Path directory)
@@ -175,7 +184,10 @@ class ClientConnectionsTest {
     }
   }
 
-  /** Regression test: fixed timeouts of 3 s and 6 s aborted every attempt, because the transfer takes 6.3 s. */
+  /**
+   * Regression test: fixed timeouts of 3 s and 6 s aborted every attempt, because the transfer
+   * takes 6.3 s.
+   */
   @Test
   void clientsTransferLargeMessagesOverASlowLink() {
     String body = "x".repeat(3 << 20);

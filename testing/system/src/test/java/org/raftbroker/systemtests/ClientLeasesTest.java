@@ -32,7 +32,11 @@ import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.Worker;
 import org.raftbroker.systemtests.ScriptedNode.Call;
 
-/** Tests how each client package renews and releases leases. A scripted node directly triggers behaviour that a real cluster shows only after failures. Each batch has one message, whose ID is also its token. */
+/**
+ * Tests how each client package renews and releases leases. A scripted node directly triggers
+ * behaviour that a real cluster shows only after failures. Each batch has one message, whose ID is
+ * also its token.
+ */
 @Tag("system")
 @ParameterizedClass
 @ValueSource(strings = {"java", "go", "python", "python-blocking", "node"})

@@ -24,7 +24,7 @@ final class ClientProgram implements AutoCloseable {
    * The exit code of {@code clients/build} if a language, or something else that a client needs, is
    * missing.
    */
-  private static final int NOT_TO_BE_HAD = 3;
+  private static final int EXIT_MISSING_TOOLCHAIN = 3;
 
   private static final Path CLIENTS =
       ServerProgram.launcher().resolveSibling("../clients").normalize();
@@ -53,10 +53,10 @@ final class ClientProgram implements AutoCloseable {
       try (ClientProgram build = launch(List.of(CLIENTS.resolve("build").toString(), name))) {
         int code = build.awaitEnd(Duration.ofMinutes(10));
         String said = String.join("\n", build.printed()) + "\n" + build.complaints();
-        if (code == NOT_TO_BE_HAD) {
+        if (code == EXIT_MISSING_TOOLCHAIN) {
           System.err.println("!!! " + build.complaints());
         }
-        assumeTrue(code != NOT_TO_BE_HAD, said);
+        assumeTrue(code != EXIT_MISSING_TOOLCHAIN, said);
         if (code != 0) {
           throw new AssertionError("clients/build " + name + " ended with " + code + ": " + said);
         }
@@ -138,7 +138,9 @@ final class ClientProgram implements AutoCloseable {
     return String.join("\n", complaints);
   }
 
-  /** Waits until the program has exited and all its output has been read, and returns its exit code. */
+  /**
+   * Waits until the program has exited and all its output has been read, and returns its exit code.
+   */
   int awaitEnd(Duration bound) throws InterruptedException {
     if (!process.waitFor(bound.toMillis(), TimeUnit.MILLISECONDS)) {
       throw new AssertionError(

@@ -21,7 +21,10 @@ import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 
-/** Tests the rollback notifications of all client libraries, using one shared restore to a point before a split. */
+/**
+ * Tests the rollback notifications of all client libraries, using one shared restore to a point
+ * before a split.
+ */
 @Tag("system")
 @Tag("slow")
 @Timeout(value = 15, unit = TimeUnit.MINUTES) // may have to build the clients
@@ -78,13 +81,13 @@ class ClientRollbackTest {
 
     cluster.configure(1, "restore: {from: " + backups + "}\n");
     cluster.replaceDisk(1);
-    cluster.awaitWhole();
+    cluster.awaitAllReplicas();
     for (ClientDriver client : clients) {
       client.subscribe("handled.stored", 2);
       client.await("rollback", 3); // without any new message
     }
     cluster.killAll(); // reconnecting must not repeat the notices
-    cluster.makeWhole();
+    cluster.restoreAllNodes();
     try (BrokerClient publisher = BrokerClient.connect(address)) {
       Stream.concat(SUBJECTS.stream(), Stream.of("handled.stored", "handled.idle"))
           .forEach(

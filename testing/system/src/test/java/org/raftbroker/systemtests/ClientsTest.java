@@ -97,8 +97,7 @@ class ClientsTest {
 
   @Test
   @Tag("slow")
-  void grpcurlWorksThroughReflection(LocalCluster cluster)
-      throws InterruptedException {
+  void grpcurlWorksThroughReflection(LocalCluster cluster) throws InterruptedException {
     ClientProgram.build("grpcurl");
     String node = address(cluster, 1);
     String other = address(cluster, 2);

@@ -14,14 +14,14 @@ import picocli.CommandLine;
 class CommandsTest {
   @Test
   void rejectsInvalidOptionsWithTheReason() {
-    assertRefused(
+    assertRejected(
         Runner.commandLine(), "'0' is not a whole number from 1 to 2147483647", "--seconds", "0");
-    assertRefused(Runner.commandLine(), "'0' is not a whole number", "--jobs", "0");
-    assertRefused(Runner.commandLine(), "Unknown option: '--cut=3'", "--cut=3");
-    assertRefused(Runner.commandLine(), "need --storage databases", "--faults=kill-cassandra");
-    assertRefused(new Scale(), "2 nodes and 24 shards: needs 3 to 40 nodes", "--nodes", "2");
-    assertRefused(new Scale(), "10000 subscribers, but only 10 subjects", "--subjects", "10");
-    assertRefused(Compare.commandLine(), "known: [raftbroker, nats, ", "--only", "rabbit");
+    assertRejected(Runner.commandLine(), "'0' is not a whole number", "--jobs", "0");
+    assertRejected(Runner.commandLine(), "Unknown option: '--cut=3'", "--cut=3");
+    assertRejected(Runner.commandLine(), "need --storage databases", "--faults=kill-cassandra");
+    assertRejected(new Scale(), "2 nodes and 24 shards: needs 3 to 40 nodes", "--nodes", "2");
+    assertRejected(new Scale(), "10000 subscribers, but only 10 subjects", "--subjects", "10");
+    assertRejected(Compare.commandLine(), "known: [raftbroker, nats, ", "--only", "rabbit");
   }
 
   @Test
@@ -29,11 +29,11 @@ class CommandsTest {
     Runner.commandLine().parseArgs("--seed", String.valueOf(Integer.MAX_VALUE));
   }
 
-  private static void assertRefused(Object command, String reason, String... arguments) {
-    assertRefused(new CommandLine(command), reason, arguments);
+  private static void assertRejected(Object command, String reason, String... arguments) {
+    assertRejected(new CommandLine(command), reason, arguments);
   }
 
-  private static void assertRefused(CommandLine line, String reason, String... arguments) {
+  private static void assertRejected(CommandLine line, String reason, String... arguments) {
     StringWriter errors = new StringWriter();
 
     assertThat(line.setErr(new PrintWriter(errors)).execute(arguments)).isEqualTo(2);

@@ -40,7 +40,10 @@ import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 
-/** Tests the console in a real Chromium, with a real cluster. Screenshots are in {@code target/console}; {@code docs/guides/console.md} shows some of them. */
+/**
+ * Tests the console in a real Chromium, with a real cluster. Screenshots are in {@code
+ * target/console}; {@code docs/guides/console.md} shows some of them.
+ */
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @Tag("system")
 @Isolated // timing-sensitive
@@ -195,7 +198,7 @@ class ConsoleTest {
     await("others are offered", () -> browser.text("#banner").contains("Others: n2"));
     screenshot("no-answer");
 
-    cluster.makeWhole();
+    cluster.restoreAllNodes();
     awaitAllUp();
     await("the banner goes", () -> browser.text("#banner").isEmpty());
   }
@@ -440,7 +443,7 @@ class ConsoleTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"/", "/subjects", "/subject/orders.001", "/subscriptions", "/groups"})
-  void aPhoneShowsAllOfItAndEverybodyCanReadIt(String page) {
+  void pagesAreCompleteAndAccessibleOnAPhone(String page) {
     browser.screen(360, 740, true);
     for (String scheme : List.of("light", "dark")) {
       browser.scheme(scheme);

@@ -5,7 +5,10 @@ import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestFactory;
 
-/** Tests the container image and the Kubernetes manifests. Each has a script that can also be run standalone. */
+/**
+ * Tests the container image and the Kubernetes manifests. Each has a script that can also be run
+ * standalone.
+ */
 @Tag("system")
 @Tag("slow")
 class DeploymentTest {

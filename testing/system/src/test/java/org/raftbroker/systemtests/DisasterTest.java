@@ -14,7 +14,10 @@ import org.junit.jupiter.params.provider.MethodSource;
 import org.raftbroker.testservers.NeedsCassandra;
 import org.raftbroker.testservers.NeedsPostgres;
 
-/** Tests every disaster, with both kinds of storage and two cluster sizes. Only a few combinations run unless the environment variable {@code ALL_DISASTERS} is set. */
+/**
+ * Tests every disaster, with both kinds of storage and two cluster sizes. Only a few combinations
+ * run unless the environment variable {@code ALL_DISASTERS} is set.
+ */
 @Tag("system")
 @Tag("slow")
 @Isolated // up to nine servers

@@ -26,7 +26,10 @@ import org.raftbroker.systemtests.cluster.NodeClient;
 import org.raftbroker.systemtests.load.Load;
 import org.raftbroker.systemtests.load.LoadPlan;
 
-/** Tests disks that fill up with messages or with the files of another program. No node is restarted. */
+/**
+ * Tests disks that fill up with messages or with the files of another program. No node is
+ * restarted.
+ */
 @Tag("system")
 @Tag("slow")
 class DiskFullTest {
@@ -99,7 +102,7 @@ class DiskFullTest {
 
     purge(other);
     await().atMost(BOUND).until(() -> disks.freeBytes(full) > 110L * MIB);
-    cluster.awaitWhole();
+    cluster.awaitAllReplicas();
 
     try (Load load =
         Load.start(LoadPlan.mixed("disk-full").withBodyBytes(20_000), cluster.clients(), 7)) {
@@ -107,7 +110,7 @@ class DiskFullTest {
       disks.fill(full, 0);
       load.awaitAcknowledged(300, BOUND);
       disks.unfill(full);
-      cluster.awaitWhole();
+      cluster.awaitAllReplicas();
       load.awaitAcknowledged(100, BOUND);
       Ending.good(load, reporter);
     }

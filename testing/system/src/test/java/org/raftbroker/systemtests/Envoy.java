@@ -67,7 +67,10 @@ final class Envoy implements AutoCloseable {
     envoy = EnvoyProcess.start(program, place.bootstrap, cluster, replacements, directory, log);
   }
 
-  /** Returns the Envoy binary; the first call may have to download it. Skips the test, with a message, if there is none for this machine. */
+  /**
+   * Returns the Envoy binary; the first call may have to download it. Skips the test, with a
+   * message, if there is none for this machine.
+   */
   static Path programOrSkip() {
     Optional<Path> found = EnvoyProcess.program();
     Program.skipUnless(found.isPresent(), "envoy (deploy/envoy-binary says why there is none)");
@@ -85,10 +88,12 @@ final class Envoy implements AutoCloseable {
     return "allow_origin_string_match: [{exact: \"" + origin + "\"}]";
   }
 
-  /**  Starts an Envoy, and waits until it accepts clients.
- * @param changes string replacements for the configuration files
- * @param directory for its configuration
- */
+  /**
+   * Starts an Envoy, and waits until it accepts clients.
+   *
+   * @param changes string replacements for the configuration files
+   * @param directory for its configuration
+   */
   static Envoy start(
       Path program,
       Place place,

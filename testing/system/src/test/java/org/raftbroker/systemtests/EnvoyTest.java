@@ -166,7 +166,11 @@ class EnvoyTest {
     }
   }
 
-  /** Returns the rate at which a client's calls got through. The measurement starts with the first rejected call, when the client has used up its initial burst. It uses Envoy's clock, because a busy machine responds late. */
+  /**
+   * Returns the rate at which a client's calls got through. The measurement starts with the first
+   * rejected call, when the client has used up its initial burst. It uses Envoy's clock, because a
+   * busy machine responds late.
+   */
   private static double admittedPerSecond(Envoy envoy, Predicate<Envoy.Call> ofClient) {
     List<Envoy.Call> calls = envoy.calls().stream().filter(ofClient).toList();
     Instant from =
@@ -197,7 +201,8 @@ class EnvoyTest {
   }
 
   @Test
-  void ejectsKilledNodeWithoutDuplicatingPublishes(LocalCluster cluster) throws InterruptedException {
+  void ejectsKilledNodeWithoutDuplicatingPublishes(LocalCluster cluster)
+      throws InterruptedException {
     Map<String, String> changes = Map.of(Envoy.PUBLISH_LIMIT, Envoy.publishLimit(100_000));
     try (Envoy envoy = start(Envoy.Place.IN_FRONT_OF_ALL, cluster, changes);
         NodeClient client = envoy.clientAt("127.0.0.1");
@@ -463,8 +468,7 @@ class EnvoyTest {
   }
 
   @Test
-  void allowedOriginsCanUseGrpcWeb(LocalCluster cluster)
-      throws IOException, InterruptedException {
+  void allowedOriginsCanUseGrpcWeb(LocalCluster cluster) throws IOException, InterruptedException {
     Map<String, String> changes = Map.of(Envoy.NO_ORIGINS, Envoy.onlyOrigin(ORIGIN));
     try (Envoy envoy = start(Envoy.Place.BESIDE_NODE_1, cluster, changes)) {
       HttpClient http = browser(envoy);

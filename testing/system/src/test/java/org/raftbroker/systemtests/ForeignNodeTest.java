@@ -15,7 +15,9 @@ import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.DirectoryTree;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 
-/** A node of an earlier cluster returns alongside a new cluster with the same name and addresses. */
+/**
+ * A node of an earlier cluster returns alongside a new cluster with the same name and addresses.
+ */
 @Tag("system")
 @Tag("slow")
 class ForeignNodeTest {
@@ -36,7 +38,7 @@ class ForeignNodeTest {
     cluster.killAll();
     DirectoryTree.copy(data, directory.resolve("kept"));
     List.of(1, 2, 3).forEach(n -> DirectoryTree.delete(cluster.node(n).place().dataDirectory()));
-    cluster.makeWhole();
+    cluster.restoreAllNodes();
     String newId = cluster.describeCluster(1).getClusterId();
 
     survivor.terminate();

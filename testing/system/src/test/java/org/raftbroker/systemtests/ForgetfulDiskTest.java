@@ -21,7 +21,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.systemtests.disk.ForgetfulDisk;
 
-/** Tests the disk from an application's point of view. The disk's own tests check which data it may lose. */
+/**
+ * Tests the disk from an application's point of view. The disk's own tests check which data it may
+ * lose.
+ */
 @Tag("system")
 @Tag("slow")
 class ForgetfulDiskTest {

@@ -16,7 +16,11 @@ import org.junit.jupiter.api.parallel.Isolated;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 
-/** Two real Envoys that share one real rate limit service, with the component {@code deploy/envoy-global-limits}. A client has one limit for both Envoys. Without the service there is no global limit. */
+/**
+ * Two real Envoys that share one real rate limit service, with the component {@code
+ * deploy/envoy-global-limits}. A client has one limit for both Envoys. Without the service there is
+ * no global limit.
+ */
 @Tag("system")
 @Isolated // timing-sensitive
 @SharedCluster.Usual

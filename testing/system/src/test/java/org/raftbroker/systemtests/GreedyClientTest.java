@@ -24,7 +24,11 @@ import org.raftbroker.proto.SubscribeRequest;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 
-/** One client requests more than a node can hold in memory, and the node still serves the others. Regression test: sixty large responses that the client did not read crashed a node within a second. */
+/**
+ * One client requests more than a node can hold in memory, and the node still serves the others.
+ * Regression test: sixty large responses that the client did not read crashed a node within a
+ * second.
+ */
 @Tag("system")
 @SharedCluster.Usual
 @Tag("slow")

@@ -198,7 +198,8 @@ class GroupsTest {
   }
 
   @Test
-  void leasesAttemptsAndDelaysSurviveLeaderFailover(LocalCluster cluster) throws InterruptedException {
+  void leasesAttemptsAndDelaysSurviveLeaderFailover(LocalCluster cluster)
+      throws InterruptedException {
     NodeClient any = cluster.client(1);
     Receiver.create(
         any, "election", subjects("election.>").setLeaseMillis(300_000).setRetryMinMillis(1));

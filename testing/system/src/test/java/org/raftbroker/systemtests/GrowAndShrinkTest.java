@@ -31,7 +31,11 @@ class GrowAndShrinkTest {
   /** How many nodes get a new disk in between; five in the long version of the test. */
   private static final int REPLACED = Integer.getInteger("replacedNodes", 1);
 
-  /** Maximum time from a publish's first attempt to its acknowledgement, during all changes. The goal is three seconds. But here two CPUs run five nodes, their clients and other tests' nodes, so a second election round takes longer. */
+  /**
+   * Maximum time from a publish's first attempt to its acknowledgement, during all changes. The
+   * goal is three seconds. But here two CPUs run five nodes, their clients and other tests' nodes,
+   * so a second election round takes longer.
+   */
   private static final Duration LONGEST_STALL =
       Duration.ofSeconds(Integer.getInteger("longestStallSeconds", 10));
 
@@ -40,7 +44,8 @@ class GrowAndShrinkTest {
   @TempDir Path directory;
 
   @Test
-  void scalesFromThreeNodesToFiveAndBackUnderLoad(TestReporter reporter) throws InterruptedException {
+  void scalesFromThreeNodesToFiveAndBackUnderLoad(TestReporter reporter)
+      throws InterruptedException {
     LocalCluster cluster = clusters.start(ClusterSpec.DEFAULT, directory);
     LoadPlan plan = LoadPlan.mixed("grow").withMessagesPerSecond(20);
     try (Load load = Load.start(plan, cluster.clients(), 11)) {
@@ -71,7 +76,7 @@ class GrowAndShrinkTest {
         cluster.dropLast();
         load.awaitAcknowledged(100, BOUND);
       }
-      cluster.awaitWhole();
+      cluster.awaitAllReplicas();
       List<SlowPublish> slowest = load.slowestPublishes(20);
       reporter.publishEntry("slowest publish", slowest.get(0).toString());
       Ending.good(load, reporter);

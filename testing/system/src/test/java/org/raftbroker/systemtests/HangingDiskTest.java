@@ -15,7 +15,10 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.load.Load;
 import org.raftbroker.systemtests.load.LoadPlan;
 
-/** The leader's file system is frozen under load. Regression test: the leader kept sending heartbeats, every publish failed, and all nodes reported that they were ready. */
+/**
+ * The leader's file system is frozen under load. Regression test: the leader kept sending
+ * heartbeats, every publish failed, and all nodes reported that they were ready.
+ */
 @Tag("system")
 @Tag("slow")
 class HangingDiskTest {
@@ -45,7 +48,7 @@ class HangingDiskTest {
         disks.thaw();
       }
 
-      cluster.awaitWhole();
+      cluster.awaitAllReplicas();
       load.awaitAcknowledged(100, BOUND);
       Ending.good(load, reporter);
     }

@@ -20,8 +20,8 @@ import javax.net.ssl.SSLSocket;
 import org.raftbroker.systemtests.HostileRequests.Attack;
 
 /**
- * Attacks ports on loopback from its own address. It never reads, and keeps its connections
- * open until newer ones replace them. One thread attacks; another may close it.
+ * Attacks ports on loopback from its own address. It never reads, and keeps its connections open
+ * until newer ones replace them. One thread attacks; another may close it.
  */
 final class HostileClient implements AutoCloseable {
   // Types and flags of HTTP/2 frames.

@@ -16,7 +16,10 @@ import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 
-/** Clients that connect and then do nothing do not block others. Regression test: 20,000 of them used up a node's file descriptors, and a shard stopped because it could not open its own files. */
+/**
+ * Clients that connect and then do nothing do not block others. Regression test: 20,000 of them
+ * used up a node's file descriptors, and a shard stopped because it could not open its own files.
+ */
 @Tag("system")
 @Tag("slow")
 class IdleConnectionsTest {

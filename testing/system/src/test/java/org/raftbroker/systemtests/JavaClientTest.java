@@ -198,10 +198,10 @@ class JavaClientTest {
   void errorsIncludeTheirReason(LocalCluster cluster) throws Exception {
     try (BrokerClient client = client(cluster);
         Publisher publisher = client.publisher()) {
-      assertRefused(client.publish("no good", body("")), Code.INVALID_ARGUMENT, "SUBJECT_INVALID");
-      assertRefused(
+      assertRejected(client.publish("no good", body("")), Code.INVALID_ARGUMENT, "SUBJECT_INVALID");
+      assertRejected(
           publisher.publish("no good", body("")), Code.INVALID_ARGUMENT, "SUBJECT_INVALID");
-      assertRefused(client.fetch("java.refused", 1), Code.NOT_FOUND, "ID_NOT_PUBLISHED");
+      assertRejected(client.fetch("java.refused", 1), Code.NOT_FOUND, "ID_NOT_PUBLISHED");
       assertThatThrownBy(() -> client.subscribe("no good", StartAt.earliest()))
           .isInstanceOfSatisfying(
               BrokerClientException.class,
@@ -242,7 +242,7 @@ class JavaClientTest {
     publisher.close();
   }
 
-  private static void assertRefused(CompletableFuture<?> call, Code code, String reason) {
+  private static void assertRejected(CompletableFuture<?> call, Code code, String reason) {
     assertThatThrownBy(() -> get(call))
         .cause()
         .isInstanceOfSatisfying(

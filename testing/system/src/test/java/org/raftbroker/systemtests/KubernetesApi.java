@@ -40,7 +40,10 @@ final class KubernetesApi implements AutoCloseable {
     return "https://127.0.0.1:" + ports.port(1);
   }
 
-  /** Starts the server, and writes the files that a node's pod would have. Skips the test if the binaries are missing. */
+  /**
+   * Starts the server, and writes the files that a node's pod would have. Skips the test if the
+   * binaries are missing.
+   */
   void start() throws Exception {
     Process finder =
         new ProcessBuilder("../../deploy/kubernetes-binaries")

@@ -22,7 +22,10 @@ import org.raftbroker.systemtests.load.LoadPlan;
 class LaggingFollowerTest {
   private static final Duration BOUND = Duration.ofMinutes(2);
 
-  /** The leader takes a snapshot every 2 MiB of log. Log segments are smaller than 3 MiB, so it has then deleted the segments that the follower needs. */
+  /**
+   * The leader takes a snapshot every 2 MiB of log. Log segments are smaller than 3 MiB, so it has
+   * then deleted the segments that the follower needs.
+   */
   private static final int SNAPSHOTS_BEHIND = 4;
 
   private static final String SMALL_LOG =

@@ -2,7 +2,9 @@ package org.raftbroker.systemtests;
 
 import java.util.List;
 
-/** Finds accessibility problems in a page: low contrast, and controls without an accessible name. */
+/**
+ * Finds accessibility problems in a page: low contrast, and controls without an accessible name.
+ */
 final class Legibility {
   private Legibility() {}
 

@@ -12,7 +12,11 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
-/** A proxy in front of one node that can drop the node's responses: the node has processed a request, but the client never gets the response. It can also throttle or blackhole its connections. Each direction of a connection has a thread. */
+/**
+ * A proxy in front of one node that can drop the node's responses: the node has processed a
+ * request, but the client never gets the response. It can also throttle or blackhole its
+ * connections. Each direction of a connection has a thread.
+ */
 final class LossyWire implements AutoCloseable {
   private static final int BUFFER_BYTES = 64 << 10;
 
@@ -50,7 +54,10 @@ final class LossyWire implements AutoCloseable {
     this.bytesPerSecond = bytesPerSecond;
   }
 
-  /** Silently drops all traffic on the open connections, like a firewall. New connections still work. */
+  /**
+   * Silently drops all traffic on the open connections, like a firewall. New connections still
+   * work.
+   */
   void silence() {
     lastSilent = accepted;
   }

@@ -14,12 +14,19 @@ import org.raftbroker.proto.IncIdxRequest;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 
-/** Two of three nodes are down. The remaining node rejects calls in time, and the cluster recovers without an operator. */
+/**
+ * Two of three nodes are down. The remaining node rejects calls in time, and the cluster recovers
+ * without an operator.
+ */
 @Tag("system")
 @SharedCluster.Usual
 @Tag("slow")
 class MajorityLostTest {
-  /** Longer than a failed election and the survivor's own timeout combined, so that the survivor rejects the call itself. With a shorter deadline, it would respond just before the deadline, and on a busy machine the client might see DEADLINE_EXCEEDED. */
+  /**
+   * Longer than a failed election and the survivor's own timeout combined, so that the survivor
+   * rejects the call itself. With a shorter deadline, it would respond just before the deadline,
+   * and on a busy machine the client might see DEADLINE_EXCEEDED.
+   */
   private static final Duration DEADLINE = Duration.ofSeconds(9);
 
   private static final Duration RECOVERY_BOUND = Duration.ofSeconds(30);

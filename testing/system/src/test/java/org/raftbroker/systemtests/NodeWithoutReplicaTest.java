@@ -45,7 +45,7 @@ import org.raftbroker.systemtests.load.LoadPlan;
 @SharedCluster.Shape(nodes = 4, shards = 1)
 @Tag("slow")
 class NodeWithoutReplicaTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(30);
+  private static final Duration TIMEOUT = Duration.ofSeconds(30);
   private static final Duration BOUND = Duration.ofMinutes(1);
   private static final int OUTSIDE = 4;
 
@@ -70,7 +70,7 @@ class NodeWithoutReplicaTest {
       assertThat(
               cluster
                   .client(cluster.leaderOf(0))
-                  .admin(PATIENCE)
+                  .admin(TIMEOUT)
                   .transferLeadership(TransferLeadershipRequest.getDefaultInstance())
                   .getLeaderId())
           .isNotEmpty();
@@ -109,7 +109,7 @@ class NodeWithoutReplicaTest {
       assertThat(cluster.client(3).publish("orders", "m3")).isEqualTo(3);
       assertThat(
               outside
-                  .broker(PATIENCE)
+                  .broker(TIMEOUT)
                   .incIdx(IncIdxRequest.newBuilder().setSubject("orders").setCount(10).build())
                   .getNewIdx())
           .isEqualTo(13);
@@ -119,7 +119,7 @@ class NodeWithoutReplicaTest {
       assertThat(ids(all, 4)).containsExactly(1L, 2L, 3L, 14L);
       assertThat(Refusal.of(() -> fetch(outside, "orders", 5)).reason()).isEqualTo("ID_RESERVED");
       BroadcastResponse reached =
-          cluster.client(1).broker(PATIENCE).broadcast(message("orders", "now"));
+          cluster.client(1).broker(TIMEOUT).broadcast(message("orders", "now"));
       assertThat(reached.getReached()).isEqualTo(2);
       assertThat(fresh.take().getBody().toStringUtf8()).isEqualTo("now");
     }
@@ -131,11 +131,11 @@ class NodeWithoutReplicaTest {
 
     Refusal atTheLeader =
         Refusal.of(
-            () -> cluster.client(cluster.leaderOf(0)).admin(PATIENCE).transferLeadership(request));
+            () -> cluster.client(cluster.leaderOf(0)).admin(TIMEOUT).transferLeadership(request));
     assertThat(atTheLeader.reason()).isEqualTo("TRANSFER_FAILED");
     assertThat(atTheLeader.message()).contains("n1", "n2", "n3");
     Refusal outside =
-        Refusal.of(() -> cluster.client(OUTSIDE).admin(PATIENCE).transferLeadership(request));
+        Refusal.of(() -> cluster.client(OUTSIDE).admin(TIMEOUT).transferLeadership(request));
     assertThat(outside.reason()).isEqualTo("TRANSFER_FAILED");
     // The node names the last leader that it knows. That node knows the current one.
     assertThat(outside.message()).matches("this node has no replica of shard 0; ask n[123]");
@@ -150,7 +150,7 @@ class NodeWithoutReplicaTest {
             .toArray(String[]::new);
     List<CompletableFuture<Long>> ids = new ArrayList<>();
     try (BrokerClient client =
-            BrokerClient.builder(addresses).attemptTimeout(PATIENCE.multipliedBy(2)).build();
+            BrokerClient.builder(addresses).attemptTimeout(TIMEOUT.multipliedBy(2)).build();
         Publisher publisher = client.publisher()) {
       for (int i = 0; i < 20_000; i++) {
         ids.add(publisher.publish("moving", ByteString.copyFromUtf8("x")));
@@ -163,15 +163,15 @@ class NodeWithoutReplicaTest {
 
       assertThat(publisher.publish("moving", ByteString.copyFromUtf8("y")))
           .as("without the first node")
-          .succeedsWithin(PATIENCE);
-      assertThat(client.publish("moving", ByteString.copyFromUtf8("z"))).succeedsWithin(PATIENCE);
+          .succeedsWithin(TIMEOUT);
+      assertThat(client.publish("moving", ByteString.copyFromUtf8("z"))).succeedsWithin(TIMEOUT);
     }
   }
 
   @Test
   void servesSubjectAdministration(LocalCluster cluster) {
     NodeClient outside = cluster.client(OUTSIDE);
-    AdminBlockingStub admin = outside.admin(PATIENCE);
+    AdminBlockingStub admin = outside.admin(TIMEOUT);
 
     SubjectDescription created =
         admin.createSubject(
@@ -209,7 +209,7 @@ class NodeWithoutReplicaTest {
     assertThat(Refusal.of(() -> fetch(outside, "admin.orders", 1)).reason())
         .isEqualTo("MESSAGE_REMOVED");
     Awaitility.await("the limit is known there")
-        .atMost(PATIENCE)
+        .atMost(TIMEOUT)
         .untilAsserted(
             () ->
                 assertThat(Refusal.of(() -> outside.publish("admin.orders", "too long")).reason())
@@ -225,8 +225,8 @@ class NodeWithoutReplicaTest {
   }
 
   @Test
-  void killingReplicasInTurnUnderLoadLosesNoMessages(
-      LocalCluster cluster, TestReporter reporter) throws InterruptedException {
+  void killingReplicasInTurnUnderLoadLosesNoMessages(LocalCluster cluster, TestReporter reporter)
+      throws InterruptedException {
     try (Load load = Load.start(LoadPlan.mixed("outside"), cluster.clients(), 3)) {
       load.awaitAcknowledged(100, BOUND);
 
@@ -270,13 +270,13 @@ class NodeWithoutReplicaTest {
         .isEqualTo(Status.Code.UNAVAILABLE);
     cluster.node(2).start();
     Awaitility.await("publishing where there is no replica")
-        .atMost(PATIENCE)
+        .atMost(TIMEOUT)
         .ignoreExceptions()
         .until(() -> outside.publish("majority", "there") > 1);
   }
 
   private static String fetch(NodeClient node, String subject, long id) {
-    return node.broker(PATIENCE)
+    return node.broker(TIMEOUT)
         .fetch(FetchRequest.newBuilder().setSubject(subject).setId(id).build())
         .getBody()
         .toStringUtf8();

@@ -44,7 +44,7 @@ class NodesKilledTest {
       load.awaitAcknowledged(100, BOUND);
 
       cluster.killAll();
-      cluster.makeWhole();
+      cluster.restoreAllNodes();
 
       load.awaitAcknowledged(100, BOUND);
       Ending.good(load, reporter);
@@ -68,7 +68,7 @@ class NodesKilledTest {
     }
 
     cluster.killAll();
-    cluster.makeWhole();
+    cluster.restoreAllNodes();
 
     assertThat(cluster.client(2).publish("long-log.0", "goes on")).isEqualTo(6);
   }

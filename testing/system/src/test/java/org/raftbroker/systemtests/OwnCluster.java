@@ -14,7 +14,10 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeLogs;
 import org.raftbroker.systemtests.cluster.NodePlace;
 
-/** Starts clusters for tests that need special settings, or that damage their cluster. The clusters stop after the test. If a test fails, its exception contains the tails of the nodes' logs. */
+/**
+ * Starts clusters for tests that need special settings, or that damage their cluster. The clusters
+ * stop after the test. If a test fails, its exception contains the tails of the nodes' logs.
+ */
 final class OwnCluster
     implements BeforeEachCallback, AfterEachCallback, TestExecutionExceptionHandler {
   private final List<LocalCluster> started = new ArrayList<>();
@@ -33,9 +36,11 @@ final class OwnCluster
     return start(spec, directory, UnaryOperator.identity());
   }
 
-  /**  Starts a cluster.
- * @param elsewhere customizes each node's default {@code NodePlace}
- */
+  /**
+   * Starts a cluster.
+   *
+   * @param elsewhere customizes each node's default {@code NodePlace}
+   */
   LocalCluster start(ClusterSpec spec, Path directory, UnaryOperator<NodePlace> elsewhere) {
     return add(LocalCluster.start(spec, directory, logs, elsewhere));
   }

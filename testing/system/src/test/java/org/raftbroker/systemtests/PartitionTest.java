@@ -78,14 +78,17 @@ class PartitionTest {
       assertThat(cluster.client(majority).broker(BOUND).publish(probe).getId()).isEqualTo(1);
 
       net.heal(isolated);
-      cluster.awaitWhole();
+      cluster.awaitAllReplicas();
       load.awaitAcknowledged(100, BOUND);
       assertThat(load.subscribersBrokenOff()).as("subscribers that lost their stream").isEmpty();
       Ending.good(load, reporter);
     }
   }
 
-  /** Regression test: the isolated leader kept confirming its worker's leases until the new leader had reassigned the batch. */
+  /**
+   * Regression test: the isolated leader kept confirming its worker's leases until the new leader
+   * had reassigned the batch.
+   */
   @Test
   void twoWorkersNeverOverlapOnASubject() throws InterruptedException {
     PrivateNetwork net = PrivateNetwork.create(3);

@@ -319,13 +319,13 @@ class PermissionsTest {
     AtomicReference<String> current = new AtomicReference<>(brief);
     try (BrokerClient renewing = connect(current::get);
         BrokerClient stale = connect(() -> brief);
-        Subscription goesOn = renewing.subscribe("tokens", StartAt.id(2));
+        Subscription shouldLinger = renewing.subscribe("tokens", StartAt.id(2));
         Subscription ends = stale.subscribe("tokens", StartAt.id(2))) {
       current.set(renewed);
 
       assertThatThrownBy(ends::next).hasMessageContainingAll("UNAUTHENTICATED", "sso:bob expired");
       assertThat(cluster.nodes.client(1).publish("tokens", "later"))
-          .isEqualTo(goesOn.next().getId());
+          .isEqualTo(shouldLinger.next().getId());
     }
   }
 

@@ -64,9 +64,11 @@ final class Program implements AutoCloseable {
     }
   }
 
-  /**  Checks that the program is running.
- * @throws IllegalStateException if it has exited
- */
+  /**
+   * Checks that the program is running.
+   *
+   * @throws IllegalStateException if it has exited
+   */
   void requireRunning() {
     if (!process.isAlive()) {
       throw new IllegalStateException(name + " has ended with " + process.exitValue());

@@ -49,7 +49,9 @@ import org.raftbroker.systemtests.monitoring.Rule;
 class PrometheusTest {
   private static final Duration BOUND = Duration.ofSeconds(40);
 
-  /** Matches an alert's pending period: minutes to hours in the rules, which is too long for a test. */
+  /**
+   * Matches an alert's pending period: minutes to hours in the rules, which is too long for a test.
+   */
   private static final Pattern PENDING = Pattern.compile("(?m)^( +for:) .+$");
 
   /**
@@ -57,7 +59,7 @@ class PrometheusTest {
    * speed, and the one for missing targets: Prometheus looks for targets only five seconds after
    * its start.
    */
-  private static final String WOKE_SOMEBODY =
+  private static final String PAGING_ALERTS =
       "last_over_time(ALERTS{severity=\"page\", alertstate=\"firing\","
           + " alertname!~\"RaftBroker(DiskAlmostFull|PublishVerySlow|NotScraped)\"}[5m])";
 
@@ -112,7 +114,7 @@ class PrometheusTest {
       Awaitility.await("all metrics and labels in use exist")
           .atMost(BOUND)
           .untilAsserted(() -> assertThat(unknownNames(prometheus.labelsByMetric())).isEmpty());
-      assertThat(prometheus.alertsOf(WOKE_SOMEBODY)).as("pages of a healthy cluster").isEmpty();
+      assertThat(prometheus.alertsOf(PAGING_ALERTS)).as("pages of a healthy cluster").isEmpty();
 
       String third = targets(cluster).get(2);
       cluster.node(3).kill();

@@ -13,7 +13,10 @@ import java.util.Deque;
 import org.awaitility.Awaitility;
 import org.raftbroker.localservers.PortBlock;
 
-/** The real service of github.com/envoyproxy/ratelimit with a real Redis. Envoys query it to enforce a global limit. Not thread-safe. */
+/**
+ * The real service of github.com/envoyproxy/ratelimit with a real Redis. Envoys query it to enforce
+ * a global limit. Not thread-safe.
+ */
 final class RateLimitService implements AutoCloseable {
   private static final Duration START_BOUND = Duration.ofSeconds(30);
 

@@ -32,7 +32,7 @@ class RollingRestartTest {
             .isZero();
         load.awaitAcknowledged(100, BOUND);
         cluster.restart(n);
-        cluster.awaitWhole();
+        cluster.awaitAllReplicas();
       }
       load.awaitAcknowledged(100, BOUND);
       Ending.good(load, reporter);

@@ -76,7 +76,10 @@ class RollingUpgradeTest {
     nextLevel = oldLevel + 1;
   }
 
-  /** A new cluster starts at the first feature level, and automatically advances to the level of its binary. */
+  /**
+   * A new cluster starts at the first feature level, and automatically advances to the level of its
+   * binary.
+   */
   private static boolean hasReachedItsLevel(ClusterDescription map) {
     return map.getVersion() > 0 && map.getLevel() == map.getTargetLevel();
   }
@@ -121,7 +124,7 @@ class RollingUpgradeTest {
       Ending.good(load, reporter);
       orders.assertAllHandledInOrder();
     }
-    assertRefused(cluster.node(3));
+    assertRejected(cluster.node(3));
   }
 
   private void replace(Path version, int... nodes) {
@@ -162,7 +165,7 @@ class RollingUpgradeTest {
     assertThat(node.log()).containsPattern(how + ".*" + tooOld());
   }
 
-  private void assertRefused(BrokerProcess node) {
+  private void assertRejected(BrokerProcess node) {
     stop(node);
     assertEnds(node, "cannot start");
 
@@ -182,7 +185,7 @@ class RollingUpgradeTest {
   private void start(int n, Path version) {
     cluster.node(n).install(version);
     cluster.restart(n);
-    cluster.awaitWhole();
+    cluster.awaitAllReplicas();
   }
 
   private static long firstLogIndex(BrokerProcess node) throws IOException {

@@ -48,7 +48,10 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 import org.raftbroker.systemtests.cluster.NodePlace;
 
-/** Three nodes with the certificates of {@code brokerctl certs} and two token issuers, and their clients. Not thread-safe. */
+/**
+ * Three nodes with the certificates of {@code brokerctl certs} and two token issuers, and their
+ * clients. Not thread-safe.
+ */
 final class SecuredCluster implements AutoCloseable {
   static final Duration BOUND = Duration.ofSeconds(60);
 
@@ -176,7 +179,10 @@ final class SecuredCluster implements AutoCloseable {
     }
   }
 
-  /** Returns the CA of {@code nodes} or of {@code clients}, to sign certificates that brokerctl would not issue. */
+  /**
+   * Returns the CA of {@code nodes} or of {@code clients}, to sign certificates that brokerctl
+   * would not issue.
+   */
   X509Bundle authority(String of) throws IOException, GeneralSecurityException {
     Path files = certs.resolve("authorities");
     var certificate =

@@ -88,7 +88,7 @@ class SecuredPortsTest {
 
     assertThat(node.log()).contains("warm-up ended rounds=250/250");
     assertThat(cluster.administer("subjects list")).doesNotContain("warm-up");
-    cluster.nodes.awaitWhole();
+    cluster.nodes.awaitAllReplicas();
   }
 
   @Test
@@ -433,7 +433,7 @@ class SecuredPortsTest {
               assertThat(code).isIn(Status.Code.UNAVAILABLE, Status.Code.UNAUTHENTICATED);
               return code == Status.Code.UNAUTHENTICATED;
             });
-    cluster.nodes.awaitWhole();
+    cluster.nodes.awaitAllReplicas();
     cluster.nodes.awaitSpreadOver(3);
   }
 

@@ -22,7 +22,12 @@ import org.raftbroker.systemtests.cluster.DirectoryTree;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeLogs;
 
-/** Provides a cluster that many tests share, because starting one takes longer than most tests. It is the {@link Usual} one, or one with a special {@link Shape}. All its nodes are running when a test begins, and each test uses its own subjects. If a test fails, its exception contains the tails of the nodes' logs, and the next test gets a new cluster. */
+/**
+ * Provides a cluster that many tests share, because starting one takes longer than most tests. It
+ * is the {@link Usual} one, or one with a special {@link Shape}. All its nodes are running when a
+ * test begins, and each test uses its own subjects. If a test fails, its exception contains the
+ * tails of the nodes' logs, and the next test gets a new cluster.
+ */
 final class SharedCluster
     implements BeforeEachCallback, ParameterResolver, TestExecutionExceptionHandler {
 
@@ -48,7 +53,7 @@ final class SharedCluster
 
   @Override
   public void beforeEach(ExtensionContext context) {
-    holder(context).get().makeWhole();
+    holder(context).get().restoreAllNodes();
   }
 
   @Override

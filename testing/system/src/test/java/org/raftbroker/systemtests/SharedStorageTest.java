@@ -243,7 +243,7 @@ class SharedStorageTest {
         nodes.node(n).awaitEnd(BOUND);
         nodes.node(n).environment().putAll(databaseSettings("enabled"));
         nodes.restart(n);
-        nodes.awaitWhole();
+        nodes.awaitAllReplicas();
       }
 
       awaitEvicted(nodes, "before");
@@ -416,7 +416,8 @@ class SharedStorageTest {
   /** The system property {@code outageSeconds} sets the length of the outage. */
   @ParameterizedTest
   @EnumSource
-  void publishingContinuesDuringADatabaseOutage(Outage outage, TestReporter reporter) throws Exception {
+  void publishingContinuesDuringADatabaseOutage(Outage outage, TestReporter reporter)
+      throws Exception {
     LocalCluster nodes = cluster();
     awaitAllArchived(nodes);
     for (TestServer database : List.of(postgres(), cassandra())) {

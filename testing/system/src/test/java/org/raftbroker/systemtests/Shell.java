@@ -15,7 +15,9 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.DynamicTest;
 
-/** A command line that runs in the root of the repository, as a user would type it. Not thread-safe. */
+/**
+ * A command line that runs in the root of the repository, as a user would type it. Not thread-safe.
+ */
 final class Shell implements AutoCloseable {
   /** Enough to build an image on a slow machine. */
   private static final Duration BOUND = Duration.ofMinutes(20);
@@ -116,7 +118,9 @@ final class Shell implements AutoCloseable {
     return process.exitValue();
   }
 
-  /** Terminates the command if it is still running, and gives it time to stop its child processes. */
+  /**
+   * Terminates the command if it is still running, and gives it time to stop its child processes.
+   */
   @Override
   public void close() throws IOException {
     process.destroy();

@@ -33,13 +33,16 @@ class SlowReaderTest {
   private static final int SMALL_WINDOW_BYTES = 64 << 10;
   private static final Duration BOUND = Duration.ofMinutes(2);
 
-  /** System property: how long the subscriber reads one message per second; a minute in the long version of the test. */
+  /**
+   * System property: how long the subscriber reads one message per second; a minute in the long
+   * version of the test.
+   */
   private static final Duration SLOW_PHASE =
       Duration.ofSeconds(Integer.getInteger("raftbroker.slowReaderSeconds", 15));
 
   @Test
-  void slowReaderReceivesAllMessagesWithoutGrowingNodeMemory(LocalCluster cluster, TestReporter reporter)
-      throws InterruptedException {
+  void slowReaderReceivesAllMessagesWithoutGrowingNodeMemory(
+      LocalCluster cluster, TestReporter reporter) throws InterruptedException {
     // First fill the heap, caches and write buffers that messages themselves need.
     for (int i = 1; i <= WARM_UPS; i++) {
       PublishBurst.publish(cluster.client(2), "slow-reader.before" + i, MESSAGES, BODY_BYTES);

@@ -15,7 +15,10 @@ import org.junit.jupiter.api.extension.BeforeEachCallback;
 import org.junit.jupiter.api.extension.ExtensionContext;
 import org.raftbroker.systemtests.cluster.NodePlace;
 
-/** Gives each node its own ext4 file system, which a test can fill or freeze. Needs root and loop devices; without them, the test is skipped. The disks are removed after the test. */
+/**
+ * Gives each node its own ext4 file system, which a test can fill or freeze. Needs root and loop
+ * devices; without them, the test is skipped. The disks are removed after the test.
+ */
 final class SmallDisks implements BeforeEachCallback, AfterEachCallback {
   private final Map<String, Path> mountByNode = new HashMap<>();
   private final Set<Path> frozen = new HashSet<>();
@@ -36,7 +39,10 @@ final class SmallDisks implements BeforeEachCallback, AfterEachCallback {
     return mount(n).toFile().getUsableSpace();
   }
 
-  /** Fills a disk until only {@code leftBytes} are free, as another program would. May be called repeatedly. */
+  /**
+   * Fills a disk until only {@code leftBytes} are free, as another program would. May be called
+   * repeatedly.
+   */
   void fill(int n, long leftBytes) {
     Path filler = mount(n).resolve("filler");
     long excessBytes = Math.max(1, freeBytes(n) - leftBytes);

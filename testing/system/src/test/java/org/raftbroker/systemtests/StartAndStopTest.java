@@ -76,7 +76,7 @@ class StartAndStopTest {
     for (int n = 1; n <= cluster.size(); n++) {
       assertThat(cluster.node(n).awaitEnd(STOP_BOUND)).isZero();
     }
-    cluster.makeWhole();
+    cluster.restoreAllNodes();
 
     assertThat(cluster.client(3).publish("start-and-stop.kept", "next")).isEqualTo(id + 1);
   }

@@ -1,24 +1,24 @@
 package org.raftbroker.systemtests;
 
-import org.raftbroker.proto.admin.DeleteRetentionRequest;
-import java.util.stream.IntStream;
-import org.raftbroker.proto.admin.SetRetentionRequest;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.grpc.Status.Code;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.IntStream;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.raftbroker.proto.FetchRequest;
 import org.raftbroker.proto.admin.AdminGrpc;
 import org.raftbroker.proto.admin.CreateSubjectRequest;
+import org.raftbroker.proto.admin.DeleteRetentionRequest;
 import org.raftbroker.proto.admin.DeleteSubjectRequest;
 import org.raftbroker.proto.admin.DescribeSubjectRequest;
 import org.raftbroker.proto.admin.ListSubjectsRequest;
 import org.raftbroker.proto.admin.PurgeSubjectRequest;
+import org.raftbroker.proto.admin.SetRetentionRequest;
 import org.raftbroker.proto.admin.SubjectDescription;
 import org.raftbroker.proto.admin.SubjectSettings;
 import org.raftbroker.proto.admin.UpdateSubjectRequest;
@@ -28,7 +28,7 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 @Tag("system")
 @SharedCluster.Usual
 class SubjectsTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(30);
+  private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
   @Test
   void settingsApplyOnEveryNodeAndSurviveACrash(LocalCluster cluster) {
@@ -60,7 +60,7 @@ class SubjectsTest {
     int crashed = cluster.killLeader(description.getShard());
     cluster.restart(crashed);
     Awaitility.await()
-        .atMost(PATIENCE)
+        .atMost(TIMEOUT)
         .ignoreExceptions()
         .untilAsserted(
             () ->
@@ -83,7 +83,7 @@ class SubjectsTest {
                 .build());
 
     Awaitility.await("every node has removed them and freed their space")
-        .atMost(PATIENCE)
+        .atMost(TIMEOUT)
         .untilAsserted(
             () -> {
               for (int n = 1; n <= cluster.size(); n++) {
@@ -96,28 +96,42 @@ class SubjectsTest {
   }
 
   /** The maximum age used to become each message's expiration, so raising it saved nothing. */
- @Test void maximumAgeRemovesMessagesOfManySubjectsWithoutGivingThemAnExpiration(LocalCluster cluster) {
-  setMaxAge(cluster, "subjects.swept.>", 3_600);
-  List<String> subjects = IntStream.range(0, 50).mapToObj(i -> "subjects.swept." + i).toList();
-  subjects.forEach(subject -> publish(cluster, 1, subject, "old"));
-  var first = FetchRequest.newBuilder().setSubject(subjects.get(0)).setId(1).build();
-  assertThat(cluster.client(1).broker(PATIENCE).fetch(first).getExpiresAtMillis()).isZero();
+  @Test
+  void maximumAgeRemovesMessagesOfManySubjectsWithoutGivingThemAnExpiration(LocalCluster cluster) {
+    setMaxAge(cluster, "subjects.swept.>", 3_600);
+    List<String> subjects = IntStream.range(0, 50).mapToObj(i -> "subjects.swept." + i).toList();
+    subjects.forEach(subject -> publish(cluster, 1, subject, "old"));
+    var first = FetchRequest.newBuilder().setSubject(subjects.get(0)).setId(1).build();
+    assertThat(cluster.client(1).broker(TIMEOUT).fetch(first).getExpiresAtMillis()).isZero();
 
-  setMaxAge(cluster, "subjects.swept.>", 2);
+    setMaxAge(cluster, "subjects.swept.>", 2);
 
-  Awaitility.await("a subject that stays busy loses its old messages").atMost(PATIENCE).until(() -> {
-     publish(cluster, 1, subjects.get(0), "new");
-     return describe(cluster, 1, subjects.get(0)).getFirstId() > 3; });
-  Awaitility.await("all subjects are empty").atMost(PATIENCE).until(() -> subjects.stream().allMatch(subject -> describe(cluster, 1, subject).getMessages() == 0));
-  admin(cluster, 1).deleteRetention(DeleteRetentionRequest.newBuilder().setSubjects("subjects.swept.>").build());
- }
+    Awaitility.await("a subject that stays busy loses its old messages")
+        .atMost(TIMEOUT)
+        .until(
+            () -> {
+              publish(cluster, 1, subjects.get(0), "new");
+              return describe(cluster, 1, subjects.get(0)).getFirstId() > 3;
+            });
+    Awaitility.await("all subjects are empty")
+        .atMost(TIMEOUT)
+        .until(
+            () ->
+                subjects.stream()
+                    .allMatch(subject -> describe(cluster, 1, subject).getMessages() == 0));
+    admin(cluster, 1)
+        .deleteRetention(
+            DeleteRetentionRequest.newBuilder().setSubjects("subjects.swept.>").build());
+  }
 
- private static void setMaxAge(LocalCluster cluster, String pattern, int seconds) {
-  var request = SetRetentionRequest.newBuilder();
-  request.getPolicyBuilder().setSubjects(pattern).getLimitsBuilder().setMaxAgeSeconds(seconds);
-  admin(cluster, 1).setRetention(request.build()); }
+  private static void setMaxAge(LocalCluster cluster, String pattern, int seconds) {
+    var request = SetRetentionRequest.newBuilder();
+    request.getPolicyBuilder().setSubjects(pattern).getLimitsBuilder().setMaxAgeSeconds(seconds);
+    admin(cluster, 1).setRetention(request.build());
+  }
 
- @Test void purgeAndDeleteApplyOnEveryNode(LocalCluster cluster) {
+  @Test
+  void purgeAndDeleteApplyOnEveryNode(LocalCluster cluster) {
     String subject = "subjects.gone.a";
     publish(cluster, 1, "subjects.gone.b", "stays");
     for (int i = 1; i <= 5; i++) {
@@ -175,7 +189,7 @@ class SubjectsTest {
   private static String fetch(LocalCluster cluster, int n, String subject, long id) {
     return cluster
         .client(n)
-        .broker(PATIENCE)
+        .broker(TIMEOUT)
         .fetch(FetchRequest.newBuilder().setSubject(subject).setId(id).build())
         .getBody()
         .toStringUtf8();
@@ -186,6 +200,6 @@ class SubjectsTest {
   }
 
   private static AdminGrpc.AdminBlockingStub admin(LocalCluster cluster, int n) {
-    return cluster.client(n).admin(PATIENCE);
+    return cluster.client(n).admin(TIMEOUT);
   }
 }

@@ -41,7 +41,10 @@ import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 
-/** A client keeps more calls open than a node can hold in memory, and the node still serves the others. Regression test: calls were limited only per connection, and the node ran out of memory. */
+/**
+ * A client keeps more calls open than a node can hold in memory, and the node still serves the
+ * others. Regression test: calls were limited only per connection, and the node ran out of memory.
+ */
 @Tag("system")
 @Tag("slow")
 class UnfinishedCallsTest {
@@ -164,7 +167,10 @@ class UnfinishedCallsTest {
     assertOthersAreServed();
   }
 
-  /** Regression test: rejected frames retained their decompressed bodies until their response was sent. */
+  /**
+   * Regression test: rejected frames retained their decompressed bodies until their response was
+   * sent.
+   */
   @Test
   void rejectedStreamFramesFreeTheirBodies() throws IOException {
     Connection connection = connect(BrokerGrpc.getPublishStreamMethod(), 120);
@@ -182,7 +188,10 @@ class UnfinishedCallsTest {
     assertOthersAreServed();
   }
 
-  /** Regression test: all wildcard subscriptions read their own copy of a new message at the same time. */
+  /**
+   * Regression test: all wildcard subscriptions read their own copy of a new message at the same
+   * time.
+   */
   @Test
   void deliversALargeMessageToManyWildcardSubscribers() throws IOException {
     Connection connection = subscribe("wide.>", 150);
@@ -194,7 +203,10 @@ class UnfinishedCallsTest {
     assertOthersAreServed();
   }
 
-  /** Regression test: copies beyond the connection's share of response memory were dropped, although the client was reading. */
+  /**
+   * Regression test: copies beyond the connection's share of response memory were dropped, although
+   * the client was reading.
+   */
   @Test
   void deliversABroadcastToManySubscribersOfOneConnection() throws IOException {
     Connection connection = subscribe("wide", 800);
@@ -273,7 +285,10 @@ class UnfinishedCallsTest {
         .array();
   }
 
-  /** A raw HTTP/2 connection that reads no responses, so its calls stay open. Calls are numbered from 0. */
+  /**
+   * A raw HTTP/2 connection that reads no responses, so its calls stay open. Calls are numbered
+   * from 0.
+   */
   private record Connection(DataInputStream in, DataOutputStream out) {
     void begin(MethodDescriptor<?, ?> method, int calls) throws IOException {
       out.writeBytes("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");

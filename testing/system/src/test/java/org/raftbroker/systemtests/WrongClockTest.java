@@ -27,8 +27,8 @@ import org.raftbroker.systemtests.cluster.BrokerProcess;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 
 /**
- * The clock of one node jumps ten years ahead while it leads. Regression test: a few seconds of this
- * deleted messages on every node that should have lived for a week.
+ * The clock of one node jumps ten years ahead while it leads. Regression test: a few seconds of
+ * this deleted messages on every node that should have lived for a week.
  */
 @Tag("system")
 @SharedCluster.Usual

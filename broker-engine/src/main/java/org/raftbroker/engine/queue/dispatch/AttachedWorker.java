@@ -17,23 +17,30 @@ import org.raftbroker.proto.peer.DispatchRequest;
 import org.raftbroker.proto.peer.DispatchResponse;
 import org.raftbroker.proto.peer.DispatchedBatch;
 
-/**  A shard leader's state for one worker: its leases and its next outbound frame. Confined to the dispatcher's thread.
+/**
+ * A shard leader's state for one worker: its leases and its next outbound frame. Confined to the
+ * dispatcher's thread.
  */
 final class AttachedWorker {
-  /**  Maximum size of batches that the worker's connection has not accepted yet. With more, leases would expire in transit.
- */
+  /**
+   * Maximum size of batches that the worker's connection has not accepted yet. With more, leases
+   * would expire in transit.
+   */
   private static final long MAX_UNREAD_BYTES = 512 * 1024;
 
-  /**  Maximum number of messages that a worker may hold, so that their leases fit in its reconnect frame.
- */
+  /**
+   * Maximum number of messages that a worker may hold, so that their leases fit in its reconnect
+   * frame.
+   */
   private static final int MAX_MESSAGES = 10_000;
 
-  /**  Data that stays unread for longer is buffered on the worker's node, which has its own limit, and must not delay other workers.
- */
+  /**
+   * Data that stays unread for longer is buffered on the worker's node, which has its own limit,
+   * and must not delay other workers.
+   */
   private static final long TRANSIT_NANOS = TimeUnit.SECONDS.toNanos(2);
 
-  /**  Whether the log records that the worker may hold leases.
- */
+  /** Whether the log records that the worker may hold leases. */
   enum Registration {
     NONE,
     PROPOSED,
@@ -48,8 +55,10 @@ final class AttachedWorker {
   // keep its call in memory.
   private @Nullable Consumer<DispatchResponse> link;
 
-  /**  The tokens of the worker's batches. Expired batches are included until the worker shows that it is alive.
- */
+  /**
+   * The tokens of the worker's batches. Expired batches are included until the worker shows that it
+   * is alive.
+   */
   private final Set<Long> tokens = new LinkedHashSet<>();
 
   private final Queue<SettleResults> unanswered = new ArrayDeque<>();
@@ -94,32 +103,30 @@ final class AttachedWorker {
     return worker().getName();
   }
 
-  /**  Returns whether this link attached after another link of the same session.
- */
+  /** Returns whether this link attached after another link of the same session. */
   boolean succeeds(AttachedWorker other) {
     return generation() > other.generation();
   }
 
-  /**  Returns a number that increases with each link of the worker's session.
- */
+  /** Returns a number that increases with each link of the worker's session. */
   long generation() {
     return (long) worker().getReconnects() << Integer.SIZE | attach.getAttempt();
   }
 
-  /**  Returns whether the worker's leases are recorded in the log, so that they do not depend on its link.
- */
+  /**
+   * Returns whether the worker's leases are recorded in the log, so that they do not depend on its
+   * link.
+   */
   boolean isDurable() {
     return attach.getDurable();
   }
 
-  /**  Returns whether the worker has been out of contact long enough to lose its leases.
- */
+  /** Returns whether the worker has been out of contact long enough to lose its leases. */
   boolean hasTimedOut(long nowNanos) {
     return nowNanos - heardNanos > LeaderTerm.SESSION_NANOS;
   }
 
-  /**  Extends the worker's timeout by the time that this node was paused.
- */
+  /** Extends the worker's timeout by the time that this node was paused. */
   void excuse(long pausedNanos) {
     heardNanos += pausedNanos;
   }
@@ -152,22 +159,22 @@ final class AttachedWorker {
     return worker().getConcurrency() - stuckHandlers;
   }
 
-  /**  Returns whether the worker will have capacity for a suspect once it has settled its current leases.
- */
+  /**
+   * Returns whether the worker will have capacity for a suspect once it has settled its current
+   * leases.
+   */
   boolean mayBeIsolated() {
     return accepts() && (messages == 0 ? tokens.size() : 0) < handlers();
   }
 
-  /**  Stops new batches for this worker, including batches from other shards.
- */
+  /** Stops new batches for this worker, including batches from other shards. */
   void isolate() {
     isolated = true;
     isolationIsConfirmed = false;
     frame().setIsolation(++isolations);
   }
 
-  /**  Lets the worker receive batches again, and returns whether it was isolated.
- */
+  /** Lets the worker receive batches again, and returns whether it was isolated. */
   boolean endIsolation() {
     boolean ends = isolated && !(holdsSuspect && messages > 0);
     if (ends) {
@@ -182,14 +189,12 @@ final class AttachedWorker {
     return isolated;
   }
 
-  /**  Returns whether the worker is isolated and holds no leases in any shard.
- */
+  /** Returns whether the worker is isolated and holds no leases in any shard. */
   boolean isAlone() {
     return isolated && isolationIsConfirmed && messages == 0 && mayBeIsolated();
   }
 
-  /**  Processes a request, except for its settlements.
- */
+  /** Processes a request, except for its settlements. */
   void received(DispatchRequest request, long nowNanos) {
     heardNanos = nowNanos;
     if (request.hasPingNanos()) {
@@ -211,22 +216,19 @@ final class AttachedWorker {
     messages += messageCount;
   }
 
-  /**  Records that one of the worker's leases has ended.
- */
+  /** Records that one of the worker's leases has ended. */
   void dropLease() {
     messages--;
   }
 
-  /**  Returns the size of the large frames that are in transit, and therefore occupy node memory.
- */
+  /** Returns the size of the large frames that are in transit, and therefore occupy node memory. */
   long transitBytes(long nowNanos) {
     return isClosed() || unreadBytes < Link.CONFIRMED_BYTES || nowNanos - sentNanos > TRANSIT_NANOS
         ? 0
         : unreadBytes;
   }
 
-  /**  Accounts for a batch that {@link #send} will send.
- */
+  /** Accounts for a batch that {@link #send} will send. */
   void expect(DispatchedBatch content, long nowNanos) {
     sentNanos = nowNanos;
     unreadBytes += content.getSerializedSize();
@@ -234,8 +236,7 @@ final class AttachedWorker {
     holdsSuspect = content.getAlone();
   }
 
-  /**  Reverts {@link #expect} for a batch that will not be sent.
- */
+  /** Reverts {@link #expect} for a batch that will not be sent. */
   void abandon(DispatchedBatch content) {
     unreadBytes -= content.getSerializedSize();
     lent += attach.getBorrows() ? 1 : 0;
@@ -263,8 +264,10 @@ final class AttachedWorker {
     unanswered.add(results);
   }
 
-  /**  Requests a slot from a worker that is shared by several shards. Returns false if the worker cannot be asked or was already asked.
- */
+  /**
+   * Requests a slot from a worker that is shared by several shards. Returns false if the worker
+   * cannot be asked or was already asked.
+   */
   boolean offerWork() {
     if (!attach.getBorrows() || knowsOfWork || isolated || !accepts()) {
       return false;
@@ -279,14 +282,15 @@ final class AttachedWorker {
     return isAsked;
   }
 
-  /**  Stops waiting for the response to {@link #offerWork}: an unresponsive node must not withhold work from other workers.
- */
+  /**
+   * Stops waiting for the response to {@link #offerWork}: an unresponsive node must not withhold
+   * work from other workers.
+   */
   void stopAwaitingSlots() {
     isAsked = false;
   }
 
-  /**  Gives back the borrowed slots, so that other shards can use them.
- */
+  /** Gives back the borrowed slots, so that other shards can use them. */
   void returnSlots() {
     if (lent > 0) {
       frame().setReturned(lent);
@@ -295,9 +299,11 @@ final class AttachedWorker {
     }
   }
 
-  /**  Sends the accumulated output as one frame.
- * @param heldUntilNanos the time before which no other leader will reassign the worker's batches
- */
+  /**
+   * Sends the accumulated output as one frame.
+   *
+   * @param heldUntilNanos the time before which no other leader will reassign the worker's batches
+   */
   void flush(long heldUntilNanos) {
     while (!unanswered.isEmpty() && unanswered.element().all.isDone()) {
       frame().addAllSettleStatuses(unanswered.remove().all.join());
@@ -321,8 +327,7 @@ final class AttachedWorker {
     }
   }
 
-  /**  Closes the link, and sends the reason unless the peer closed it first.
- */
+  /** Closes the link, and sends the reason unless the peer closed it first. */
   void close(@Nullable BrokerException reason) {
     if (reason != null && link != null) {
       link.accept(DispatchResponse.newBuilder().setRefusal(reason.toProto()).build());

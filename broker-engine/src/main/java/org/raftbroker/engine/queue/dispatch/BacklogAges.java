@@ -22,24 +22,26 @@ import org.raftbroker.storage.MessageRange;
 import org.raftbroker.time.BackgroundTask;
 import org.raftbroker.time.Scheduler;
 
-/**  Finds the oldest due message of each group in a shard, including groups without workers. It reads only the front of the pending-work index. Thread-safe and non-blocking.
+/**
+ * Finds the oldest due message of each group in a shard, including groups without workers. It reads
+ * only the front of the pending-work index. Thread-safe and non-blocking.
  */
 final class BacklogAges {
 
   private static final Duration PERIOD = Duration.ofSeconds(5);
 
-  /**  The pause after measuring a group, as a multiple of the time that the measurement took.
- */
+  /** The pause after measuring a group, as a multiple of the time that the measurement took. */
   private static final int PAUSE_FACTOR = 10;
 
-  /**  Maximum number of archive reads per group bucket. Beyond this limit, the age may be underestimated.
- */
+  /**
+   * Maximum number of archive reads per group bucket. Beyond this limit, the age may be
+   * underestimated.
+   */
   private static final int MAX_ARCHIVE_READS = 16;
 
   private static final int PAGE = 16;
 
-  /**  The timeout for a round over all groups, including pauses and reads from the archive.
- */
+  /** The timeout for a round over all groups, including pauses and reads from the archive. */
   private static final Duration TIMEOUT = Duration.ofMinutes(15);
 
   private final ReplicatedShard shard;
@@ -61,8 +63,7 @@ final class BacklogAges {
     threads.schedule(PERIOD, this::measureAll);
   }
 
-  /**  Returns the result of the last search, which is empty if the group has no backlog.
- */
+  /** Returns the result of the last search, which is empty if the group has no backlog. */
   OldestMessage last(Group group) {
     OldestMessage oldest = group.progress().backlog() == 0 ? null : byEpoch.get(group.epoch());
     return oldest == null ? OldestMessage.getDefaultInstance() : oldest;
@@ -124,8 +125,10 @@ final class BacklogAges {
     }
   }
 
-  /**  Measures a group. The index stores only lower bounds, so the scan continues until no entry can be older than the oldest message found.
- */
+  /**
+   * Measures a group. The index stores only lower bounds, so the scan continues until no entry can
+   * be older than the oldest message found.
+   */
   private CompletableFuture<Void> measure(Group group) {
     long nowMillis = clock.millis();
     CompletableFuture<Due> oldest = CompletableFuture.completedFuture(new Due("", nowMillis));
@@ -160,8 +163,7 @@ final class BacklogAges {
                     .build()));
   }
 
-  /**  The time at which a subject's first unsettled message became due.
- */
+  /** The time at which a subject's first unsettled message became due. */
   private record Due(String subject, long millis) {}
 
   private CompletableFuture<Due> due(Group group, Pending pending) {

@@ -15,35 +15,39 @@ import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.storage.MessageRange;
 
-/**  Reads the next messages of a group's subjects, and assembles them into batches. If the next message cannot be delivered, it is skipped or delayed instead. Confined to the dispatcher's thread.
+/**
+ * Reads the next messages of a group's subjects, and assembles them into batches. If the next
+ * message cannot be delivered, it is skipped or delayed instead. Confined to the dispatcher's
+ * thread.
  */
 final class BatchReader {
-  /**  Maximum batch size, so that a worker's memory usage is bounded by its concurrency.
- */
+  /** Maximum batch size, so that a worker's memory usage is bounded by its concurrency. */
   private static final int MAX_BATCH_BYTES = 256 * 1024;
 
-  /**  Maximum number of concurrent archive reads. Each read may return a message of the maximum size.
- */
+  /**
+   * Maximum number of concurrent archive reads. Each read may return a message of the maximum size.
+   */
   private static final int MAX_READS = 8;
 
-  /**  The assumed message size when a batch is read from the archive.
- */
+  /** The assumed message size when a batch is read from the archive. */
   private static final int USUAL_BYTES = 1024;
 
-  /**  The number of messages at which one scan becomes cheaper than individual reads.
- */
+  /** The number of messages at which one scan becomes cheaper than individual reads. */
   private static final int WORTH_A_SCAN = 8;
 
-  /**  The backoff for a subject whose messages could not be read.
- */
+  /** The backoff for a subject whose messages could not be read. */
   private static final long PAUSE_MILLIS = 500;
 
-  /**  After this many leases have ended without a settlement, a message goes to a worker that holds no other message.
- */
+  /**
+   * After this many leases have ended without a settlement, a message goes to a worker that holds
+   * no other message.
+   */
   private static final int SUSPICIONS_TO_ISOLATE = 2;
 
-  /**  The read-ahead size for a group with many subjects: enough for one small message that is waiting for its turn.
- */
+  /**
+   * The read-ahead size for a group with many subjects: enough for one small message that is
+   * waiting for its turn.
+   */
   private static final int MIN_AHEAD_BYTES = 512;
 
   private final LeaderTerm term;
@@ -71,8 +75,7 @@ final class BatchReader {
     return reads >= MAX_READS || waitsForMemory;
   }
 
-  /**  Allows retrying a read that was deferred for lack of memory.
- */
+  /** Allows retrying a read that was deferred for lack of memory. */
   void retry() {
     waitsForMemory = false;
   }
@@ -83,8 +86,7 @@ final class BatchReader {
         && (!archiveReads.isFull() || term.shard.isStoredHere(queue.subject, id));
   }
 
-  /**  Accounts for a read's memory until the dispatcher's thread takes its result.
- */
+  /** Accounts for a read's memory until the dispatcher's thread takes its result. */
   private CompletableFuture<MessageRange> counted(CompletableFuture<MessageRange> read) {
     boolean isLocal = read.isDone() && !read.isCompletedExceptionally();
     MemoryBudget.Account account = isLocal ? payloads : archiveReads;
@@ -97,8 +99,10 @@ final class BatchReader {
     return read;
   }
 
-  /**  Returns a message's frame for delivery to the group, stripping any resend header set by the publisher.
- */
+  /**
+   * Returns a message's frame for delivery to the group, stripping any resend header set by the
+   * publisher.
+   */
   byte[] frame(SubjectQueue queue, StoredMessage message) {
     byte[] frame = message.frame();
     return MessageFrame.headers(frame).containsKey(Group.RESENT_FROM)
@@ -114,8 +118,10 @@ final class BatchReader {
     return reads == 0;
   }
 
-  /**  Returns the messages of the next batch, which have consecutive IDs, or empty if there is none now.
- */
+  /**
+   * Returns the messages of the next batch, which have consecutive IDs, or empty if there is none
+   * now.
+   */
   List<StoredMessage> read(SubjectQueue queue, int maxSize, long nowMillis) {
     List<StoredMessage> batch = nextBatch(queue, maxSize, nowMillis);
     StoredMessage following = queue.ahead.first();
@@ -128,8 +134,7 @@ final class BatchReader {
     return batch;
   }
 
-  /**  Returns whether a message must go to a worker that holds no other message.
- */
+  /** Returns whether a message must go to a worker that holds no other message. */
   static boolean needsIsolation(SubjectQueue queue, long id) {
     return queue.cursor.isSuspect(id)
         && requireNonNull(queue.cursor.unsettled(id)).suspicions() >= SUSPICIONS_TO_ISOLATE;
@@ -194,8 +199,10 @@ final class BatchReader {
         : null;
   }
 
-  /**  Reads one message from the store or the archive. Returns empty if it has expired or was removed.
- */
+  /**
+   * Reads one message from the store or the archive. Returns empty if it has expired or was
+   * removed.
+   */
   CompletableFuture<Optional<StoredMessage>> readOne(SubjectQueue queue, long id) {
     StoredMessage resent = resent(queue, id);
     return counted(
@@ -228,8 +235,7 @@ final class BatchReader {
     return Math.min(MessageFrame.publishedAtMillis(message.frame()), nowMillis);
   }
 
-  /**  Returns when to recheck a message. Its expiry must unblock the subject immediately.
- */
+  /** Returns when to recheck a message. Its expiry must unblock the subject immediately. */
   static long beforeExpiry(long dueMillis, long expiresAtMillis) {
     return expiresAtMillis == 0 ? dueMillis : Math.min(dueMillis, expiresAtMillis);
   }
@@ -254,8 +260,7 @@ final class BatchReader {
     return batch;
   }
 
-  /**  Determines whether an ID that is missing from the store is archived or starts a gap.
- */
+  /** Determines whether an ID that is missing from the store is archived or starts a gap. */
   private void load(SubjectQueue queue, long id) {
     if (!mayRead(queue, id)) {
       waitsForMemory = true;
@@ -281,8 +286,7 @@ final class BatchReader {
         });
   }
 
-  /**  Blocks a subject until a read is complete, and then requeues it.
- */
+  /** Blocks a subject until a read is complete, and then requeues it. */
   private <T> void await(SubjectQueue queue, long id, CompletableFuture<T> read, Consumer<T> then) {
     queue.block();
     reads++;

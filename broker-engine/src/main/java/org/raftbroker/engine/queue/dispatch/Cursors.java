@@ -9,7 +9,10 @@ import org.raftbroker.group.Step;
 import org.raftbroker.group.StepResult;
 import org.raftbroker.message.Subject;
 
-/**  Advances one group's cursors, immediately in memory and shortly afterwards in the log. After each change, the subject is repositioned in the {@link SubjectScheduler}. Confined to the dispatcher's thread.
+/**
+ * Advances one group's cursors, immediately in memory and shortly afterwards in the log. After each
+ * change, the subject is repositioned in the {@link SubjectScheduler}. Confined to the dispatcher's
+ * thread.
  */
 final class Cursors {
   private final LeaderTerm term;
@@ -34,8 +37,7 @@ final class Cursors {
             (queue, step) -> propose(queue, step, result -> {}));
   }
 
-  /**  Sets the callback for a queue that is dropped while it still has leases.
- */
+  /** Sets the callback for a queue that is dropped while it still has leases. */
   void onDropped(Consumer<SubjectQueue> action) {
     revoke = action;
   }
@@ -48,8 +50,7 @@ final class Cursors {
     group = changed;
   }
 
-  /**  Marks the group as changed, so that step rejections from the log are expected from now on.
- */
+  /** Marks the group as changed, so that step rejections from the log are expected from now on. */
   void close() {
     closed = true;
     scheduler.close();
@@ -64,30 +65,26 @@ final class Cursors {
     return closed;
   }
 
-  /**  Runs an action on the queue of a subject that a worker claims.
- */
+  /** Runs an action on the queue of a subject that a worker claims. */
   void claim(Subject name, Consumer<SubjectQueue> action) {
     SubjectQueue subject = scheduler.load(name, term.millis());
     action.accept(subject);
     changed(subject);
   }
 
-  /**  Discards a subject's in-memory state, because its cursor has moved in the store.
- */
+  /** Discards a subject's in-memory state, because its cursor has moved in the store. */
   void discard(Subject name) {
     Optional.ofNullable(scheduler.discard(name)).ifPresent(revoke);
     wake.run();
   }
 
-  /**  Records that a subject's pending work may have changed.
- */
+  /** Records that a subject's pending work may have changed. */
   void changed(SubjectQueue subject) {
     scheduler.place(subject, term.millis());
     wake.run();
   }
 
-  /**  Applies a step and proposes it. {@code then} receives whether it took effect.
- */
+  /** Applies a step and proposes it. {@code then} receives whether it took effect. */
   void advance(SubjectQueue subject, Step step, Consumer<Boolean> then) {
     if (subject.isDropped() || !subject.cursor.apply(group, step)) {
       then.accept(false); // a seek or a skip has passed the message
@@ -110,8 +107,7 @@ final class Cursors {
         });
   }
 
-  /**  Proposes an administrative step.
- */
+  /** Proposes an administrative step. */
   CompletableFuture<StepResult> administer(Step step) {
     CompletableFuture<StepResult> committed = new CompletableFuture<>();
     SubjectQueue before = scheduler.load(step.subject(), term.millis());
@@ -137,8 +133,10 @@ final class Cursors {
     return committed;
   }
 
-  /**  Mirrors a {@code DROP} or {@code RESEND} in memory, once the state machine has found the dead letter.
- */
+  /**
+   * Mirrors a {@code DROP} or {@code RESEND} in memory, once the state machine has found the dead
+   * letter.
+   */
   private void catchUp(Step step, StepResult result) {
     SubjectQueue queue = scheduler.load(step.subject(), term.millis());
     if (queue.cursor.isEmpty() && !queue.hasTakenIds()) {

@@ -22,7 +22,9 @@ import org.raftbroker.storage.StoreException;
 import org.raftbroker.time.BackgroundTask;
 import org.raftbroker.time.Scheduler;
 
-/**  Serves the groups of one shard while this node leads it. One thread owns all its state, and reads the store. Public methods are thread-safe and never block.
+/**
+ * Serves the groups of one shard while this node leads it. One thread owns all its state, and reads
+ * the store. Public methods are thread-safe and never block.
  */
 public final class Dispatcher {
   /** A term should begin soon after the election, because its wait for workers starts then. */
@@ -39,11 +41,14 @@ public final class Dispatcher {
   // The queues of the current or last term. Written only on the dispatcher's thread.
   private volatile @Nullable GroupQueues queues;
 
-  /**  Creates the dispatcher without starting it.
- * @param clock the cluster clock, used for delays
- * @param scheduler runs long reads, and is forked for the dispatcher's thread
- * @param heapBytes the approximate heap budget for the subjects and leases of all groups in all shards
- */
+  /**
+   * Creates the dispatcher without starting it.
+   *
+   * @param clock the cluster clock, used for delays
+   * @param scheduler runs long reads, and is forked for the dispatcher's thread
+   * @param heapBytes the approximate heap budget for the subjects and leases of all groups in all
+   *     shards
+   */
   Dispatcher(
       ReplicatedShard shard,
       InstantSource clock,
@@ -65,8 +70,7 @@ public final class Dispatcher {
     ages.start();
   }
 
-  /**  Closes all links, and then stops the thread.
- */
+  /** Closes all links, and then stops the thread. */
   void close() {
     thread.execute(
         () -> {
@@ -77,14 +81,12 @@ public final class Dispatcher {
         });
   }
 
-  /**  Ends the term now if the shard was split, so that its workers find the new shard.
- */
+  /** Ends the term now if the shard was split, so that its workers find the new shard. */
   void checkTerm() {
     thread.execute(this::current);
   }
 
-  /**  Reports the messages that a log entry has published or removed.
- */
+  /** Reports the messages that a log entry has published or removed. */
   void onApplied(List<Wakeup> wakeups) {
     GroupQueues served = queues;
     if (served != null) {
@@ -92,16 +94,20 @@ public final class Dispatcher {
     }
   }
 
-  /**  Connects a worker. Its link ends with an error if this node is not the leader, or loses leadership.
- */
+  /**
+   * Connects a worker. Its link ends with an error if this node is not the leader, or loses
+   * leadership.
+   */
   public Link attach(Attach attach, Consumer<DispatchResponse> frames) {
     WorkerLink link = new WorkerLink(new AttachedWorker(attach, frames, thread.nanoTime()));
     whileLeading(attach.getModulus(), served -> link.attach(served, attach), link.worker::close);
     return link;
   }
 
-  /**  Handles a request. The response reflects everything acknowledged before the call. Errors are returned in the response.
- */
+  /**
+   * Handles a request. The response reflects everything acknowledged before the call. Errors are
+   * returned in the response.
+   */
   public CompletableFuture<GroupResponse> ask(GroupRequest request) {
     CompletableFuture<GroupResponse> response = new CompletableFuture<>();
     whileLeading(
@@ -115,8 +121,9 @@ public final class Dispatcher {
                 .build());
   }
 
-  /**  Returns the group states as of the last tick, or an empty list if this node is not the leader.
- */
+  /**
+   * Returns the group states as of the last tick, or an empty list if this node is not the leader.
+   */
   public List<GroupState> states() {
     GroupQueues served = queues;
     Map<String, GroupState> inMemory = served == null ? Map.of() : served.states();
@@ -137,9 +144,9 @@ public final class Dispatcher {
     }
   }
 
-  /** 
- * @param modulus the hash range modulus that the caller expects, or 0 to accept any
- */
+  /**
+   * @param modulus the hash range modulus that the caller expects, or 0 to accept any
+   */
   private void whileLeading(
       int modulus, Consumer<GroupQueues> task, Consumer<BrokerException> refuse) {
     thread.execute(
@@ -147,17 +154,19 @@ public final class Dispatcher {
           GroupQueues served = current();
           if (served == null) {
             refuse.accept(
-                Refusals.noLeader(shard.number(), "the node that was asked does not lead it"));
+                GroupErrors.noLeader(shard.number(), "the node that was asked does not lead it"));
           } else if (modulus != 0 && modulus != served.term.range.modulus()) {
-            refuse.accept(Refusals.noLeader(shard.number(), "it has just been split"));
+            refuse.accept(GroupErrors.noLeader(shard.number(), "it has just been split"));
           } else {
             served.term.run(() -> task.accept(served));
           }
         });
   }
 
-  /**  Returns the queues of the current term, starting the term if necessary, or null if this node is not the leader.
- */
+  /**
+   * Returns the queues of the current term, starting the term if necessary, or null if this node is
+   * not the leader.
+   */
   private @Nullable GroupQueues current() {
     GroupQueues last = queues;
     if (last != null && last.term.continues()) {

@@ -15,21 +15,21 @@ import org.raftbroker.raft.Shards;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.time.Scheduler;
 
-/**  This node's dispatchers, one per shard. Thread-safe and non-blocking.
- */
+/** This node's dispatchers, one per shard. Thread-safe and non-blocking. */
 public final class Dispatchers implements ApplyListener, AutoCloseable {
-  /**  Two threads, so that a long read does not delay all others.
- */
+  /** Two threads, so that a long read does not delay all others. */
   private final Scheduler reads;
 
   private final ReplicatedShards shards;
   private final List<Dispatcher> byShard;
   private final NodeResources resources = new NodeResources();
 
-  /**  Creates the dispatchers without starting them.
- * @param clock the cluster clock
- * @param heapBytes the approximate heap budget for the subjects and leases of all groups
- */
+  /**
+   * Creates the dispatchers without starting them.
+   *
+   * @param clock the cluster clock
+   * @param heapBytes the approximate heap budget for the subjects and leases of all groups
+   */
   public Dispatchers(
       ReplicatedShards shards, InstantSource clock, Scheduler scheduler, long heapBytes) {
     reads = scheduler.fork("group-reads", 2);
@@ -37,8 +37,10 @@ public final class Dispatchers implements ApplyListener, AutoCloseable {
     byShard = shards.map(shard -> new Dispatcher(shard, clock, reads, heapBytes, resources));
   }
 
-  /**  Sets the quota check, which charges the size of a new dead letter or returns false to reject it.
- */
+  /**
+   * Sets the quota check, which charges the size of a new dead letter or returns false to reject
+   * it.
+   */
   public void useDeadLetterQuota(BiPredicate<Subject, Integer> quota) {
     resources.deadLetterQuota = quota;
   }
@@ -52,8 +54,7 @@ public final class Dispatchers implements ApplyListener, AutoCloseable {
     return Shards.get(byShard, shard);
   }
 
-  /**  Delegates to {@link Dispatcher#attach}. Rejects a shard that this node does not know yet.
- */
+  /** Delegates to {@link Dispatcher#attach}. Rejects a shard that this node does not know yet. */
   public Link attach(Attach attach, Consumer<DispatchResponse> frames) {
     try {
       return get(attach.getShard()).attach(attach, frames);

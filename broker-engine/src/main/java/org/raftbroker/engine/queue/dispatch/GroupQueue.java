@@ -27,25 +27,26 @@ import org.raftbroker.proto.peer.SettleStatus;
 import org.raftbroker.storage.GroupChanges.Wakeup;
 import org.raftbroker.storage.SubjectState;
 
-/**  A shard leader's state for one group, which exists while the group has workers or leases. It matches subjects that have work with workers that have free capacity. Confined to the dispatcher's thread.
+/**
+ * A shard leader's state for one group, which exists while the group has workers or leases. It
+ * matches subjects that have work with workers that have free capacity. Confined to the
+ * dispatcher's thread.
  */
 final class GroupQueue {
-  /**  After this many turns or bytes, frames are sent and other groups are served.
- */
+  /** After this many turns or bytes, frames are sent and other groups are served. */
   private static final int MAX_TURNS = 512;
 
   private static final int MAX_TURN_BYTES = 4 << 20;
 
-  /**  How long the queue is kept after its last worker leaves, for the benefit of polling clients.
- */
+  /**
+   * How long the queue is kept after its last worker leaves, for the benefit of polling clients.
+   */
   private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(60);
 
-  /**  The time allowed for a leader to be confirmed by a majority.
- */
+  /** The time allowed for a leader to be confirmed by a majority. */
   private static final long CONFIRMATION_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-  /**  Maximum number of workers, and of their messages, in a description.
- */
+  /** Maximum number of workers, and of their messages, in a description. */
   private static final int MAX_DESCRIBED = 1_000;
 
   final String tenant;
@@ -67,9 +68,9 @@ final class GroupQueue {
   private final MemoryBudget.Account archiveReads;
   private long transitBytes; // as charged to the payload budget
 
-  /** 
- * @param serveSoon schedules calls to {@link #serve} and {@link #sendFrames}
- */
+  /**
+   * @param serveSoon schedules calls to {@link #serve} and {@link #sendFrames}
+   */
   GroupQueue(
       LeaderTerm term,
       Group group,
@@ -100,8 +101,7 @@ final class GroupQueue {
     return cursors.group();
   }
 
-  /**  Applies new settings within the same epoch.
- */
+  /** Applies new settings within the same epoch. */
   void update(Group changed) {
     cursors.update(changed);
     wake.run();
@@ -118,15 +118,13 @@ final class GroupQueue {
     }
   }
 
-  /**  Reloads the group's subjects from the store, because some changes were not reported.
- */
+  /** Reloads the group's subjects from the store, because some changes were not reported. */
   void refresh() {
     scheduler.refresh(term.millis());
     wake.run();
   }
 
-  /**  Adds a worker, with the leases that it claims to hold.
- */
+  /** Adds a worker, with the leases that it claims to hold. */
   void attach(AttachedWorker worker, List<Lease> held) {
     AttachedWorker previous = workers.add(worker);
     if (!worker.isClosed()) {
@@ -161,8 +159,7 @@ final class GroupQueue {
     return leases.settle(settlements, true).all;
   }
 
-  /**  Proposes an administrative step.
- */
+  /** Proposes an administrative step. */
   CompletableFuture<StepResult> administer(Step step) {
     requireRoom();
     return cursors.administer(step);
@@ -183,8 +180,7 @@ final class GroupQueue {
     transitBytes = bytes;
   }
 
-  /**  Leases as many messages as possible, and proposes the steps that are due.
- */
+  /** Leases as many messages as possible, and proposes the steps that are due. */
   void serve() {
     if (cursors.isClosed()) {
       proposer.flush(); // callers are waiting for their rejections
@@ -219,8 +215,10 @@ final class GroupQueue {
     workers.flush();
   }
 
-  /**  Dispatches batches. Returns whether more work may be available as soon as other groups have had their turn.
- */
+  /**
+   * Dispatches batches. Returns whether more work may be available as soon as other groups have had
+   * their turn.
+   */
   private boolean takeTurns(long nowMillis) {
     reader.retry();
 
@@ -256,9 +254,11 @@ final class GroupQueue {
     return true;
   }
 
-  /**  Performs periodic work. Returns false if the queue is no longer needed.
- * @param pausedNanos how long this node was just paused
- */
+  /**
+   * Performs periodic work. Returns false if the queue is no longer needed.
+   *
+   * @param pausedNanos how long this node was just paused
+   */
   boolean tick(long pausedNanos) {
     long nowNanos = term.nanos();
     workers.tick(pausedNanos);
@@ -304,8 +304,7 @@ final class GroupQueue {
         : idle;
   }
 
-  /**  Returns the group's in-memory state.
- */
+  /** Returns the group's in-memory state. */
   GroupState state() {
     return GroupState.newBuilder()
         .setInFlight(leases.inFlight())
@@ -313,8 +312,7 @@ final class GroupQueue {
         .build();
   }
 
-  /**  Describes the group's workers by session, with the messages that they have held longest.
- */
+  /** Describes the group's workers by session, with the messages that they have held longest. */
   Map<Long, WorkerDescription> describeWorkers() {
     Map<AttachedWorker, List<HeldMessage>> held =
         leases
@@ -351,14 +349,12 @@ final class GroupQueue {
         .build();
   }
 
-  /**  Proposes the pending steps ahead of a group change.
- */
+  /** Proposes the pending steps ahead of a group change. */
   void flush() {
     proposer.flush();
   }
 
-  /**  Closes the links. The relays then reattach and report their workers' leases.
- */
+  /** Closes the links. The relays then reattach and report their workers' leases. */
   void close(BrokerException reason) {
     cursors.close();
     workers.close(reason);

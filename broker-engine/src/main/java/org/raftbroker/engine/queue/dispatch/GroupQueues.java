@@ -24,22 +24,26 @@ import org.raftbroker.time.FairLimiter;
 import org.raftbroker.time.FairQueue;
 import org.raftbroker.time.Scheduler;
 
-/**  The groups that a leader serves in one term. It forwards new messages, ticks and group changes to their queues. Confined to the dispatcher's thread, unless stated otherwise.
+/**
+ * The groups that a leader serves in one term. It forwards new messages, ticks and group changes to
+ * their queues. Confined to the dispatcher's thread, unless stated otherwise.
  */
 final class GroupQueues {
-  /**  A tick that is delayed by more than this indicates that the process or this thread was paused.
- */
+  /**
+   * A tick that is delayed by more than this indicates that the process or this thread was paused.
+   */
   private static final long PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   /** After serving groups for this long, the thread sends their frames and runs other tasks. */
   private static final long SLICE_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
-  /**  Maximum number of queued wakeups, which take a few megabytes. On overflow, the dispatcher rereads the store.
- */
+  /**
+   * Maximum number of queued wakeups, which take a few megabytes. On overflow, the dispatcher
+   * rereads the store.
+   */
   private static final int MAX_WAKEUPS = 16_384;
 
-  /**  The guaranteed heap for a group's subjects, enough for about a hundred subjects.
- */
+  /** The guaranteed heap for a group's subjects, enough for about a hundred subjects. */
   private static final long MIN_ACCOUNT_BYTES = 64 * 1024;
 
   /** Per tenant and kind of request. */
@@ -48,8 +52,7 @@ final class GroupQueues {
   private static final int MAX_WAITING_CHANGES = 1_024;
   private static final int MAX_WAITING_SCANS = 16;
 
-  /**  Interleaves requests with dispatching, which runs on the same thread.
- */
+  /** Interleaves requests with dispatching, which runs on the same thread. */
   final FairLimiter queries;
 
   /** One group change at a time, so that limits are exact and the log stays free for publishes. */
@@ -85,18 +88,16 @@ final class GroupQueues {
     this.memory = new MemoryBudget(heapBytes, MIN_ACCOUNT_BYTES);
   }
 
-  /**  Returns a group with this ID, or throws {@link Reason#GROUP_NOT_FOUND}.
- */
+  /** Returns a group with this ID, or throws {@link Reason#GROUP_NOT_FOUND}. */
   Group group(String name, long id) {
     Group group = term.reader.group(name);
     if (group == null || group.id() != id) {
-      throw Refusals.groupNotFound(name);
+      throw GroupErrors.groupNotFound(name);
     }
     return group;
   }
 
-  /**  Returns a group's queue, creating it if necessary.
- */
+  /** Returns a group's queue, creating it if necessary. */
   GroupQueue queue(Group group) {
     refresh(group.name(), group);
     GroupQueue queue = queues.get(group.name());
@@ -109,8 +110,7 @@ final class GroupQueues {
     return queue;
   }
 
-  /**  Updates a group's queue from the stored definition. A seek or deletion closes the queue.
- */
+  /** Updates a group's queue from the stored definition. A seek or deletion closes the queue. */
   private void refresh(String name, @Nullable Group stored) {
     GroupQueue queue = queues.get(name);
     if (queue != null && stored != null && stored.epoch() == queue.group().epoch()) {
@@ -122,12 +122,13 @@ final class GroupQueues {
 
   private void remove(GroupQueue queue) {
     queues.remove(queue.group().name());
-    queue.close(Refusals.noLeader(term.shard.number(), "the group has changed"));
+    queue.close(GroupErrors.noLeader(term.shard.number(), "the group has changed"));
     queuesByEpoch.remove(queue.group().epoch());
   }
 
-  /**  Returns the in-memory state of the groups that have a queue, as of the last tick. Thread-safe.
- */
+  /**
+   * Returns the in-memory state of the groups that have a queue, as of the last tick. Thread-safe.
+   */
   Map<String, GroupState> states() {
     return states;
   }
@@ -142,8 +143,7 @@ final class GroupQueues {
     return queue == null ? Map.of() : queue.describeWorkers();
   }
 
-  /**  Proposes a group change, and returns whether it was applied.
- */
+  /** Proposes a group change, and returns whether it was applied. */
   CompletableFuture<Boolean> replace(ReplaceGroup replace) {
     GroupQueue before = queues.get(replace.name());
     if (before != null) {
@@ -196,8 +196,7 @@ final class GroupQueues {
     }
   }
 
-  /**  Reports the messages that a log entry has published or removed. Thread-safe.
- */
+  /** Reports the messages that a log entry has published or removed. Thread-safe. */
   void onApplied(List<Wakeup> all) {
     List<Wakeup> wanted =
         all.stream().filter(wakeup -> queuesByEpoch.containsKey(wakeup.key().epoch())).toList();
@@ -256,8 +255,7 @@ final class GroupQueues {
     }
   }
 
-  /**  Closes all links, and frees the queues.
- */
+  /** Closes all links, and frees the queues. */
   void close(BrokerException reason) {
     ticking = false;
     states = Map.of();

@@ -36,13 +36,11 @@ import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Handles group requests on a shard leader. Runs on the dispatcher's thread.
- */
+/** Handles group requests on a shard leader. Runs on the dispatcher's thread. */
 record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
   private static final Logger log = LoggerFactory.getLogger(GroupRequests.class);
 
-  /**  After this timeout, a description falls back to the previously measured oldest message.
- */
+  /** After this timeout, a description falls back to the previously measured oldest message. */
   private static final Duration MEASURE_TIMEOUT = Duration.ofSeconds(2);
 
   void handle(GroupRequest request, CompletableFuture<GroupResponse> response) {

@@ -8,13 +8,11 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.Lease;
 
-/**  The leases of one batch that are not settled yet. Owned by {@link Leases}.
- */
+/** The leases of one batch that are not settled yet. Owned by {@link Leases}. */
 final class HeldBatch {
   final long token;
 
-  /**  In settlement order. Only the first lease's timeout is running.
- */
+  /** In settlement order. Only the first lease's timeout is running. */
   final Deque<Lease> leases;
 
   // A lost batch keeps its worker's slot without a time limit, but must not keep the queue in
@@ -24,24 +22,19 @@ final class HeldBatch {
   /** Null if a {@code Settle} call has claimed the batch. */
   @Nullable AttachedWorker worker;
 
-  /**  Uses the monotonic clock, so that a wall-clock change cannot expire a lease.
- */
+  /** Uses the monotonic clock, so that a wall-clock change cannot expire a lease. */
   long deadlineNanos;
 
-  /**  When the batch was granted or claimed, or its previous message was settled.
- */
+  /** When the batch was granted or claimed, or its previous message was settled. */
   long sinceNanos;
 
-  /**  Whether this is the worker's only batch.
- */
+  /** Whether this is the worker's only batch. */
   boolean isAlone;
 
-  /**  Whether the worker has reported that a handler has started.
- */
+  /** Whether the worker has reported that a handler has started. */
   boolean hasStarted;
 
-  /**  The expiration times of the messages that expire, by ID.
- */
+  /** The expiration times of the messages that expire, by ID. */
   Map<Long, Long> expiries = Map.of();
 
   HeldBatch(long token, SubjectQueue queue, List<Lease> leases) {
@@ -50,14 +43,15 @@ final class HeldBatch {
     this.leases = new ArrayDeque<>(leases);
   }
 
-  /**  Returns whether the lease is recorded in the log, so that it outlives its worker and this leader.
- */
+  /**
+   * Returns whether the lease is recorded in the log, so that it outlives its worker and this
+   * leader.
+   */
   boolean isDurable() {
     return LeaderTerm.isDurable(token);
   }
 
-  /**  Returns the subject queue. Valid only while the batch has leases.
- */
+  /** Returns the subject queue. Valid only while the batch has leases. */
   SubjectQueue queue() {
     return Objects.requireNonNull(queue);
   }
@@ -68,9 +62,8 @@ final class HeldBatch {
     return leases.remove();
   }
 
-  /**  Returns whether an unsettled end of the lease can be blamed on its message.
- */
-  boolean isToBlame() {
+  /** Returns whether an unsettled end of the lease can be blamed on its message. */
+  boolean countsAsAttempt() {
     return isAlone && worker != null && (hasStarted || !worker.worker().getReportsStart());
   }
 

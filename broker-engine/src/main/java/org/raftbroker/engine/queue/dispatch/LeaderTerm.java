@@ -24,8 +24,16 @@ import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  One leadership term of a shard, which controls when leases may be granted and provides access to the log. Any failure or split ends the whole term, just like an election, so there is a single recovery path that every election exercises. A term's tasks do not run after it has ended. 
- * <p>Staggered timeouts prevent two workers from holding the same subject (Gray and Cheriton, Leases, 1989). A worker relies on its leases for {@link Link#HELD_NANOS} after a majority has confirmed its leader. The next leader waits for the worker for {@link #SESSION_NANOS}, which is longer. 
+/**
+ * One leadership term of a shard, which controls when leases may be granted and provides access to
+ * the log. Any failure or split ends the whole term, just like an election, so there is a single
+ * recovery path that every election exercises. A term's tasks do not run after it has ended.
+ *
+ * <p>Staggered timeouts prevent two workers from holding the same subject (Gray and Cheriton,
+ * Leases, 1989). A worker relies on its leases for {@link Link#HELD_NANOS} after a majority has
+ * confirmed its leader. The next leader waits for the worker for {@link #SESSION_NANOS}, which is
+ * longer.
+ *
  * <p>Confined to the dispatcher's thread, except for {@link #execute}.
  */
 final class LeaderTerm {
@@ -37,8 +45,7 @@ final class LeaderTerm {
   private static final long CONFIRMED_NANOS = TimeUnit.SECONDS.toNanos(4);
   private static final long CONFIRM_EVERY_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-  /**  A token consists of a random per-term prefix followed by the batch number.
- */
+  /** A token consists of a random per-term prefix followed by the batch number. */
   private static final int BATCH_BITS = 38;
 
   final ReplicatedShard shard;
@@ -71,8 +78,7 @@ final class LeaderTerm {
     this.confirmedNanos = beganNanos - Link.HELD_NANOS;
   }
 
-  /**  Returns a new term, or null if this node is not the leader.
- */
+  /** Returns a new term, or null if this node is not the leader. */
   static @Nullable LeaderTerm begin(ReplicatedShard shard, InstantSource clock, Scheduler thread) {
     OptionalLong raftTerm = shard.leadingTerm();
     try {
@@ -82,8 +88,9 @@ final class LeaderTerm {
     }
   }
 
-  /**  Ends the term if this node has lost leadership, and returns whether the term is still active.
- */
+  /**
+   * Ends the term if this node has lost leadership, and returns whether the term is still active.
+   */
   boolean continues() {
     if (!over && !shard.leadingTerm().equals(OptionalLong.of(raftTerm))) {
       end("its leader has changed");
@@ -103,8 +110,10 @@ final class LeaderTerm {
     return !over;
   }
 
-  /**  Returns whether this term's in-flight steps may still change cursors that a new term would have read.
- */
+  /**
+   * Returns whether this term's in-flight steps may still change cursors that a new term would have
+   * read.
+   */
   boolean isProposing() {
     return !lastProposal.isDone();
   }
@@ -113,22 +122,19 @@ final class LeaderTerm {
     return thread.nanoTime();
   }
 
-  /**  Returns the cluster time.
- */
+  /** Returns the cluster time. */
   long millis() {
     return clock.millis();
   }
 
   // -- leases
 
-  /**  Returns whether workers may still reclaim leases granted by a previous leader.
- */
+  /** Returns whether workers may still reclaim leases granted by a previous leader. */
   boolean isNew() {
     return nanos() - beganNanos < SESSION_NANOS;
   }
 
-  /**  Returns the time until which workers may rely on this leader's leases.
- */
+  /** Returns the time until which workers may rely on this leader's leases. */
   long heldUntilNanos() {
     return confirmedNanos + Link.HELD_NANOS;
   }
@@ -138,8 +144,10 @@ final class LeaderTerm {
     return nanos() - confirmedNanos < CONFIRMED_NANOS;
   }
 
-  /**  Keeps {@link #isConfirmed} true while a majority follows this leader. Must be called periodically.
- */
+  /**
+   * Keeps {@link #isConfirmed} true while a majority follows this leader. Must be called
+   * periodically.
+   */
   void confirmIfDue() {
     if (!confirming && nanos() - confirmedNanos > CONFIRM_EVERY_NANOS) {
       confirming = true;
@@ -165,8 +173,7 @@ final class LeaderTerm {
         });
   }
 
-  /**  Returns a new token, whose lowest bit indicates whether the lease is durable.
- */
+  /** Returns a new token, whose lowest bit indicates whether the lease is durable. */
   long nextToken(boolean isDurable) {
     return tokenPrefix << BATCH_BITS
         | ((++batches << 1) & ((1L << BATCH_BITS) - 1))
@@ -183,8 +190,10 @@ final class LeaderTerm {
 
   // -- the log, and other threads
 
-  /**  Proposes a command. If its outcome stays unknown, the term ends, because the in-memory state may then diverge from the log.
- */
+  /**
+   * Proposes a command. If its outcome stays unknown, the term ends, because the in-memory state
+   * may then diverge from the log.
+   */
   void propose(Command command, Consumer<Outcome> committed) {
     CompletableFuture<Outcome> proposal = shard.propose(command);
     lastProposal = proposal;
@@ -199,8 +208,10 @@ final class LeaderTerm {
         });
   }
 
-  /**  Runs a callback when a future completes, but never inline, because earlier results may still be queued for the thread.
- */
+  /**
+   * Runs a callback when a future completes, but never inline, because earlier results may still be
+   * queued for the thread.
+   */
   <T extends @Nullable Object> void when(
       CompletableFuture<T> future, BiConsumer<@Nullable T, @Nullable Throwable> then) {
     var unused =
@@ -235,8 +246,10 @@ final class LeaderTerm {
 
   // -- ending the term
 
-  /**  Registers a listener for the reason why the term ends. Listeners run in reverse registration order.
- */
+  /**
+   * Registers a listener for the reason why the term ends. Listeners run in reverse registration
+   * order.
+   */
   void onEnd(Consumer<BrokerException> listener) {
     endListeners.add(listener);
   }
@@ -250,7 +263,7 @@ final class LeaderTerm {
 
   void end(String why) {
     over = true;
-    BrokerException reason = Refusals.noLeader(shard.number(), why);
+    BrokerException reason = GroupErrors.noLeader(shard.number(), why);
     // Requests fail before the queues reject their settlements, so that callers retry at the next
     // leader.
     new ArrayDeque<>(endListeners)

@@ -32,19 +32,22 @@ import org.raftbroker.proto.peer.DispatchedBatch;
 import org.raftbroker.proto.peer.DispatchedMessage;
 import org.raftbroker.proto.peer.SettleStatus;
 
-/**  The batches that workers hold in one group, from their grant or claim until they are settled or expire. It translates lease events into steps. Confined to the dispatcher's thread.
+/**
+ * The batches that workers hold in one group, from their grant or claim until they are settled or
+ * expire. It translates lease events into steps. Confined to the dispatcher's thread.
  */
 final class Leases {
   private static final Duration DEAD_LETTER_RETRY = Duration.ofSeconds(1);
 
-  /**  Heap usage of a lease with a typical subject name, and of a batch excluding its leases.
- */
+  /** Heap usage of a lease with a typical subject name, and of a batch excluding its leases. */
   private static final int LEASE_BYTES = 200;
 
   private static final int BATCH_BYTES = 250;
 
-  /**  Suspects are redelivered at different times within this window, so that a dead worker's messages do not end up together again.
- */
+  /**
+   * Suspects are redelivered at different times within this window, so that a dead worker's
+   * messages do not end up together again.
+   */
   private static final long MAX_SUSPECT_DELAY_MILLIS = 1_000;
 
   /** The minimum delay of a message whose dead letter exceeds its tenant's quota. */
@@ -99,8 +102,7 @@ final class Leases {
         .sorted(Comparator.comparingLong(batch -> batch.sinceNanos - term.beganNanos));
   }
 
-  /**  Sends messages with consecutive IDs to a worker, as one batch. Returns its size in bytes.
- */
+  /** Sends messages with consecutive IDs to a worker, as one batch. Returns its size in bytes. */
   int grant(SubjectQueue queue, List<StoredMessage> messages, AttachedWorker worker) {
     Group group = cursors.group();
     long token = term.nextToken(worker.isDurable());
@@ -167,8 +169,7 @@ final class Leases {
     }
   }
 
-  /**  Records a durable lease in the log, by delaying its message until the lease expires.
- */
+  /** Records a durable lease in the log, by delaying its message until the lease expires. */
   private void log(HeldBatch batch, Consumer<Boolean> then) {
     Lease lease = batch.leases.element();
     long untilMillis =
@@ -204,9 +205,13 @@ final class Leases {
                 millis == 0 ? cursors.group().settings().getLeaseMillis() : millis);
   }
 
-  /**  Assigns a worker the batches that it claims to hold, and releases its previous link's other batches, which never arrived.
- * @param mayClaim whether the worker may hold leases from a previous leader that are not recorded in the log
- */
+  /**
+   * Assigns a worker the batches that it claims to hold, and releases its previous link's other
+   * batches, which never arrived.
+   *
+   * @param mayClaim whether the worker may hold leases from a previous leader that are not recorded
+   *     in the log
+   */
   void adopt(
       AttachedWorker worker,
       List<Lease> stated,
@@ -233,8 +238,10 @@ final class Leases {
     }
   }
 
-  /**  Accepts leases granted by a previous leader, if they match the leases that this leader would grant next. Already settled leases are omitted.
- */
+  /**
+   * Accepts leases granted by a previous leader, if they match the leases that this leader would
+   * grant next. Already settled leases are omitted.
+   */
   private @Nullable HeldBatch claim(List<Lease> claimed, boolean mayClaim) {
     Lease any = claimed.get(0);
     Subject subject = Subject.accepted(any.getSubject());
@@ -286,17 +293,18 @@ final class Leases {
     return leases;
   }
 
-  /**  Returns whether this is the latest lease recorded in the log.
- */
+  /** Returns whether this is the latest lease recorded in the log. */
   private boolean isLast(Lease lease, Cursor.Open open) {
     return LeaderTerm.isDurable(lease.getToken())
         ? open.token() == lease.getToken()
         : open.token() == 0 || open.dueMillis() <= term.millis();
   }
 
-  /**  Applies settlements in order. The results complete once they are committed.
- * @param mayClaim as in {@link #adopt}
- */
+  /**
+   * Applies settlements in order. The results complete once they are committed.
+   *
+   * @param mayClaim as in {@link #adopt}
+   */
   SettleResults settle(List<Settlement> settlements, boolean mayClaim) {
     SettleResults results = new SettleResults(settlements.size());
     for (int i = 0; i < settlements.size(); i++) {
@@ -339,8 +347,10 @@ final class Leases {
     }
   }
 
-  /**  Ends the first lease of a batch. Any settlement other than an ACK also ends the remaining leases.
- */
+  /**
+   * Ends the first lease of a batch. Any settlement other than an ACK also ends the remaining
+   * leases.
+   */
   private void conclude(HeldBatch batch, Settlement settlement, Consumer<SettleStatus> answer) {
     SubjectQueue queue = batch.queue();
     Subject subject = queue.subject;
@@ -379,7 +389,7 @@ final class Leases {
     Lease lease = drop(batch);
     long id = lease.getId();
     int attempt = lease.getAttempt();
-    if (!batch.isToBlame()) {
+    if (!batch.countsAsAttempt()) {
       long maxMillis = Math.min(cursors.group().backoffMillis(1), MAX_SUSPECT_DELAY_MILLIS);
       long dueMillis = dueMillis(batch, id, term.thread.random().nextLong(maxMillis + 1));
       propose(
@@ -398,8 +408,10 @@ final class Leases {
     return lease.getAttempt() >= cursors.group().settings().getMaxAttempts();
   }
 
-  /**  Returns the backoff with jitter, so that messages that failed together are not retried together.
- */
+  /**
+   * Returns the backoff with jitter, so that messages that failed together are not retried
+   * together.
+   */
   private long backoffMillis(int attempt) {
     long millis = cursors.group().backoffMillis(attempt);
     return millis + term.thread.random().nextLong(millis / 4 + 1);
@@ -433,8 +445,10 @@ final class Leases {
     return LEASE_BYTES + Character.BYTES * letter.getReason().length();
   }
 
-  /**  Rereads the message for the next dead letter, because batches do not retain content, and proposes storing it.
- */
+  /**
+   * Rereads the message for the next dead letter, because batches do not retain content, and
+   * proposes storing it.
+   */
   void storeNextDeadLetter() {
     PendingLetter next = readsContent ? null : pendingLetters.peek();
     if (next == null || !reader.mayRead(next.queue, next.letter.getId())) {
@@ -477,8 +491,10 @@ final class Leases {
         status -> pending.answer.accept(SettleStatus.LEASE_LOST));
   }
 
-  /**  Rejects the settlements that are still waiting for their dead letters, because the queue is closing.
- */
+  /**
+   * Rejects the settlements that are still waiting for their dead letters, because the queue is
+   * closing.
+   */
   void close() {
     pendingLetters.forEach(waiting -> waiting.answer.accept(SettleStatus.LEASE_LOST));
     pendingLetters.clear();
@@ -501,8 +517,7 @@ final class Leases {
             .build());
   }
 
-  /**  Proposes the step of a taken ID, which stays taken until the step is committed.
- */
+  /** Proposes the step of a taken ID, which stays taken until the step is committed. */
   private void propose(SubjectQueue queue, Step step, Consumer<SettleStatus> answer) {
     cursors.advance(
         queue,
@@ -524,8 +539,7 @@ final class Leases {
     return batch.removeFirst();
   }
 
-  /**  Releases a batch's remaining leases without counting an attempt.
- */
+  /** Releases a batch's remaining leases without counting an attempt. */
   private void release(HeldBatch batch) {
     if (batch.leases.isEmpty()) {
       return;
@@ -561,8 +575,7 @@ final class Leases {
     }
   }
 
-  /**  Revokes all of a queue's batches from their workers.
- */
+  /** Revokes all of a queue's batches from their workers. */
   void revoke(SubjectQueue queue) {
     for (HeldBatch batch :
         batches.values().stream()
@@ -573,8 +586,10 @@ final class Leases {
     }
   }
 
-  /**  Notifies the worker that it lost a batch. The empty batch keeps its slot, so that a hung worker does not use up other messages' attempts.
- */
+  /**
+   * Notifies the worker that it lost a batch. The empty batch keeps its slot, so that a hung worker
+   * does not use up other messages' attempts.
+   */
   private void lose(HeldBatch batch) {
     if (batch.worker != null) {
       batch.worker.lost(batch.token);
@@ -582,9 +597,11 @@ final class Leases {
     }
   }
 
-  /**  Revokes each batch whose lease has expired, or whose worker has timed out.
- * @param pausedNanos how long this node was just paused; workers could not settle meanwhile
- */
+  /**
+   * Revokes each batch whose lease has expired, or whose worker has timed out.
+   *
+   * @param pausedNanos how long this node was just paused; workers could not settle meanwhile
+   */
   void expire(long pausedNanos) {
     long nowNanos = term.nanos();
     for (HeldBatch batch : List.copyOf(batches.values())) {

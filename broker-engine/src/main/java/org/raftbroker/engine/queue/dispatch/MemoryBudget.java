@@ -3,11 +3,18 @@ package org.raftbroker.engine.queue.dispatch;
 import java.util.HashMap;
 import java.util.Map;
 
-/**  Divides heap among groups and their tenants. An account may take up to twice the remaining free memory, so a busy group gets most of the budget while others are idle, and a large backlog always leaves room for others (Choudhury and Hahne, Dynamic Queue Length Thresholds, 1998). The tenant's other accounts lower that limit, so that a tenant with any number of groups leaves a fifth free. Thread-safe.
+/**
+ * Divides heap among groups and their tenants. An account may take up to twice the remaining free
+ * memory, so a busy group gets most of the budget while others are idle, and a large backlog always
+ * leaves room for others (Choudhury and Hahne, Dynamic Queue Length Thresholds, 1998). The tenant's
+ * other accounts lower that limit, so that a tenant with any number of groups leaves a fifth free.
+ * Thread-safe.
  */
 final class MemoryBudget {
-  /**  Maximum number of accounts per tenant that get the full minimum. With more accounts, that total is divided among them.
- */
+  /**
+   * Maximum number of accounts per tenant that get the full minimum. With more accounts, that total
+   * is divided among them.
+   */
   private static final int GUARANTEED_ACCOUNTS = 64;
 
   private final long heapBytes;
@@ -22,9 +29,9 @@ final class MemoryBudget {
     long bytes;
   }
 
-  /** 
- * @param minBytes the amount that an account may use even if no memory is free
- */
+  /**
+   * @param minBytes the amount that an account may use even if no memory is free
+   */
   MemoryBudget(long heapBytes, long minBytes) {
     this.heapBytes = heapBytes;
     this.minBytes = minBytes;
@@ -37,8 +44,7 @@ final class MemoryBudget {
     return new Account(tenant, usage);
   }
 
-  /**  Tracks one kind of heap usage by one group.
- */
+  /** Tracks one kind of heap usage by one group. */
   final class Account {
     private final String tenantName;
     private final TenantUsage tenant;
@@ -68,32 +74,33 @@ final class MemoryBudget {
       }
     }
 
-    /**  Returns whether the account has reached its limit. A tenant that holds nothing can always make progress.
- */
+    /**
+     * Returns whether the account has reached its limit. A tenant that holds nothing can always
+     * make progress.
+     */
     boolean isFull() {
       synchronized (MemoryBudget.this) {
         return tenant.bytes > 0 && bytes >= limitBytes();
       }
     }
 
-    /**  Returns whether the account uses twice its limit.
- */
+    /** Returns whether the account uses twice its limit. */
     boolean isOverdrawn() {
       synchronized (MemoryBudget.this) {
         return bytes >= 2 * limitBytes();
       }
     }
 
-    /**  Returns whether the account's tenant holds far more than {@link #isFull} would have admitted.
- */
+    /**
+     * Returns whether the account's tenant holds far more than {@link #isFull} would have admitted.
+     */
     boolean isTenantOverdrawn() {
       synchronized (MemoryBudget.this) {
         return tenant.bytes > heapBytes * 3 / 2 + 2 * GUARANTEED_ACCOUNTS * minBytes;
       }
     }
 
-    /**  Releases all of the account's bytes, and ignores later updates.
- */
+    /** Releases all of the account's bytes, and ignores later updates. */
     void close() {
       synchronized (MemoryBudget.this) {
         add(-bytes);

@@ -4,7 +4,10 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.message.Subject;
 
-/**  A subject queue with one batch in flight at a time. The next batch starts only after the previous batch's settlements are committed. Otherwise, a new leader could deliver a message after its successor.
+/**
+ * A subject queue with one batch in flight at a time. The next batch starts only after the previous
+ * batch's settlements are committed. Otherwise, a new leader could deliver a message after its
+ * successor.
  */
 final class OrderedQueue extends SubjectQueue {
   private Next delayed = new Next(0, 0);

@@ -9,15 +9,18 @@ import org.raftbroker.group.Step;
 import org.raftbroker.group.StepResult;
 import org.raftbroker.raft.command.Command.AdvanceGroup;
 
-/**  Collects the steps of one group, and proposes them to the log together and in order. Confined to the dispatcher's thread.
+/**
+ * Collects the steps of one group, and proposes them to the log together and in order. Confined to
+ * the dispatcher's thread.
  */
 final class Proposer {
-  /**  Half of a default log entry. A dead letter with a larger body is proposed alone.
- */
+  /** Half of a default log entry. A dead letter with a larger body is proposed alone. */
   private static final int MAX_COMMAND_BYTES = 512 * 1024;
 
-  /**  Dispatch pauses above this limit, because skips and fast workers would otherwise outrun the log.
- */
+  /**
+   * Dispatch pauses above this limit, because skips and fast workers would otherwise outrun the
+   * log.
+   */
   private static final long MAX_UNCOMMITTED_BYTES = 4 << 20;
 
   /** With fewer messages in flight, waiting would cost more time than it saves. */
@@ -25,8 +28,7 @@ final class Proposer {
 
   private static final Duration LINGER = Duration.ofMillis(5);
 
-  /**  Heap usage of a step and its callbacks, excluding its content.
- */
+  /** Heap usage of a step and its callbacks, excluding its content. */
   private static final long STEP_BYTES = 256;
 
   private final LeaderTerm term;
@@ -64,10 +66,14 @@ final class Proposer {
     isUrgent = true;
   }
 
-  /**  Proposes the pending steps, unless it is better to batch more of them, because a log entry costs far more than a step. Steps are held while more subjects are ready than a commit could unblock, and briefly to collect a busy group's settlements.
- * @param ready the number of subjects waiting for a worker
- * @param inFlight the number of messages held by workers
- */
+  /**
+   * Proposes the pending steps, unless it is better to batch more of them, because a log entry
+   * costs far more than a step. Steps are held while more subjects are ready than a commit could
+   * unblock, and briefly to collect a busy group's settlements.
+   *
+   * @param ready the number of subjects waiting for a worker
+   * @param inFlight the number of messages held by workers
+   */
   void flushIfDue(int ready, int inFlight) {
     int count = steps.size();
     if (isUrgent || count >= ready + (inFlight >= BUSY_MESSAGES ? inFlight : 0)) {

@@ -6,23 +6,24 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.StoredMessage;
 
-/**  A queue's prefetched messages, in ascending ID order. One scan of small messages is cheaper than individual reads. Confined to the dispatcher's thread.
+/**
+ * A queue's prefetched messages, in ascending ID order. One scan of small messages is cheaper than
+ * individual reads. Confined to the dispatcher's thread.
  */
 final class ReadAhead {
 
-  /**  Maximum heap that a queue retains between its turns.
- */
+  /** Maximum heap that a queue retains between its turns. */
   static final int MAX_BYTES = 4096;
 
-  /**  Heap usage of a message, excluding its frame.
- */
+  /** Heap usage of a message, excluding its frame. */
   private static final int MESSAGE_BYTES = 64;
 
   private final Deque<StoredMessage> messages = new ArrayDeque<>(0);
   private int bytes;
 
-  /**  Returns how many frame bytes fit in the buffer, assuming messages of the given message's size.
- */
+  /**
+   * Returns how many frame bytes fit in the buffer, assuming messages of the given message's size.
+   */
   static int frameBytesLike(StoredMessage message) {
     return MAX_BYTES / heapBytes(message) * message.frame().length;
   }
@@ -35,8 +36,7 @@ final class ReadAhead {
     return messages.peek();
   }
 
-  /**  Puts back a message that {@link #take} has just returned.
- */
+  /** Puts back a message that {@link #take} has just returned. */
   void putBack(StoredMessage message) {
     if (messages.isEmpty() || messages.element().id() > message.id()) {
       messages.addFirst(message);
@@ -54,8 +54,10 @@ final class ReadAhead {
     read.forEach(message -> bytes += heapBytes(message));
   }
 
-  /**  Removes and returns a message, discarding all earlier messages. Returns null if the message is not buffered.
- */
+  /**
+   * Removes and returns a message, discarding all earlier messages. Returns null if the message is
+   * not buffered.
+   */
   @Nullable StoredMessage take(long id) {
     dropBefore(id);
     StoredMessage first = messages.peek();
@@ -69,8 +71,7 @@ final class ReadAhead {
     }
   }
 
-  /**  Drops the last messages until the rest fit in {@code maxBytes} of heap.
- */
+  /** Drops the last messages until the rest fit in {@code maxBytes} of heap. */
   void trimTo(int maxBytes) {
     while (bytes > maxBytes) {
       bytes -= heapBytes(messages.removeLast());

@@ -5,7 +5,12 @@ import java.util.TreeMap;
 import org.raftbroker.group.Group;
 import org.raftbroker.raft.command.Command.RegisterWorker;
 
-/**  Tracks the workers that are registered in the log as possible lease holders in a group. A worker is registered before its first lease, and a new leader grants no leases until all registered workers have reported their leases, or have timed out. So an election pauses delivery only for as long as they take to reconnect (Burrows, The Chubby Lock Service, 2006, section 2.9). Confined to the dispatcher's thread.
+/**
+ * Tracks the workers that are registered in the log as possible lease holders in a group. A worker
+ * is registered before its first lease, and a new leader grants no leases until all registered
+ * workers have reported their leases, or have timed out. So an election pauses delivery only for as
+ * long as they take to reconnect (Burrows, The Chubby Lock Service, 2006, section 2.9). Confined to
+ * the dispatcher's thread.
  */
 final class Sessions {
   private final LeaderTerm term;
@@ -19,8 +24,7 @@ final class Sessions {
     this.awaited = new TreeMap<>(term.reader.workers(group));
   }
 
-  /**  Returns whether this leader knows about every lease that a worker could hold.
- */
+  /** Returns whether this leader knows about every lease that a worker could hold. */
   boolean areComplete() {
     if (!awaited.isEmpty() && !term.isNew()) {
       awaited.keySet().forEach(session -> propose(session, RegisterWorker.LEFT, () -> {}));
@@ -29,14 +33,18 @@ final class Sessions {
     return awaited.isEmpty();
   }
 
-  /**  Returns whether a worker can claim leases without taking them from a worker that has not reconnected yet. An expired lease is indistinguishable from its successor.
- */
+  /**
+   * Returns whether a worker can claim leases without taking them from a worker that has not
+   * reconnected yet. An expired lease is indistinguishable from its successor.
+   */
   boolean mayClaim(AttachedWorker worker) {
     return awaited.containsKey(worker.session()) || areComplete();
   }
 
-  /**  Registers a worker that has reported its leases. Returns false if a previous leader saw a newer link of the worker, which may have received more leases.
- */
+  /**
+   * Registers a worker that has reported its leases. Returns false if a previous leader saw a newer
+   * link of the worker, which may have received more leases.
+   */
   boolean register(AttachedWorker worker, Runnable committed) {
     if (worker.generation() <= awaited.getOrDefault(worker.session(), RegisterWorker.LEFT)) {
       return false;
@@ -46,8 +54,7 @@ final class Sessions {
     return true;
   }
 
-  /**  Records that a worker is gone and holds no leases.
- */
+  /** Records that a worker is gone and holds no leases. */
   void unregister(AttachedWorker worker) {
     if (!awaited.containsKey(worker.session())) {
       propose(worker.session(), RegisterWorker.LEFT, () -> {});

@@ -5,11 +5,12 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.raftbroker.proto.peer.SettleStatus;
 
-/**  The results of the settlements of one request, which become known one by one. Confined to the dispatcher's thread.
+/**
+ * The results of the settlements of one request, which become known one by one. Confined to the
+ * dispatcher's thread.
  */
 final class SettleResults {
-  /**  Completes when all results are known.
- */
+  /** Completes when all results are known. */
   final CompletableFuture<List<SettleStatus>> all = new CompletableFuture<>();
 
   private final SettleStatus[] results;

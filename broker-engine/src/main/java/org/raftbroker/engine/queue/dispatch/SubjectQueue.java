@@ -9,23 +9,26 @@ import org.raftbroker.group.Group;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.SubjectState;
 
-/**  A group's in-memory state for a subject with pending work: which message may be delivered next, and when it became due. Its cursor is ahead of the store by the steps that are not committed yet. Confined to the dispatcher's thread.
+/**
+ * A group's in-memory state for a subject with pending work: which message may be delivered next,
+ * and when it became due. Its cursor is ahead of the store by the steps that are not committed yet.
+ * Confined to the dispatcher's thread.
  */
 abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
-  /**  Heap usage of a queue and its scheduler entries, with a typical subject name.
- */
+  /** Heap usage of a queue and its scheduler entries, with a typical subject name. */
   private static final int HEAP_BYTES = 640;
 
-  /**  An ID and the earliest time at which it may be leased, in milliseconds since the Unix epoch; 0 for immediately.
- */
+  /**
+   * An ID and the earliest time at which it may be leased, in milliseconds since the Unix epoch; 0
+   * for immediately.
+   */
   record Next(long id, long dueMillis) {}
 
   final Subject subject;
   final Cursor cursor;
   final ReadAhead ahead = new ReadAhead();
 
-  /**  The queue's position in the scheduler. Written only by the scheduler.
- */
+  /** The queue's position in the scheduler. Written only by the scheduler. */
   final Placement placement = new Placement();
 
   // IDs that a worker holds, or whose settlement is not committed yet.
@@ -44,8 +47,10 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
   static final class Placement {
     int bucket;
 
-    /**  The wait list that contains this queue, if any. The next two fields must not change while the queue is listed.
- */
+    /**
+     * The wait list that contains this queue, if any. The next two fields must not change while the
+     * queue is listed.
+     */
     @Nullable NavigableSet<SubjectQueue> line;
 
     long dueMillis;
@@ -66,26 +71,27 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
         : new UnorderedQueue(group, subject, cursor, nowMillis);
   }
 
-  /**  Returns the first ID of the next batch, or null if no batch can start until the state changes.
- */
+  /**
+   * Returns the first ID of the next batch, or null if no batch can start until the state changes.
+   */
   abstract @Nullable Next next(long nowMillis);
 
-  /**  Returns the best known time at which the result of {@link #next} became due.
- */
+  /** Returns the best known time at which the result of {@link #next} became due. */
   long dueSince(Next next) {
     return Math.max(next.dueMillis, sinceMillis);
   }
 
-  /**  Records a lower bound on the due times of the unread messages. Returns whether the bound changed.
- */
+  /**
+   * Records a lower bound on the due times of the unread messages. Returns whether the bound
+   * changed.
+   */
   boolean learnSince(long millis) {
     boolean isLater = millis > sinceMillis;
     sinceMillis = Math.max(sinceMillis, millis);
     return isLater;
   }
 
-  /**  Updates the queue after a publish or removal. Either can make a message due now.
- */
+  /** Updates the queue after a publish or removal. Either can make a message due now. */
   void learn(SubjectState state, long nowMillis) {
     lastMessageId = Math.max(lastMessageId, state.head().messageId());
     firstKeptId = Math.max(firstKeptId, state.firstId());
@@ -93,8 +99,7 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
     ahead.dropBefore(firstKeptId);
   }
 
-  /**  Returns the ID of the group's last message known to the dispatcher.
- */
+  /** Returns the ID of the group's last message known to the dispatcher. */
   long head() {
     return cursor.head(lastMessageId);
   }
@@ -107,18 +112,18 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
     return cursor.isRemoved(id, firstKeptId);
   }
 
-  /**  Returns whether an ID may join a batch, or be claimed for one, ignoring its due time.
- */
+  /** Returns whether an ID may join a batch, or be claimed for one, ignoring its due time. */
   boolean isFree(long id) {
     return id <= head() && cursor.unsettled(id) != null && !taken.contains(id);
   }
 
-  /**  Delays an ID that {@link #next} returned. The delay is not persisted, because it can be derived from the store again.
- */
+  /**
+   * Delays an ID that {@link #next} returned. The delay is not persisted, because it can be derived
+   * from the store again.
+   */
   abstract void delay(long id, long dueMillis);
 
-  /**  Excludes an ID from other batches until it is given back.
- */
+  /** Excludes an ID from other batches until it is given back. */
   void take(long id) {
     taken.add(id);
   }
@@ -131,14 +136,12 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
     return !taken.isEmpty();
   }
 
-  /**  Releases a taken ID, whether or not it was settled.
- */
+  /** Releases a taken ID, whether or not it was settled. */
   void giveBack(long id) {
     taken.remove(id);
   }
 
-  /**  Returns the earliest time at which the log allows another attempt for an unsettled ID.
- */
+  /** Returns the earliest time at which the log allows another attempt for an unsettled ID. */
   long dueMillis(long id) {
     Cursor.Open open = cursor.unsettled(id);
     return open == null || isRemoved(id) ? 0 : open.dueMillis();
@@ -148,14 +151,15 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
     return HEAP_BYTES + cursor.openBytes() + ahead.heapBytes();
   }
 
-  /**  Returns whether all of this queue's state is persisted in the store.
- */
+  /** Returns whether all of this queue's state is persisted in the store. */
   boolean mayBeForgotten() {
     return taken.isEmpty() && pins == 0 && !blocked;
   }
 
-  /**  Pins the queue in memory while a step is uncommitted, because the store would return a stale cursor.
- */
+  /**
+   * Pins the queue in memory while a step is uncommitted, because the store would return a stale
+   * cursor.
+   */
   void pin() {
     pins++;
   }
@@ -166,8 +170,7 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
     hasSkipped &= pins > 0;
   }
 
-  /**  Records that one of the queue's uncommitted steps is a skip.
- */
+  /** Records that one of the queue's uncommitted steps is a skip. */
   void skipped() {
     hasSkipped = pins > 0;
   }
@@ -176,14 +179,12 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
     return hasSkipped;
   }
 
-  /**  Prevents new leases until the queue's steps are committed.
- */
+  /** Prevents new leases until the queue's steps are committed. */
   void awaitCommit() {
     awaitsCommit = pins > 0;
   }
 
-  /**  Prevents new leases and pins the queue in memory while a read is in flight.
- */
+  /** Prevents new leases and pins the queue in memory while a read is in flight. */
   void block() {
     blocked = true;
   }
@@ -196,8 +197,7 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
     return blocked || awaitsCommit || dropped;
   }
 
-  /**  Marks the queue as removed from the scheduler. It grants no further leases.
- */
+  /** Marks the queue as removed from the scheduler. It grants no further leases. */
   void drop() {
     dropped = true;
   }
@@ -206,8 +206,7 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
     return dropped;
   }
 
-  /**  Records that the IDs before the group's start are skipped.
- */
+  /** Records that the IDs before the group's start are skipped. */
   void begin() {
     begun = true;
   }

@@ -22,12 +22,21 @@ import org.raftbroker.proto.GroupStatus;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.SubjectState;
 
-/**  Orders a group's subjects with pending work by due time, oldest first. It is a priority queue whose front is in memory, and whose remainder is the store's pending-work index. Each bucket of the index has a <em>boundary</em>: all entries before the boundary have a queue in memory. Confined to the dispatcher's thread. 
- * <p>The index has only a lower bound of each due time, because raising it with each settlement would double the writes. A queue learns the exact time from its messages, and stores it when it is evicted.
+/**
+ * Orders a group's subjects with pending work by due time, oldest first. It is a priority queue
+ * whose front is in memory, and whose remainder is the store's pending-work index. Each bucket of
+ * the index has a <em>boundary</em>: all entries before the boundary have a queue in memory.
+ * Confined to the dispatcher's thread.
+ *
+ * <p>The index has only a lower bound of each due time, because raising it with each settlement
+ * would double the writes. A queue learns the exact time from its messages, and stores it when it
+ * is evicted.
  */
 final class SubjectScheduler {
-  /**  The resolution of lease timeouts and delays, and the maximum time that a step waits to be batched.
- */
+  /**
+   * The resolution of lease timeouts and delays, and the maximum time that a step waits to be
+   * batched.
+   */
   static final Duration TICK = Duration.ofMillis(50);
 
   static final Comparator<SubjectQueue> OLDEST_FIRST =
@@ -36,8 +45,7 @@ final class SubjectScheduler {
               ? Long.compare(one.placement.dueMillis, other.placement.dueMillis)
               : Long.compare(one.placement.sequence, other.placement.sequence);
 
-  /**  The number of entries per index read, across all buckets. A read takes about a millisecond.
- */
+  /** The number of entries per index read, across all buckets. A read takes about a millisecond. */
   private static final int PAGE = 256;
 
   private static final int MIN_PAGE = 4;
@@ -72,8 +80,7 @@ final class SubjectScheduler {
     // Null if all entries have a queue.
     @Nullable Pending boundary;
 
-    /**  Returns whether the index may have work that became due before the given time.
- */
+    /** Returns whether the index may have work that became due before the given time. */
     boolean mayHaveWorkBefore(long millis) {
       return boundary != null && boundary.dueMillis() < millis;
     }
@@ -83,9 +90,9 @@ final class SubjectScheduler {
     }
   }
 
-  /** 
- * @param group the group, of which only the immutable settings are used
- */
+  /**
+   * @param group the group, of which only the immutable settings are used
+   */
   SubjectScheduler(
       Group group, ShardReader reader, MemoryBudget memory, String tenant, Steps steps) {
     this.group = group;
@@ -139,8 +146,10 @@ final class SubjectScheduler {
         && dueMillis > horizonMillis(nowMillis) + NEAR_MILLIS;
   }
 
-  /**  Returns the due-time horizon. A fast clock may have advanced the log time, which must not delay messages.
- */
+  /**
+   * Returns the due-time horizon. A fast clock may have advanced the log time, which must not delay
+   * messages.
+   */
   private long horizonMillis(long nowMillis) {
     // If the delayed queues do not fit in memory, they would otherwise be loaded and evicted
     // endlessly.
@@ -172,8 +181,10 @@ final class SubjectScheduler {
     return queue;
   }
 
-  /**  Returns the queue of a subject that a worker or an administrator refers to, even if that exceeds the memory budget. The caller must {@link #place} it afterwards.
- */
+  /**
+   * Returns the queue of a subject that a worker or an administrator refers to, even if that
+   * exceeds the memory budget. The caller must {@link #place} it afterwards.
+   */
   SubjectQueue load(Subject subject, long nowMillis) {
     SubjectQueue known = queues.get(subject);
     SubjectQueue queue =
@@ -185,8 +196,10 @@ final class SubjectScheduler {
     return queue;
   }
 
-  /**  Loads a page from each bucket whose index may have older work than the in-memory queues. Returns whether any page was read.
- */
+  /**
+   * Loads a page from each bucket whose index may have older work than the in-memory queues.
+   * Returns whether any page was read.
+   */
   boolean load(long nowMillis) {
     long horizonMillis = horizonMillis(nowMillis);
     boolean hasRead = false;
@@ -227,16 +240,20 @@ final class SubjectScheduler {
     }
   }
 
-  /**  Replaces a queue with a new queue that has a different cursor. The old queue grants no further leases.
- */
+  /**
+   * Replaces a queue with a new queue that has a different cursor. The old queue grants no further
+   * leases.
+   */
   SubjectQueue replace(SubjectQueue old, Cursor cursor, long nowMillis) {
     drop(old);
     add(old.subject, cursor, nowMillis);
     return load(old.subject, nowMillis);
   }
 
-  /**  Discards a subject's queue, so that it is reloaded from the store. Returns the queue, or null if there was none.
- */
+  /**
+   * Discards a subject's queue, so that it is reloaded from the store. Returns the queue, or null
+   * if there was none.
+   */
   @Nullable SubjectQueue discard(Subject subject) {
     SubjectQueue queue = queues.get(subject);
     if (queue != null) {
@@ -246,8 +263,7 @@ final class SubjectScheduler {
     return queue;
   }
 
-  /**  Repositions a queue after a change, by adding it to a wait list or evicting it.
- */
+  /** Repositions a queue after a change, by adding it to a wait list or evicting it. */
   void place(SubjectQueue queue, long nowMillis) {
     if (queue.isDropped()) {
       return;
@@ -304,8 +320,10 @@ final class SubjectScheduler {
     place.countedBytes = bytes;
   }
 
-  /**  Evicts a queue from memory. Returns false if its due time must first be written to the index, in which case the queue keeps its position.
- */
+  /**
+   * Evicts a queue from memory. Returns false if its due time must first be written to the index,
+   * in which case the queue keeps its position.
+   */
   private boolean evict(SubjectQueue queue) {
     Pending pending = reader.pending(group, queue.subject);
     boolean isExact = pending == null || pending.dueMillis() >= queue.placement.dueMillis;
@@ -327,8 +345,9 @@ final class SubjectScheduler {
     queue.drop();
   }
 
-  /**  Evicts the queues that are due last, until the others fit. Each bucket keeps its first queue.
- */
+  /**
+   * Evicts the queues that are due last, until the others fit. Each bucket keeps its first queue.
+   */
   void trim() {
     hasEvictedWaiting |= idle.isFull() && !waiting.isEmpty();
     trim(waiting, 0);
@@ -351,8 +370,10 @@ final class SubjectScheduler {
     }
   }
 
-  /**  Returns the queue whose turn it is, or null if none is due, or the index must be read first. The caller must {@link #place} it afterwards.
- */
+  /**
+   * Returns the queue whose turn it is, or null if none is due, or the index must be read first.
+   * The caller must {@link #place} it afterwards.
+   */
   @Nullable SubjectQueue poll(long nowMillis) {
     NavigableSet<SubjectQueue> all = buckets.get(0).due;
     SubjectQueue queue = shares != null ? shares.first() : all.isEmpty() ? null : all.first();
@@ -367,16 +388,20 @@ final class SubjectScheduler {
     return queue;
   }
 
-  /**  Returns whether other queues have older work than a polled queue that became due at the given time.
- */
+  /**
+   * Returns whether other queues have older work than a polled queue that became due at the given
+   * time.
+   */
   boolean hasOlderWork(SubjectQueue queue, long millis) {
     Bucket bucket = buckets.get(queue.placement.bucket);
     return bucket.mayHaveWorkBefore(millis)
         || (!bucket.due.isEmpty() && bucket.due.first().placement.dueMillis < millis);
   }
 
-  /**  Adjusts the number of batches and bytes that workers hold for a subject. The deltas may be negative.
- */
+  /**
+   * Adjusts the number of batches and bytes that workers hold for a subject. The deltas may be
+   * negative.
+   */
   void countLeases(Subject subject, int batches, int heapBytes) {
     busy.add(heapBytes);
     if (shares != null && batches != 0) {
@@ -389,8 +414,7 @@ final class SubjectScheduler {
     return busy.isFull();
   }
 
-  /**  Returns whether workers claim more than an earlier leader could have granted.
- */
+  /** Returns whether workers claim more than an earlier leader could have granted. */
   boolean isOverdrawn() {
     return busy.isOverdrawn();
   }
@@ -399,20 +423,17 @@ final class SubjectScheduler {
     return busy.isTenantOverdrawn();
   }
 
-  /**  Returns whether all queues would still fit in memory with their prefetched messages.
- */
+  /** Returns whether all queues would still fit in memory with their prefetched messages. */
   boolean mayReadAhead() {
     return 2L * queues.size() * ReadAhead.MAX_BYTES < idle.limitBytes();
   }
 
-  /**  Returns how many queues are waiting for a worker.
- */
+  /** Returns how many queues are waiting for a worker. */
   int ready() {
     return ready;
   }
 
-  /**  Marks the queues that have become due as ready.
- */
+  /** Marks the queues that have become due as ready. */
   void tick(long nowMillis) {
     hasEvictedWaiting = false;
     while (!waiting.isEmpty() && waiting.first().placement.dueMillis <= nowMillis) {
@@ -420,8 +441,7 @@ final class SubjectScheduler {
     }
   }
 
-  /**  Returns why no queue is ready, or would be ready for an idle worker.
- */
+  /** Returns why no queue is ready, or would be ready for an idle worker. */
   GroupStatus.Idle idle() {
     if (queues.size() > waiting.size()) {
       return GroupStatus.Idle.SUBJECTS_BUSY;
@@ -432,8 +452,7 @@ final class SubjectScheduler {
         : GroupStatus.Idle.WAITING;
   }
 
-  /**  Frees the scheduler's memory for other groups.
- */
+  /** Frees the scheduler's memory for other groups. */
   void close() {
     idle.close();
     busy.close();

@@ -6,7 +6,10 @@ import java.util.List;
 import java.util.Queue;
 import java.util.function.BooleanSupplier;
 
-/**  Suspect messages that are waiting for a worker with no other leases. The attempt counts as failed only if that worker also dies. Kafka's share groups also deliver a suspect alone (apache/kafka#20837). Confined to the dispatcher's thread.
+/**
+ * Suspect messages that are waiting for a worker with no other leases. The attempt counts as failed
+ * only if that worker also dies. Kafka's share groups also deliver a suspect alone
+ * (apache/kafka#20837). Confined to the dispatcher's thread.
  */
 final class Suspects {
   private static final Duration READ_RETRY = Duration.ofSeconds(1);
@@ -35,8 +38,7 @@ final class Suspects {
     waiting.add(new Suspect(queue, id));
   }
 
-  /**  Isolates workers as needed, and gives the next suspect to a worker that is ready.
- */
+  /** Isolates workers as needed, and gives the next suspect to a worker that is ready. */
   void serve(BooleanSupplier mayLease) {
     AttachedWorker worker = workers.isolate(mayLease.getAsBoolean() ? waiting.size() : 0);
     if (worker == null || isReading) {

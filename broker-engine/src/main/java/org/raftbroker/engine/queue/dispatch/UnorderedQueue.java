@@ -10,15 +10,18 @@ import org.raftbroker.group.Group;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.SubjectState;
 
-/**  A subject queue with multiple batches in flight. Due redeliveries take priority over new messages.
+/**
+ * A subject queue with multiple batches in flight. Due redeliveries take priority over new
+ * messages.
  */
 final class UnorderedQueue extends SubjectQueue {
-  /**  Heap usage of an entry of {@link #returned}.
- */
+  /** Heap usage of an entry of {@link #returned}. */
   private static final int NEXT_BYTES = 40;
 
-  /**  The size of the open IDs at which a cursor costs several times as much to read and write as a message.
- */
+  /**
+   * The size of the open IDs at which a cursor costs several times as much to read and write as a
+   * message.
+   */
   private static final int LARGE_CURSOR_BYTES = 1024;
 
   private final Group group;
@@ -65,8 +68,10 @@ final class UnorderedQueue extends SubjectQueue {
     return super.heapBytes() + NEXT_BYTES * returned.size();
   }
 
-  /**  Prioritizes all messages of a large cursor that were due when it was loaded. Otherwise the cursor would be loaded and stored again for each message.
- */
+  /**
+   * Prioritizes all messages of a large cursor that were due when it was loaded. Otherwise the
+   * cursor would be loaded and stored again for each message.
+   */
   @Override
   long dueSince(Next next) {
     boolean goesFirst =
@@ -87,8 +92,10 @@ final class UnorderedQueue extends SubjectQueue {
     }
   }
 
-  /**  Returns the head. The cursor may refer to a message that the dispatcher has not been notified of yet.
- */
+  /**
+   * Returns the head. The cursor may refer to a message that the dispatcher has not been notified
+   * of yet.
+   */
   @Override
   long head() {
     return Math.max(super.head(), cursor.passedId());

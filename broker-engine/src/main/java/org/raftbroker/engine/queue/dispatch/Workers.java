@@ -13,8 +13,7 @@ import org.raftbroker.engine.queue.dispatch.AttachedWorker.Registration;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 
-/**  The workers of one group, and their round-robin order. Confined to the dispatcher's thread.
- */
+/** The workers of one group, and their round-robin order. Confined to the dispatcher's thread. */
 final class Workers {
 
   private final LeaderTerm term;
@@ -45,8 +44,9 @@ final class Workers {
     return (int) bySession.values().stream().filter(worker -> !worker.isClosed()).count();
   }
 
-  /**  Adds a worker and returns its session's previous worker, if any. Closes the older of the two.
- */
+  /**
+   * Adds a worker and returns its session's previous worker, if any. Closes the older of the two.
+   */
   @Nullable AttachedWorker add(AttachedWorker worker) {
     AttachedWorker previous = bySession.get(worker.session());
     boolean isNewer = previous == null || worker.succeeds(previous);
@@ -63,8 +63,10 @@ final class Workers {
     return previous;
   }
 
-  /**  Registers a worker, which may receive batches once the next leader is guaranteed to wait for it.
- */
+  /**
+   * Registers a worker, which may receive batches once the next leader is guaranteed to wait for
+   * it.
+   */
   void register(AttachedWorker worker) {
     if (worker.registration == Registration.NONE
         && sessions.register(
@@ -77,8 +79,10 @@ final class Workers {
     }
   }
 
-  /**  Stops new batches for up to half of the workers while suspects are waiting. Returns an isolated worker with no leases, or null if there is none yet.
- */
+  /**
+   * Stops new batches for up to half of the workers while suspects are waiting. Returns an isolated
+   * worker with no leases, or null if there is none yet.
+   */
   @Nullable AttachedWorker isolate(int suspects) {
     if (suspects == 0) {
       if (isIsolating) {
@@ -106,8 +110,7 @@ final class Workers {
     return able.stream().filter(AttachedWorker::isAlone).findFirst().orElse(null);
   }
 
-  /**  Records that a worker may have free capacity, or a frame to send.
- */
+  /** Records that a worker may have free capacity, or a frame to send. */
   void changed(AttachedWorker worker) {
     if (worker.hasRoom()) {
       line.add(worker);
@@ -115,8 +118,7 @@ final class Workers {
     wake.run();
   }
 
-  /**  Returns whether any worker has capacity for a batch.
- */
+  /** Returns whether any worker has capacity for a batch. */
   boolean hasRoom() {
     for (Iterator<AttachedWorker> first = line.iterator(); first.hasNext(); first.remove()) {
       if (first.next().hasRoom()) {
@@ -136,8 +138,7 @@ final class Workers {
     line.add(worker);
   }
 
-  /**  Returns the number of bytes in transit to the workers.
- */
+  /** Returns the number of bytes in transit to the workers. */
   long transitBytes(long nowNanos) {
     long bytes = 0;
     for (AttachedWorker worker : bySession.values()) {
@@ -146,8 +147,10 @@ final class Workers {
     return bytes;
   }
 
-  /**  Requests a slot from one shared worker per ready subject. If no subject is ready, gives back all borrowed slots.
- */
+  /**
+   * Requests a slot from one shared worker per ready subject. If no subject is ready, gives back
+   * all borrowed slots.
+   */
   void offerWork(int ready) {
     int unoffered = ready;
     for (AttachedWorker worker : bySession.values()) {
@@ -159,16 +162,18 @@ final class Workers {
     }
   }
 
-  /**  Closes unresponsive links, and removes disconnected workers that hold no leases.
- * @param pausedNanos how long this node was just paused
- */
+  /**
+   * Closes unresponsive links, and removes disconnected workers that hold no leases.
+   *
+   * @param pausedNanos how long this node was just paused
+   */
   void tick(long pausedNanos) {
     for (Iterator<AttachedWorker> each = bySession.values().iterator(); each.hasNext(); ) {
       AttachedWorker worker = each.next();
       worker.excuse(pausedNanos);
       worker.stopAwaitingSlots();
       if (worker.hasTimedOut(term.nanos())) {
-        worker.close(Refusals.noLeader(term.shard.number(), "it has not heard of this worker"));
+        worker.close(GroupErrors.noLeader(term.shard.number(), "it has not heard of this worker"));
       }
       if (!worker.isClosed()) {
         register(worker);

@@ -10,8 +10,7 @@ import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.storage.JournalPage;
 import org.raftbroker.storage.MessageRange;
 
-/**  One read for a pattern, in journal order.
- */
+/** One read for a pattern, in journal order. */
 record JournalRead(ReplicatedShard shard, JournalPage page) {
   static final int MAX_RANGES = 256;
 
@@ -25,8 +24,10 @@ record JournalRead(ReplicatedShard shard, JournalPage page) {
         .allMatch(range -> shard.isStoredHere(range.subject(), range.fromId()));
   }
 
-  /**  Reads the messages listed in the page, up to {@link Matches#MAX_BYTES}. Archived messages are read concurrently.
- */
+  /**
+   * Reads the messages listed in the page, up to {@link Matches#MAX_BYTES}. Archived messages are
+   * read concurrently.
+   */
   CompletableFuture<MatchResponse> messages() {
     List<CompletableFuture<MessageRange>> reads = new ArrayList<>();
     int left = Matches.MAX_BYTES;

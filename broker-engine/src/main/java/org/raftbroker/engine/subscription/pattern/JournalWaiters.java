@@ -11,15 +11,21 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.storage.JournalPosition;
 
-/**  Wakes the readers of one shard's journal when a message for their pattern is applied, and tells them how far they can skip. A pattern without traffic therefore never has to scan a busy journal. Thread-safe.
+/**
+ * Wakes the readers of one shard's journal when a message for their pattern is applied, and tells
+ * them how far they can skip. A pattern without traffic therefore never has to scan a busy journal.
+ * Thread-safe.
  */
 final class JournalWaiters {
-  /**  Maximum number of pattern comparisons per entry. Beyond this limit, all readers scan the entry on their own threads.
- */
+  /**
+   * Maximum number of pattern comparisons per entry. Beyond this limit, all readers scan the entry
+   * on their own threads.
+   */
   private static final int MAX_COMPARISONS = 250_000;
 
-  /**  A reader's registration, with the position up to which nothing has matched since it registered.
- */
+  /**
+   * A reader's registration, with the position up to which nothing has matched since it registered.
+   */
   final class Waiter implements AutoCloseable {
     private final SubjectPattern pattern;
     private final CompletableFuture<JournalPosition> position = new CompletableFuture<>();
@@ -28,8 +34,7 @@ final class JournalWaiters {
       this.pattern = pattern;
     }
 
-    /**  Completes on the apply thread, or when the waiter is closed.
- */
+    /** Completes on the apply thread, or when the waiter is closed. */
     CompletableFuture<JournalPosition> position() {
       return position;
     }
@@ -79,8 +84,10 @@ final class JournalWaiters {
     end = after;
   }
 
-  /**  Lets all waiting readers resume from their previous positions, because the store has messages that were never reported.
- */
+  /**
+   * Lets all waiting readers resume from their previous positions, because the store has messages
+   * that were never reported.
+   */
   synchronized void skippedAhead() {
     end = JournalPosition.at(0);
     waiting.values().forEach(Waiter::close);

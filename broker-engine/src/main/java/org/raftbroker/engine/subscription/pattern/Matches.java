@@ -32,7 +32,9 @@ import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Reads the messages that match a pattern from this node's replicas, for its own subscribers and for other nodes. Thread-safe and non-blocking.
+/**
+ * Reads the messages that match a pattern from this node's replicas, for its own subscribers and
+ * for other nodes. Thread-safe and non-blocking.
  */
 public final class Matches implements ApplyListener, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(Matches.class);
@@ -56,8 +58,7 @@ public final class Matches implements ApplyListener, AutoCloseable {
   private final List<JournalWaiters> waiters;
   private final Scheduler reads;
 
-  /**  Dedicated threads, because scans wait for the archive.
- */
+  /** Dedicated threads, because scans wait for the archive. */
   private final Scheduler scans;
 
   // The limiters' queues need no limit, because a subscription has one read per shard at a time.
@@ -75,8 +76,10 @@ public final class Matches implements ApplyListener, AutoCloseable {
     shards.afterSplits(() -> waiters.forEach(JournalWaiters::skippedAhead));
   }
 
-  /**  Returns the next messages after a position, including expired ones. Errors are returned in the response.
- */
+  /**
+   * Returns the next messages after a position, including expired ones. Errors are returned in the
+   * response.
+   */
   public CompletableFuture<MatchResponse> read(MatchRequest request) {
     return inTurn(SubjectPattern.accepted(request.getPattern()), () -> readNow(request))
         .thenApply(response -> withNextMode(response, request.getMode()))
@@ -129,8 +132,9 @@ public final class Matches implements ApplyListener, AutoCloseable {
         && known.range(shard).modulus() > expected(request).modulus();
   }
 
-  /**  Returns the hash range that the caller expects of the shard. The replica's range may be larger.
- */
+  /**
+   * Returns the hash range that the caller expects of the shard. The replica's range may be larger.
+   */
   private HashRange expected(MatchRequest request) {
     int count = Math.max(request.getShards(), request.getShard() + 1);
     return Layout.of(all.layout().first()).atLeast(count).range(request.getShard());
@@ -242,8 +246,7 @@ public final class Matches implements ApplyListener, AutoCloseable {
     }
   }
 
-  /**  Catches up if a scan started on a replica that was further ahead.
- */
+  /** Catches up if a scan started on a replica that was further ahead. */
   private static CompletableFuture<Void> reach(ReplicatedShard shard, long timeMillis) {
     return shard.reader().lastTimeMillis() < timeMillis
         ? shard.local().readBarrier()

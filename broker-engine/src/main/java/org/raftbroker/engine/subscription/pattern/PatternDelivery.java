@@ -38,29 +38,25 @@ import org.raftbroker.storage.JournalPosition;
 import org.raftbroker.time.FairLimiter;
 import org.raftbroker.time.Scheduler;
 
-/**  This node's pattern subscriptions. Thread-safe and non-blocking.
- */
+/** This node's pattern subscriptions. Thread-safe and non-blocking. */
 public final class PatternDelivery {
-  /**  How long to keep trying a shard's replicas. Longer than an election.
- */
-  private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(5);
+  /** How long to keep trying a shard's replicas. Longer than an election. */
+  private static final long TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(5);
 
   private static final Duration RETRY = Duration.ofMillis(100);
 
-  /**  Maximum size of broadcasts queued for event loops, counted once per subscription.
- */
+  /** Maximum size of broadcasts queued for event loops, counted once per subscription. */
   private static final long MAX_WAITING_BROADCAST_BYTES = 32 << 20;
 
   /** How many reads of each kind may be in progress or waiting for an event loop. */
   static final int MAX_READS = 4;
 
   /** The replicas of other nodes. */
-  public interface Elsewhere {
+  public interface RemoteReplicas {
     /** Returns the other members that have a replica of a shard. */
     List<String> members(int shard);
 
-    /**  Calls {@link Matches#read} on a member; fails if the member does not respond in time.
- */
+    /** Calls {@link Matches#read} on a member; fails if the member does not respond in time. */
     CompletableFuture<MatchResponse> read(String memberId, MatchRequest request);
   }
 
@@ -70,7 +66,7 @@ public final class PatternDelivery {
 
   final Shards shards;
   private final Matches here;
-  private final Elsewhere elsewhere;
+  private final RemoteReplicas elsewhere;
 
   // Separate, so that a slow archive or peer does not delay reads of the local store.
   private final FairLimiter localReads;
@@ -89,7 +85,7 @@ public final class PatternDelivery {
   public PatternDelivery(
       Shards shards,
       Matches here,
-      Elsewhere elsewhere,
+      RemoteReplicas elsewhere,
       InstantSource clock,
       Scheduler scheduler,
       DeliveryObserver observer) {
@@ -103,9 +99,13 @@ public final class PatternDelivery {
     this.observer = observer;
   }
 
-  /**  Starts a subscription as {@link Delivery#subscribe} does. It sends nothing before its {@link PatternSubscription#onReady}.
- * @throws BrokerException {@link Reason#START_INVALID} for an ID, or a position that this cluster did not issue
- */
+  /**
+   * Starts a subscription as {@link Delivery#subscribe} does. It sends nothing before its {@link
+   * PatternSubscription#onReady}.
+   *
+   * @throws BrokerException {@link Reason#START_INVALID} for an ID, or a position that this cluster
+   *     did not issue
+   */
   public CompletableFuture<PatternSubscription> subscribe(
       SubjectPattern pattern, Start start, boolean progress, Outbound outbound) {
     return position(start)
@@ -140,8 +140,10 @@ public final class PatternDelivery {
             .build());
   }
 
-  /**  Merges the positions of shards whose split was undone by a restore into their parents' positions, using the earlier time.
- */
+  /**
+   * Merges the positions of shards whose split was undone by a restore into their parents'
+   * positions, using the earlier time.
+   */
   private PatternPosition withoutUndoneSplits(PatternPosition position, int count) {
     PatternPosition.Builder merged = position.toBuilder();
     for (int child = position.getShardsCount() - 1; child >= count; child--) {
@@ -226,8 +228,7 @@ public final class PatternDelivery {
     return (isLocal ? localReads : slowReads).compose(here.tenantOf(pattern), delivery);
   }
 
-  /**  Reads this node's replica if it is serving, otherwise a remote replica.
- */
+  /** Reads this node's replica if it is serving, otherwise a remote replica. */
   CompletableFuture<MatchResponse> read(MatchRequest request) {
     int shard = request.getShard();
     int turn = turns.get(shard);
@@ -267,7 +268,7 @@ public final class PatternDelivery {
         .exceptionallyCompose(
             failure -> {
               long sinceNanos = failedNanos == 0 ? scheduler.nanoTime() | 1 : failedNanos;
-              return scheduler.nanoTime() - sinceNanos > PATIENCE_NANOS
+              return scheduler.nanoTime() - sinceNanos > TIMEOUT_NANOS
                   ? failedFuture(BrokerException.of(failure, Reason.REPLICA_UNAVAILABLE))
                   : scheduler.after(RETRY).thenCompose(over -> retry(attempt, sinceNanos));
             });
@@ -311,8 +312,9 @@ public final class PatternDelivery {
     return subscriptions.values().size();
   }
 
-  /**  Ends all current subscriptions with {@code reason}, and ends future subscriptions immediately.
- */
+  /**
+   * Ends all current subscriptions with {@code reason}, and ends future subscriptions immediately.
+   */
   public synchronized void endAll(BrokerException reason) {
     ended = reason;
     subscriptions.values().forEach(subscription -> subscription.end(reason));

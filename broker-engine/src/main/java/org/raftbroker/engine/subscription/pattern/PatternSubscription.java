@@ -26,7 +26,10 @@ import org.raftbroker.proto.peer.MatchedMessage;
 import org.raftbroker.proto.peer.PatternPosition;
 import org.raftbroker.proto.peer.ShardPosition;
 
-/**  One client's pattern subscription: a position in each shard, and at most one in-flight read per shard. Messages that the transport does not accept are dropped and read again. Confined to the outbound's executor, unless stated otherwise.
+/**
+ * One client's pattern subscription: a position in each shard, and at most one in-flight read per
+ * shard. Messages that the transport does not accept are dropped and read again. Confined to the
+ * outbound's executor, unless stated otherwise.
  */
 public final class PatternSubscription {
   private static final long PROGRESS_NANOS = TimeUnit.SECONDS.toNanos(2);
@@ -69,8 +72,7 @@ public final class PatternSubscription {
     idle.set(0, from.getShardsCount());
   }
 
-  /**  Starts or resumes sending once the transport is ready.
- */
+  /** Starts or resumes sending once the transport is ready. */
   public void onReady() {
     followSplits();
     if (!started) {
@@ -137,8 +139,10 @@ public final class PatternSubscription {
     end(BrokerException.of(failure, Reason.REPLICA_UNAVAILABLE));
   }
 
-  /**  Starts each child shard at its parent's position. That position is not past the split, and both shards have the same journal up to that point.
- */
+  /**
+   * Starts each child shard at its parent's position. That position is not past the split, and both
+   * shards have the same journal up to that point.
+   */
   private void followSplits() {
     Layout layout = patterns.shards.layout();
     for (int child = position.getShardsCount(); child < layout.count(); child++) {
@@ -261,8 +265,7 @@ public final class PatternSubscription {
     return !closed && outbound.isReady();
   }
 
-  /**  Sends an ephemeral message, unless the transport is not ready. Thread-safe.
- */
+  /** Sends an ephemeral message, unless the transport is not ready. Thread-safe. */
   void broadcast(byte[] frame, Runnable done) {
     outbound
         .executor()
@@ -276,15 +279,13 @@ public final class PatternSubscription {
             });
   }
 
-  /**  Ends the stream with an error. Thread-safe.
- */
+  /** Ends the stream with an error. Thread-safe. */
   void end(BrokerException reason) {
     cancel();
     outbound.executor().execute(() -> outbound.end(reason));
   }
 
-  /**  Cancels the subscription without notifying the client. Thread-safe.
- */
+  /** Cancels the subscription without notifying the client. Thread-safe. */
   public void cancel() {
     closed = true;
     patterns.remove(this);

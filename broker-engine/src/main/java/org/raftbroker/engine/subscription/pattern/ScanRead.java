@@ -14,7 +14,9 @@ import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 
-/**  One read for a pattern in a range that the journal no longer covers. It scans a closed time range subject by subject, after which the journal takes over. Blocks, including on archive reads.
+/**
+ * One read for a pattern in a range that the journal no longer covers. It scans a closed time range
+ * subject by subject, after which the journal takes over. Blocks, including on archive reads.
  */
 final class ScanRead {
   private static final int PAGE = 256;
@@ -33,8 +35,7 @@ final class ScanRead {
     this.position = from.toBuilder();
   }
 
-  /**  Returns the start position of a scan from the given time to the present.
- */
+  /** Returns the start position of a scan from the given time to the present. */
   static ShardPosition since(long timeMillis, ShardReader reader) {
     JournalPosition end = reader.journalEnd();
     ShardPosition.Builder scan = ShardPosition.newBuilder().setTimeMillis(timeMillis);

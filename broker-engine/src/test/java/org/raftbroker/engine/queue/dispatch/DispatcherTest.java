@@ -68,7 +68,9 @@ import org.raftbroker.time.ClockedScheduler;
 import org.raftbroker.time.Scheduler;
 import org.raftbroker.time.SystemScheduler;
 
-/**  Tests one dispatcher with a real store and workers that use its frame protocol. Its memory budget fits about a hundred subjects.
+/**
+ * Tests one dispatcher with a real store and workers that use its frame protocol. Its memory budget
+ * fits about a hundred subjects.
  */
 @Tag("integration")
 final class DispatcherTest {
@@ -124,8 +126,10 @@ final class DispatcherTest {
     assertThat(names(worker.next())).containsExactly("a#2");
   }
 
-  /**  Regression test: dead letters counted against no quota, so one message could be copied without limit.
- */
+  /**
+   * Regression test: dead letters counted against no quota, so one message could be copied without
+   * limit.
+   */
   @Test
   void retriesAMessageWhoseDeadLetterExceedsTheQuota() {
     create(settings());
@@ -149,8 +153,7 @@ final class DispatcherTest {
     assertThat(leader.shard.reader().deadLetterBytes("a")).isZero();
   }
 
-  /**  Regression test: a publisher could set the header, and a resend kept its value.
- */
+  /** Regression test: a publisher could set the header, and a resend kept its value. */
   @Test
   void onlyTheBrokerSetsTheResendHeader() {
     create(settings());
@@ -172,8 +175,10 @@ final class DispatcherTest {
     }
   }
 
-  /**  Regression test: each group had its own 16 MiB for messages in transit, so a large number of groups exhausted the heap.
- */
+  /**
+   * Regression test: each group had its own 16 MiB for messages in transit, so a large number of
+   * groups exhausted the heap.
+   */
   @Test
   void waitsWhileOtherGroupsOfItsTenantHoldThePayloadMemory() {
     create(settings());
@@ -274,8 +279,10 @@ final class DispatcherTest {
     assertThat(worker.settle(worker.nextRun().get(1), ACK)).isEqualTo(SettleStatus.OUT_OF_ORDER);
   }
 
-  /**  Regression test: subjects were searched by name, so the end of the alphabet starved behind a backlog.
- */
+  /**
+   * Regression test: subjects were searched by name, so the end of the alphabet starved behind a
+   * backlog.
+   */
   @Test
   void deliversOldestMessageFirstDespiteEvictionAndElections() {
     create(settings());
@@ -294,8 +301,9 @@ final class DispatcherTest {
     assertThat(order).map(Lease::getSubject).isEqualTo(subjects);
   }
 
-  /**  Regression test: fairness counted turns, so a tenant with slow jobs ended up with all handlers.
- */
+  /**
+   * Regression test: fairness counted turns, so a tenant with slow jobs ended up with all handlers.
+   */
   @Test
   void theShareWithTheFewestBatchesGoesFirst() {
     create(settings().setFairnessDepth(1));
@@ -314,8 +322,7 @@ final class DispatcherTest {
     }
   }
 
-  /**  Regression test: a subject waited for the time of a message that no longer existed.
- */
+  /** Regression test: a subject waited for the time of a message that no longer existed. */
   @Test
   void purgeOrExpiryCancelsDelayOrRetryAndIsCounted() {
     create(settings().setRetryMinMillis(3_600_000).setRetryMaxMillis(3_600_000));
@@ -436,8 +443,10 @@ final class DispatcherTest {
     assertThat(idle.runs).isEmpty();
   }
 
-  /**  Regression test: a new leader skipped the purged message before its worker had reconnected, and leased the next message.
- */
+  /**
+   * Regression test: a new leader skipped the purged message before its worker had reconnected, and
+   * leased the next message.
+   */
   @Test
   void aNewLeaderKeepsTheLeaseOfAPurgedMessage() {
     create(settings());
@@ -457,8 +466,10 @@ final class DispatcherTest {
     assertThat(returned.settle(purged, ACK)).isEqualTo(SettleStatus.SETTLED);
   }
 
-  /**  Regression test: a suspect keeps its attempt number, so a new leader mistook the expired lease for the current lease.
- */
+  /**
+   * Regression test: a suspect keeps its attempt number, so a new leader mistook the expired lease
+   * for the current lease.
+   */
   @Test
   void onlyTheLastDurableLeaseOutlivesAnElection() {
     create(settings().setLeaseMillis(300));
@@ -477,8 +488,7 @@ final class DispatcherTest {
     assertThat(other.settle(current, ACK)).isEqualTo(SettleStatus.SETTLED);
   }
 
-  /**  Regression test: clients reattach to release unread messages, which cleared the suspicion.
- */
+  /** Regression test: clients reattach to release unread messages, which cleared the suspicion. */
   @Test
   void aMessageThatNoReceiverSettlesBecomesADeadLetter() {
     create(settings().setLeaseMillis(500).setMaxAttempts(1));
@@ -493,8 +503,10 @@ final class DispatcherTest {
     await().atMost(BOUND).until(() -> describe().getGroup().getDeadLetters() == 1);
   }
 
-  /**  Regression test: the late settlement started the cursor, so the skipped messages were delivered.
- */
+  /**
+   * Regression test: the late settlement started the cursor, so the skipped messages were
+   * delivered.
+   */
   @Test
   void aLeaseFromBeforeASeekOfAllSubjectsIsLost() {
     create(settings());
@@ -627,8 +639,10 @@ final class DispatcherTest {
     assertThat(describe().getGroup().getBacklog()).isZero();
   }
 
-  /**  Regression test: a subject counted as 512 bytes regardless of its cursor size, so failures filled the leader's heap.
- */
+  /**
+   * Regression test: a subject counted as 512 bytes regardless of its cursor size, so failures
+   * filled the leader's heap.
+   */
   @Test
   void limitsInMemorySubjectsWithManyFailures() {
     create(settings().setUnordered(true));
@@ -673,8 +687,10 @@ final class DispatcherTest {
     worker.awaitIdle(Idle.WAITING);
   }
 
-  /**  Regression test: closed workers were removed only from the head of the wait list, which does not advance in an idle group.
- */
+  /**
+   * Regression test: closed workers were removed only from the head of the wait list, which does
+   * not advance in an idle group.
+   */
   @Test
   void releasesClosedWorkersAndTheirCallsInAnIdleGroup() {
     create(settings());
@@ -701,8 +717,10 @@ final class DispatcherTest {
     return worker;
   }
 
-  /**  Regression test: each worker was sent a large message at once, so fifty of them filled the leader's memory.
- */
+  /**
+   * Regression test: each worker was sent a large message at once, so fifty of them filled the
+   * leader's memory.
+   */
   @Test
   void throttlesLargeMessagesSentToManyWorkers() {
     create(settings());
@@ -735,8 +753,10 @@ final class DispatcherTest {
             });
   }
 
-  /**  Regression test: a resend counted as 50 bytes, so one log entry could publish any number of large dead letters.
- */
+  /**
+   * Regression test: a resend counted as 50 bytes, so one log entry could publish any number of
+   * large dead letters.
+   */
   @Test
   void resendsLargeDeadLettersInSeparateEntries() {
     create(settings());
@@ -806,8 +826,10 @@ final class DispatcherTest {
     assertThat(worker.finish(10)).map(Lease::getId).startsWith(31L).endsWith(40L).isSorted();
   }
 
-  /**  Regression test: each settlement of a single handler got its own log entry, even though other subjects were waiting.
- */
+  /**
+   * Regression test: each settlement of a single handler got its own log entry, even though other
+   * subjects were waiting.
+   */
   @Test
   void settlementsShareLogEntriesWhileOtherSubjectsWait() {
     create(settings());
@@ -978,8 +1000,7 @@ final class DispatcherTest {
                       .isEmpty());
     }
 
-    /**  Returns the leases that arrive until the leader has responded to two more pings.
- */
+    /** Returns the leases that arrive until the leader has responded to two more pings. */
     List<Lease> nextUntilIdle() {
       idle.clear();
       await().atMost(BOUND).until(() -> idle.size() > 2);
@@ -1043,8 +1064,7 @@ final class DispatcherTest {
       return verdict();
     }
 
-    /**  Acknowledges the given number of messages, and returns them in arrival order.
- */
+    /** Acknowledges the given number of messages, and returns them in arrival order. */
     List<Lease> finish(int messages) {
       List<Lease> order = new ArrayList<>();
       while (order.size() < messages) {
@@ -1057,8 +1077,7 @@ final class DispatcherTest {
       return order;
     }
 
-    /**  Waits for a new status with this reason, and asserts that no batch has arrived.
- */
+    /** Waits for a new status with this reason, and asserts that no batch has arrived. */
     void awaitIdle(Idle reason) {
       idle.clear();
       await()

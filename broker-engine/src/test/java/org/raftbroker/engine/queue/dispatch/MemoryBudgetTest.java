@@ -9,8 +9,10 @@ import org.junit.jupiter.api.Test;
 final class MemoryBudgetTest {
   private static final long HEAP = 28 << 20;
 
-  /**  Regression test: each group had its own minimum, so many groups together used up the whole budget.
- */
+  /**
+   * Regression test: each group had its own minimum, so many groups together used up the whole
+   * budget.
+   */
   @Test
   void aTenantWithManyGroupsLeavesRoomForOthers() {
     MemoryBudget budget = new MemoryBudget(HEAP, 64 << 10);

@@ -110,8 +110,10 @@ final class MatchesTest {
         .isEqualTo(IntStream.rangeClosed(2, 1_502).mapToObj(id -> "orders.0#" + id).toList());
   }
 
-  /**  Regression test: after a scan, the position was in the next millisecond, which a wrong clock had put an hour away.
- */
+  /**
+   * Regression test: after a scan, the position was in the next millisecond, which a wrong clock
+   * had put an hour away.
+   */
   @Test
   void scanMissesNoMessagesWhileLogTimeIsFrozen() {
     leader.moveClock(Duration.ofHours(1));
@@ -144,8 +146,10 @@ final class MatchesTest {
         .containsExactly("orders.a#3");
   }
 
-  /**  Regression test: each purged run read the subject's next message instead, so one page held it 256 times.
- */
+  /**
+   * Regression test: each purged run read the subject's next message instead, so one page held it
+   * 256 times.
+   */
   @Test
   void purgedRunsDoNotEachReadTheLargeMessageAfterThem() {
     Subject subject = new Subject("orders.a");
@@ -192,8 +196,10 @@ final class MatchesTest {
     }
   }
 
-  /**  Reads at least this many messages, and resumes after every few messages as if the stream had broken.
- */
+  /**
+   * Reads at least this many messages, and resumes after every few messages as if the stream had
+   * broken.
+   */
   private List<String> readUpTo(int messages, int atOnce) {
     List<String> names = new ArrayList<>();
     await()

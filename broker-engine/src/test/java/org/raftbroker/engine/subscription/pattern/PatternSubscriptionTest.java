@@ -35,8 +35,10 @@ import org.raftbroker.time.Scheduler;
 
 @NullMarked
 final class PatternSubscriptionTest {
-  /**  Regression test: a scan's position named the subject that it had reached, even outside the pattern.
- */
+  /**
+   * Regression test: a scan's position named the subject that it had reached, even outside the
+   * pattern.
+   */
   @Test
   void positionsNameOnlyMatchingSubjects(@TempDir Path directory) {
     try (LeaderOfOne leader = new LeaderOfOne(directory, 1 << 20);
@@ -162,7 +164,7 @@ final class PatternSubscriptionTest {
     return frames.stream().filter(frame -> frame.getProgress().hasRollback()).toList();
   }
 
-  private record NoPeers() implements PatternDelivery.Elsewhere {
+  private record NoPeers() implements PatternDelivery.RemoteReplicas {
     @Override
     public List<String> members(int shard) {
       return List.of();

@@ -7,7 +7,10 @@ import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.util.AwaitForSignal;
 import org.slf4j.LoggerFactory;
 
-/**  Wakes the apply thread, even if the commit happened just before the thread started waiting. Ratis' own signal loses that wakeup, and the thread then sleeps for 100 ms. No later commit wakes it, because the leader proposes an entry only after the previous entry is applied.
+/**
+ * Wakes the apply thread, even if the commit happened just before the thread started waiting.
+ * Ratis' own signal loses that wakeup, and the thread then sleeps for 100 ms. No later commit wakes
+ * it, because the leader proposes an entry only after the previous entry is applied.
  */
 public final class CommitSignal extends AwaitForSignal {
   private final Semaphore commits = new Semaphore(0);
@@ -16,8 +19,10 @@ public final class CommitSignal extends AwaitForSignal {
     super("commit");
   }
 
-  /**  Replaces Ratis' signal. Must be called on the apply thread, so that no thread is waiting on the old signal.
- */
+  /**
+   * Replaces Ratis' signal. Must be called on the apply thread, so that no thread is waiting on the
+   * old signal.
+   */
   public static void install(RaftServer.Division division) {
     try {
       Field signal = StateMachineUpdater.class.getDeclaredField("awaitForSignal");

@@ -11,8 +11,7 @@ import org.apache.ratis.server.protocol.TermIndex;
 public final class UnappliedEntries {
   private UnappliedEntries() {}
 
-  /**  Removes an entry from memory; Ratis reads it back from the log to apply it.
- */
+  /** Removes an entry from memory; Ratis reads it back from the log to apply it. */
   public static void release(RaftServer.Division division, TermIndex entry) {
     ((RaftServerImpl) division).getTransactionManager().remove(entry);
   }

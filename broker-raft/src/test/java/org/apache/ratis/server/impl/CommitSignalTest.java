@@ -6,7 +6,9 @@ import java.util.concurrent.TimeUnit;
 import org.apache.ratis.util.AwaitForSignal;
 import org.junit.jupiter.api.Test;
 
-/**  Regression test: at 1,000 publishes per second, a lost wakeup stalled the leader for 100 ms every few seconds.
+/**
+ * Regression test: at 1,000 publishes per second, a lost wakeup stalled the leader for 100 ms every
+ * few seconds.
  */
 class CommitSignalTest {
   @Test

@@ -16,7 +16,11 @@ import org.raftbroker.config.Address;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Discovers members through the configured contacts and additional contacts from a supplier. Names are resolved each time: in a container network, a name exists only while its node runs, and its address can change. */
+/**
+ * Discovers members through the configured contacts and additional contacts from a supplier. Names
+ * are resolved each time: in a container network, a name exists only while its node runs, and its
+ * address can change.
+ */
 final class ContactPing extends TCPPING {
   private static final Logger logger = LoggerFactory.getLogger(ContactPing.class);
 

@@ -3,7 +3,10 @@ package org.raftbroker.server.membership.jgroups;
 import java.util.Optional;
 import org.jgroups.Message;
 
-/** The message that a member sends before it stops or leaves, and its acknowledgement. Each is one byte on the wire. */
+/**
+ * The message that a member sends before it stops or leaves, and its acknowledgement. Each is one
+ * byte on the wire.
+ */
 enum GoodBye {
   STOPPING(1),
   LEAVING(2),

@@ -27,15 +27,24 @@ final class GossipStack {
   /** How long a starting node waits for a response from other nodes. */
   private static final long JOIN_TIMEOUT_MILLIS = 1_000;
 
-  /** After this many attempts, the node forms its own cluster, which MERGE3 later merges with the others. */
+  /**
+   * After this many attempts, the node forms its own cluster, which MERGE3 later merges with the
+   * others.
+   */
   private static final int JOIN_ATTEMPTS = 3;
 
-  /** Partitioned subgroups rediscover each other within 1.6 times the maximum interval. Nodes that start simultaneously initially form such subgroups. */
+  /**
+   * Partitioned subgroups rediscover each other within 1.6 times the maximum interval. Nodes that
+   * start simultaneously initially form such subgroups.
+   */
   private static final long MERGE_MIN_INTERVAL_MILLIS = 500;
 
   private static final long MERGE_MAX_INTERVAL_MILLIS = 1_500;
 
-  /** The maximum interval once a node has found other members. It is longer because each search queries every known node. */
+  /**
+   * The maximum interval once a node has found other members. It is longer because each search
+   * queries every known node.
+   */
   private static final long MERGE_MAX_INTERVAL_TOGETHER_MILLIS = 6_000;
 
   /** How long a suspected member may take to respond before it counts as failed. */
@@ -48,7 +57,10 @@ final class GossipStack {
 
   private GossipStack() {}
 
-  /** Returns the protocol stack for a node that listens on {@code bind}, which others reach at {@code advertised}. */
+  /**
+   * Returns the protocol stack for a node that listens on {@code bind}, which others reach at
+   * {@code advertised}.
+   */
   static List<Protocol> of(
       Address advertised,
       Address bind,

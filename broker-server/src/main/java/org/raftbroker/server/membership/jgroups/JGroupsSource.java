@@ -27,7 +27,10 @@ import org.raftbroker.tls.NodeCredentials;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** In-process gossip membership. Members in the JGroups view are up. A member that disappears from the view has failed, unless it sent a goodbye message. */
+/**
+ * In-process gossip membership. Members in the JGroups view are up. A member that disappears from
+ * the view has failed, unless it sent a goodbye message.
+ */
 public final class JGroupsSource implements MemberSource {
   private static final Logger log = LoggerFactory.getLogger(JGroupsSource.class);
 
@@ -52,13 +55,19 @@ public final class JGroupsSource implements MemberSource {
   /** The newest address of each member, including members that are gone. */
   private final Map<String, Address> addressById = new HashMap<>();
 
-  /** Members that sent a goodbye message and are still in the view. Delayed views may contain them again. */
+  /**
+   * Members that sent a goodbye message and are still in the view. Delayed views may contain them
+   * again.
+   */
   private final Set<Address> gone = new HashSet<>();
 
   /** Members that have not acknowledged this node's goodbye message. */
   private final Set<Address> deaf = new HashSet<>();
 
-  /** Creates the source for a member with a gossip address. Only nodes of the same cluster see each other. The supplier of additional contacts is called for each search and must not block. */
+  /**
+   * Creates the source for a member with a gossip address. Only nodes of the same cluster see each
+   * other. The supplier of additional contacts is called for each search and must not block.
+   */
   public JGroupsSource(
       Member self,
       org.raftbroker.config.Address bind,
@@ -115,17 +124,20 @@ public final class JGroupsSource implements MemberSource {
   }
 
   @Override
-  public void close(boolean forGood) {
+  public void close(boolean permanently) {
     JChannel opened = channel;
     if (opened != null) {
       if (opened.isConnected()) {
-        sayGoodBye(opened, forGood ? GoodBye.LEAVING : GoodBye.STOPPING);
+        sayGoodBye(opened, permanently ? GoodBye.LEAVING : GoodBye.STOPPING);
       }
       opened.close();
     }
   }
 
-  /** Sends a goodbye message and waits until all members have acknowledged it. If the view changed before that, they would count this node as failed. */
+  /**
+   * Sends a goodbye message and waits until all members have acknowledged it. If the view changed
+   * before that, they would count this node as failed.
+   */
   private void sayGoodBye(JChannel opened, GoodBye word) {
     long end = System.nanoTime() + GOOD_BYE_TIMEOUT.toNanos();
     synchronized (lock) {

@@ -38,7 +38,9 @@ final class ApiServer {
     this.account = account;
   }
 
-  /** Returns an object's current state, or empty if the API server reports that it does not exist. */
+  /**
+   * Returns an object's current state, or empty if the API server reports that it does not exist.
+   */
   Optional<JsonNode> find(String target) throws IOException {
     HttpResponse<byte[]> response =
         answer(client().sendAsync(request(target), HttpResponse.BodyHandlers.ofByteArray()));

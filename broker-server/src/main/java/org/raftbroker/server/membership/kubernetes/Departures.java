@@ -11,8 +11,13 @@ import java.util.TreeSet;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Determines which pods are permanently gone: those that were removed by a scale-down and have been missing for a grace period. 
- * <p>The decision requires positive evidence. The StatefulSet must exist and specify its desired replica count. A failed request restarts all grace periods. When a grace period ends, the pod is looked up by name. A pod remains gone until it exists or is desired again. Not thread-safe.
+/**
+ * Determines which pods are permanently gone: those that were removed by a scale-down and have been
+ * missing for a grace period.
+ *
+ * <p>The decision requires positive evidence. The StatefulSet must exist and specify its desired
+ * replica count. A failed request restarts all grace periods. When a grace period ends, the pod is
+ * looked up by name. A pod remains gone until it exists or is desired again. Not thread-safe.
  */
 final class Departures {
   private static final Logger log = LoggerFactory.getLogger(Departures.class);
@@ -34,12 +39,15 @@ final class Departures {
     this.pods = pods;
   }
 
-  /**  Returns the pods that are gone permanently.
- * @param there the listed pods
- * @param wanted the StatefulSet's desired pods; empty if unknown
- * @param memberIds the candidates; an ID that does not belong to a pod of the StatefulSet is ignored
- * @param nanos the current time on a monotonic clock
- */
+  /**
+   * Returns the pods that are gone permanently.
+   *
+   * @param there the listed pods
+   * @param wanted the StatefulSet's desired pods; empty if unknown
+   * @param memberIds the candidates; an ID that does not belong to a pod of the StatefulSet is
+   *     ignored
+   * @param nanos the current time on a monotonic clock
+   */
   Set<String> update(
       Set<String> there, Optional<Ordinals> wanted, Collection<String> memberIds, long nanos)
       throws IOException {

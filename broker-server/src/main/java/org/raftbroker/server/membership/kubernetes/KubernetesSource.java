@@ -24,15 +24,23 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import tools.jackson.databind.JsonNode;
 
-/**  Polls the API server every two seconds for the pods and desired replica count of this node's StatefulSet. The pods serve as gossip contacts, and members whose pods were removed by a scale-down are reported as having left. A member's ID is its pod name. 
- * <p>While the API server is unreachable, the contacts remain unchanged and no further departures are reported.
+/**
+ * Polls the API server every two seconds for the pods and desired replica count of this node's
+ * StatefulSet. The pods serve as gossip contacts, and members whose pods were removed by a
+ * scale-down are reported as having left. A member's ID is its pod name.
+ *
+ * <p>While the API server is unreachable, the contacts remain unchanged and no further departures
+ * are reported.
  */
 public final class KubernetesSource implements MemberSource {
   private static final Logger log = LoggerFactory.getLogger(KubernetesSource.class);
 
   private static final long PERIOD_MILLIS = 2_000;
 
-  /** How long startup waits for the first contacts. Even without contacts, this node is discovered by other nodes. */
+  /**
+   * How long startup waits for the first contacts. Even without contacts, this node is discovered
+   * by other nodes.
+   */
   private static final Duration FIRST_ANSWER_TIMEOUT = Duration.ofSeconds(3);
 
   private final KubernetesConfig config;
@@ -61,7 +69,10 @@ public final class KubernetesSource implements MemberSource {
     this.departures = new Departures(config.statefulSet(), config.goneAfter(), this::exists);
   }
 
-  /** Starts polling, and waits briefly for the first contacts. The node starts even if the API server does not respond, but not without the service account files. */
+  /**
+   * Starts polling, and waits briefly for the first contacts. The node starts even if the API
+   * server does not respond, but not without the service account files.
+   */
   @Override
   public void start(Membership membership, Scheduler scheduler) throws IOException {
     var unusedNamespace = account.namespace();
@@ -187,7 +198,7 @@ public final class KubernetesSource implements MemberSource {
   }
 
   @Override
-  public void close(boolean forGood) {
+  public void close(boolean permanently) {
     Scheduler started = thread;
     if (started != null) {
       started.close();

@@ -9,7 +9,9 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import tools.jackson.databind.JsonNode;
 
-/** A StatefulSet's desired pods: {@code replicas} consecutive ordinals, beginning at {@code start}. */
+/**
+ * A StatefulSet's desired pods: {@code replicas} consecutive ordinals, beginning at {@code start}.
+ */
 record Ordinals(int start, int replicas) {
   private static final Pattern POD = Pattern.compile("(.+)-(0|[1-9][0-9]{0,8})");
 
@@ -23,7 +25,11 @@ record Ordinals(int start, int replicas) {
     return Optional.of(new Ordinals(start.isInt() ? start.intValue() : 0, replicas.intValue()));
   }
 
-  /** Returns whether the pod with this ordinal was removed by a scale-down. With zero replicas, the whole cluster is stopped and expected back. Pods with ordinals below the start ordinal have moved to another StatefulSet. */
+  /**
+   * Returns whether the pod with this ordinal was removed by a scale-down. With zero replicas, the
+   * whole cluster is stopped and expected back. Pods with ordinals below the start ordinal have
+   * moved to another StatefulSet.
+   */
   boolean isBeyond(int ordinal) {
     return replicas > 0 && ordinal >= (long) start + replicas;
   }

@@ -8,7 +8,10 @@ import org.raftbroker.config.Secret;
 import org.raftbroker.tls.Authorities;
 import org.raftbroker.tls.Pem;
 
-/** The files with which a pod and the API server authenticate each other. They are reread on every use. */
+/**
+ * The files with which a pod and the API server authenticate each other. They are reread on every
+ * use.
+ */
 record ServiceAccount(Path directory) {
   /** A token is about a kilobyte, and a certificate bundle a few kilobytes. */
   private static final long MAX_BYTES = 1024 * 1024;

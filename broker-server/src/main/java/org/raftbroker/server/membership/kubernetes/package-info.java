@@ -1,4 +1,8 @@
-/** Adds information from the Kubernetes API server to another provider: contacts, and which of the missing members were removed by a scale-down. The only package that uses the Kubernetes API. All access is read-only. */
+/**
+ * Adds information from the Kubernetes API server to another provider: contacts, and which of the
+ * missing members were removed by a scale-down. The only package that uses the Kubernetes API. All
+ * access is read-only.
+ */
 @NullMarked
 package org.raftbroker.server.membership.kubernetes;
 

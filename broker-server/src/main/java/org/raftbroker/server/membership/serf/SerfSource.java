@@ -15,8 +15,13 @@ import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Polls this node's Serf agent every second and reports its members. Serf monitors agents: if an agent fails, its broker is considered failed too. Serf does not detect a crash of the broker alone. 
- * <p>While the agent is unreachable, the last known state is kept. When the agent returns, this node announces itself again.
+/**
+ * Polls this node's Serf agent every second and reports its members. Serf monitors agents: if an
+ * agent fails, its broker is considered failed too. Serf does not detect a crash of the broker
+ * alone.
+ *
+ * <p>While the agent is unreachable, the last known state is kept. When the agent returns, this
+ * node announces itself again.
  */
 public final class SerfSource implements MemberSource {
   private static final Logger log = LoggerFactory.getLogger(SerfSource.class);
@@ -88,12 +93,13 @@ public final class SerfSource implements MemberSource {
 
   /** The agent keeps running, because it may serve other programs. */
   @Override
-  public void close(boolean forGood) {
+  public void close(boolean permanently) {
     isClosed = true;
     SerfConnection open = connection;
     if (open != null) {
       try {
-        open.setTags(Map.of(SerfTags.STATE, forGood ? SerfTags.LEFT : SerfTags.STOPPED), List.of());
+        open.setTags(
+            Map.of(SerfTags.STATE, permanently ? SerfTags.LEFT : SerfTags.STOPPED), List.of());
       } catch (IOException e) {
         log.atInfo()
             .addKeyValue("agent", config.rpc())

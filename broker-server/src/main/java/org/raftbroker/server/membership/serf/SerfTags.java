@@ -49,7 +49,10 @@ final class SerfTags {
     return bytes < LONG_TEXT ? bytes + 1 : bytes + 3;
   }
 
-  /** Returns the member that an agent announces; empty if it announces no member of this cluster. The agent may serve other programs, or a broker that has not started yet. */
+  /**
+   * Returns the member that an agent announces; empty if it announces no member of this cluster.
+   * The agent may serve other programs, or a broker that has not started yet.
+   */
   static Optional<Member> member(String cluster, Map<String, String> tags) {
     return cluster.equals(tags.get(CLUSTER)) ? Member.of(tags) : Optional.empty();
   }

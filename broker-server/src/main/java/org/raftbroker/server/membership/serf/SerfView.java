@@ -9,7 +9,10 @@ import org.raftbroker.server.membership.MemberView;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
 
-/** The members that the agents of Serf's cluster announce. A member may have moved to another agent: it is up while any live agent announces it; otherwise the latest change wins. Not thread-safe. */
+/**
+ * The members that the agents of Serf's cluster announce. A member may have moved to another agent:
+ * it is up while any live agent announces it; otherwise the latest change wins. Not thread-safe.
+ */
 final class SerfView {
   private final String cluster;
   private final Membership membership;
@@ -66,7 +69,10 @@ final class SerfView {
         .flatMap(member -> presence(agent).map(presence -> new MemberView(member, presence)));
   }
 
-  /** Returns the member's presence. A state announced by the member takes precedence over the agent's status. */
+  /**
+   * Returns the member's presence. A state announced by the member takes precedence over the
+   * agent's status.
+   */
   private static Optional<Presence> presence(SerfMember agent) {
     String state = agent.tags().getOrDefault(SerfTags.STATE, "");
     return switch (agent.status()) {

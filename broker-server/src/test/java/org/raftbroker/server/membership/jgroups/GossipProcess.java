@@ -6,7 +6,10 @@ import org.raftbroker.config.Address;
 import org.raftbroker.server.membership.Member;
 import org.raftbroker.time.SystemScheduler;
 
-/** A process with a single member. It exits when stdin is closed, so that it never outlives its test. */
+/**
+ * A process with a single member. It exits when stdin is closed, so that it never outlives its
+ * test.
+ */
 final class GossipProcess {
   static final String STARTED = "started";
 

@@ -96,9 +96,12 @@ public final class BrokerProcess {
     }
   }
 
-  /**  Waits until the node reports that it is ready.
- * @throws IllegalStateException if the process exits instead, or is not ready in time; the message contains its last log lines
- */
+  /**
+   * Waits until the node reports that it is ready.
+   *
+   * @throws IllegalStateException if the process exits instead, or is not ready in time; the
+   *     message contains its last log lines
+   */
   public void awaitReady(Duration bound) {
     try {
       Awaitility.await(id() + " is ready")
@@ -173,7 +176,10 @@ public final class BrokerProcess {
     return connection;
   }
 
-  /** Sends SIGKILL and waits until the process has exited. Also works on a paused process. Does nothing if the process is not running. */
+  /**
+   * Sends SIGKILL and waits until the process has exited. Also works on a paused process. Does
+   * nothing if the process is not running.
+   */
   public void kill() {
     Process victim = process;
     if (victim != null) {
@@ -211,9 +217,11 @@ public final class BrokerProcess {
     }
   }
 
-  /**  Waits for the process to exit, and returns its exit code.
- * @throws IllegalStateException if it is still running after {@code bound}
- */
+  /**
+   * Waits for the process to exit, and returns its exit code.
+   *
+   * @throws IllegalStateException if it is still running after {@code bound}
+   */
   public int awaitEnd(Duration bound) {
     try {
       if (!started().waitFor(bound.toMillis(), TimeUnit.MILLISECONDS)) {

@@ -136,11 +136,14 @@ public final class EnvoyProcess implements AutoCloseable {
     }
   }
 
-  /**  Starts an Envoy, and waits until it accepts clients.
- * @param bootstrap the name of a bootstrap file in {@code deploy/envoy}
- * @param changes string replacements for the configuration files
- * @param directory an absolute path for its configuration; by default, its certificates are in the subdirectory {@code tls}
- */
+  /**
+   * Starts an Envoy, and waits until it accepts clients.
+   *
+   * @param bootstrap the name of a bootstrap file in {@code deploy/envoy}
+   * @param changes string replacements for the configuration files
+   * @param directory an absolute path for its configuration; by default, its certificates are in
+   *     the subdirectory {@code tls}
+   */
   public static EnvoyProcess start(
       Path program,
       String bootstrap,
@@ -185,7 +188,10 @@ public final class EnvoyProcess implements AutoCloseable {
     return "address: 127.0.0.1, port_value: " + cluster.node(n).place().grpcPort();
   }
 
-  /** Returns the configuration changes that make an Envoy the sidecar of node {@code n} instead of node 1. */
+  /**
+   * Returns the configuration changes that make an Envoy the sidecar of node {@code n} instead of
+   * node 1.
+   */
   public static Map<String, String> beside(LocalCluster cluster, int n) {
     return Map.of(OWN_NODE, atNode(cluster, n), OTHER_NODES, nodesExcept(cluster, n));
   }

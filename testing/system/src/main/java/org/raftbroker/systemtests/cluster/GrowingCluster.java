@@ -10,7 +10,12 @@ import java.util.List;
 import java.util.stream.Collectors;
 import org.raftbroker.localservers.PortBlock;
 
-/** A cluster of real processes on this machine. Three nodes bootstrap it, and the others join later, a few at a time: if all started simultaneously, they would only compete for the CPUs. Nodes are numbered from 1. Not thread-safe. All processes are killed when the cluster is closed, or when this JVM exits. */
+/**
+ * A cluster of real processes on this machine. Three nodes bootstrap it, and the others join later,
+ * a few at a time: if all started simultaneously, they would only compete for the CPUs. Nodes are
+ * numbered from 1. Not thread-safe. All processes are killed when the cluster is closed, or when
+ * this JVM exits.
+ */
 public final class GrowingCluster implements AutoCloseable {
   /** How many nodes start at the same time; also the default number of initial members. */
   private static final int AT_A_TIME = 3;
@@ -38,7 +43,8 @@ public final class GrowingCluster implements AutoCloseable {
   }
 
   /**
-   * Starts the initial members and waits until they are ready. {@link #grow} starts the other nodes.
+   * Starts the initial members and waits until they are ready. {@link #grow} starts the other
+   * nodes.
    *
    * @param spec with at least three nodes
    * @param directory for configuration and data

@@ -27,7 +27,10 @@ import org.raftbroker.proto.admin.NodeDescription;
 import org.raftbroker.proto.admin.Replica;
 import org.raftbroker.proto.admin.ShardPlacement;
 
-/** A cluster of real processes on this machine, with fault injection. Nodes are numbered from 1. Not thread-safe. All processes are killed when the cluster is closed, or when this JVM exits. */
+/**
+ * A cluster of real processes on this machine, with fault injection. Nodes are numbered from 1. Not
+ * thread-safe. All processes are killed when the cluster is closed, or when this JVM exits.
+ */
 public final class LocalCluster implements AutoCloseable {
   /** How long a node may take to become ready after its start, on a busy machine. */
   public static final Duration START_BOUND = Duration.ofMinutes(2);
@@ -93,9 +96,11 @@ public final class LocalCluster implements AutoCloseable {
     return start(spec, directory, logs, UnaryOperator.identity());
   }
 
-  /**  Starts nodes on the loopback interface and waits until all are ready.
- * @param elsewhere customizes each node's default {@code NodePlace}
- */
+  /**
+   * Starts nodes on the loopback interface and waits until all are ready.
+   *
+   * @param elsewhere customizes each node's default {@code NodePlace}
+   */
   public static LocalCluster start(
       ClusterSpec spec, Path directory, Path logs, UnaryOperator<NodePlace> elsewhere) {
     PortBlock ports = PortBlock.reserve();
@@ -114,7 +119,10 @@ public final class LocalCluster implements AutoCloseable {
     return startEach(spec, directory, logs, UnaryOperator.identity(), settings);
   }
 
-  /** Like {@link #startEach(ClusterSpec, Path, Path, IntFunction)}, but also customizes each {@code NodePlace}. */
+  /**
+   * Like {@link #startEach(ClusterSpec, Path, Path, IntFunction)}, but also customizes each {@code
+   * NodePlace}.
+   */
   public static LocalCluster startEach(
       ClusterSpec spec,
       Path directory,
@@ -130,7 +138,10 @@ public final class LocalCluster implements AutoCloseable {
     return startBuild(launcher, spec, directory, logs, UnaryOperator.identity(), n -> "");
   }
 
-  /** Starts nodes of the given build, with a customized {@code NodePlace} and settings for each node. */
+  /**
+   * Starts nodes of the given build, with a customized {@code NodePlace} and settings for each
+   * node.
+   */
   public static LocalCluster startBuild(
       Path launcher,
       ClusterSpec spec,
@@ -166,7 +177,7 @@ public final class LocalCluster implements AutoCloseable {
   private static LocalCluster started(LocalCluster cluster) {
     try {
       cluster.processes.forEach(BrokerProcess::start);
-      cluster.awaitWhole();
+      cluster.awaitAllReplicas();
       return cluster;
     } catch (RuntimeException | Error e) {
       e.addSuppressed(new NodeLogs(cluster.lastLogLines()));
@@ -190,7 +201,9 @@ public final class LocalCluster implements AutoCloseable {
     return add(UnaryOperator.identity(), "");
   }
 
-  /** Like {@link #add()}, with a customized {@code NodePlace} and additional configuration sections. */
+  /**
+   * Like {@link #add()}, with a customized {@code NodePlace} and additional configuration sections.
+   */
   public int add(UnaryOperator<NodePlace> change, String settings) {
     int n = size() + 1;
     if (ports == null) {
@@ -238,7 +251,10 @@ public final class LocalCluster implements AutoCloseable {
         .describeCluster(DescribeClusterRequest.getDefaultInstance());
   }
 
-  /** Waits until the cluster map has the given number of active members, each shard has exactly its assigned replicas, and the preferred leaders are elected. */
+  /**
+   * Waits until the cluster map has the given number of active members, each shard has exactly its
+   * assigned replicas, and the preferred leaders are elected.
+   */
   public void awaitSpreadOver(int members) {
     Awaitility.await("every shard is where the map wants it, on " + members + " members")
         .atMost(START_BOUND)
@@ -325,7 +341,10 @@ public final class LocalCluster implements AutoCloseable {
     }
   }
 
-  /** Returns a node's description of its replica of a shard; empty if {@link #replicas} does not include it. */
+  /**
+   * Returns a node's description of its replica of a shard; empty if {@link #replicas} does not
+   * include it.
+   */
   public Optional<Replica> replica(int n, int shard) {
     return replicas(n).stream().filter(replica -> replica.getShard() == shard).findFirst();
   }
@@ -381,7 +400,7 @@ public final class LocalCluster implements AutoCloseable {
   /**
    * Starts the nodes that are down, resumes the paused ones, and waits until every replica serves.
    */
-  public void makeWhole() {
+  public void restoreAllNodes() {
     for (BrokerProcess process : processes) {
       if (process.isRunning()) {
         process.resume();
@@ -389,11 +408,11 @@ public final class LocalCluster implements AutoCloseable {
         process.start();
       }
     }
-    awaitWhole();
+    awaitAllReplicas();
   }
 
   /** Waits until every node is ready and every shard has one leader that all its replicas know. */
-  public void awaitWhole() {
+  public void awaitAllReplicas() {
     processes.forEach(process -> process.awaitReady(START_BOUND));
     clients.forEach(NodeClient::reconnectNow);
     Awaitility.await("every shard has a leader that all its replicas know")

@@ -44,7 +44,8 @@ public final class NodeClient implements AutoCloseable {
   }
 
   /**
-   * Creates a client whose connection buffers little, so that a slow reader has an effect immediately.
+   * Creates a client whose connection buffers little, so that a slow reader has an effect
+   * immediately.
    */
   static NodeClient withSmallWindow(NodePlace place, int windowBytes) {
     return new NodeClient(place.id(), builder(place).flowControlWindow(windowBytes).build());

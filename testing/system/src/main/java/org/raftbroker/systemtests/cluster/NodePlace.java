@@ -93,7 +93,10 @@ public record NodePlace(
         certificateDirectory);
   }
 
-  /** Returns a copy whose process runs in its own session. Linux then divides the CPUs among the nodes as it does among containers, instead of among all their threads (autogroups). */
+  /**
+   * Returns a copy whose process runs in its own session. Linux then divides the CPUs among the
+   * nodes as it does among containers, instead of among all their threads (autogroups).
+   */
   public NodePlace withOwnCpuShare() {
     return new NodePlace(
         id,

@@ -45,9 +45,11 @@ public enum Contender {
                         .formatted(id, Arrays.stream(values()).map(c -> c.id).toList())));
   }
 
-  /**  Installs the programs that the system needs. Call this before the first {@link Turn}.
- * @return the missing prerequisite; empty if the system can be measured
- */
+  /**
+   * Installs the programs that the system needs. Call this before the first {@link Turn}.
+   *
+   * @return the missing prerequisite; empty if the system can be measured
+   */
   public Optional<String> prepare() throws InterruptedException {
     return switch (this) {
       case RAFTBROKER -> Optional.empty();

@@ -74,7 +74,9 @@ final class KafkaServers implements Servers {
     }
   }
 
-  /** Installs Kafka if necessary, and returns the missing prerequisite; empty if Kafka is installed. */
+  /**
+   * Installs Kafka if necessary, and returns the missing prerequisite; empty if Kafka is installed.
+   */
   static Optional<String> prepare() throws InterruptedException {
     List<String> command =
         List.of(

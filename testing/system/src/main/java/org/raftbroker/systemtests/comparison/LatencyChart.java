@@ -106,7 +106,10 @@ public final class LatencyChart {
             .formatted(points, colour(contender)));
   }
 
-  /** Returns colours that are distinguishable with every kind of colour blindness (Okabe and Ito, 2008). */
+  /**
+   * Returns colours that are distinguishable with every kind of colour blindness (Okabe and Ito,
+   * 2008).
+   */
   private static String colour(Contender contender) {
     return switch (contender) {
       case RAFTBROKER -> "#0072b2";

@@ -39,10 +39,13 @@ final class Load {
     this.workload = workload;
   }
 
-  /**  Publishes, and starts measuring after a warm-up.
- * @param before how long to publish before the measurement
- * @throws IllegalStateException if a message was not acknowledged, which makes the rate meaningless
- */
+  /**
+   * Publishes, and starts measuring after a warm-up.
+   *
+   * @param before how long to publish before the measurement
+   * @throws IllegalStateException if a message was not acknowledged, which makes the rate
+   *     meaningless
+   */
   Sample run(List<Servers.Publishing> ways, Duration before, Duration measured) throws Exception {
     List<Servers.Subscriber> subscribers = new ArrayList<>();
     for (int i = 0; i < workload.subscribers(); i++) {

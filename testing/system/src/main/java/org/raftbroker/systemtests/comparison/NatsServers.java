@@ -88,7 +88,9 @@ final class NatsServers implements Servers {
     }
   }
 
-  /** Installs NATS if necessary, and returns the missing prerequisite; empty if NATS is installed. */
+  /**
+   * Installs NATS if necessary, and returns the missing prerequisite; empty if NATS is installed.
+   */
   static Optional<String> prepare() throws InterruptedException {
     boolean isThere =
         System.getenv("NATS_SERVER") != null

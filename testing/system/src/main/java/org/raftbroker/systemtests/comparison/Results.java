@@ -54,9 +54,12 @@ public record Results(List<Turn> turns) {
     return contenders().containsAll(List.of(Contender.RAFTBROKER, Contender.NATS));
   }
 
-  /**  Returns RaftBroker's performance relative to the system with the same guarantees; a ratio below 1 is worse.
- * @return empty if one of them was not measured
- */
+  /**
+   * Returns RaftBroker's performance relative to the system with the same guarantees; a ratio below
+   * 1 is worse.
+   *
+   * @return empty if one of them was not measured
+   */
   OptionalDouble ratio(Row row) {
     OptionalDouble ours = median(Contender.RAFTBROKER, row);
     OptionalDouble theirs = median(Contender.NATS, row);

@@ -13,7 +13,10 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.raftbroker.systemtests.comparison.Servers.Publishing;
 
-/** Runs a turn's workloads sequentially. All durations are multiples of one unit, which is the measurement time of a closed-loop workload. */
+/**
+ * Runs a turn's workloads sequentially. All durations are multiples of one unit, which is the
+ * measurement time of a closed-loop workload.
+ */
 final class Schedule {
   /** The warm-up duration in units, spent once on open-loop and once on closed-loop workloads. */
   static final int WARM_UP_UNITS = 5;
@@ -26,7 +29,10 @@ final class Schedule {
   /** How long a workload needs to reach its full rate after the previous workload. */
   private static final Duration SETTLE = Duration.ofMillis(500);
 
-  /** Workloads are measured in this many alternating slices. Otherwise, a compaction or a brief slowdown of the machine would skew a single row. */
+  /**
+   * Workloads are measured in this many alternating slices. Otherwise, a compaction or a brief
+   * slowdown of the machine would skew a single row.
+   */
   private static final int SLICES = 5;
 
   private final Servers servers;

@@ -35,7 +35,10 @@ interface Servers extends AutoCloseable {
   /** Returns a publisher for a synchronous caller. Closed with the servers. */
   Publishing caller(int server) throws Exception;
 
-  /** Returns a caller that stays with its server, even if another server is the leader. Closed with the servers. */
+  /**
+   * Returns a caller that stays with its server, even if another server is the leader. Closed with
+   * the servers.
+   */
   default Publishing callerOfOnly(int server) throws Exception {
     return caller(server);
   }

@@ -13,9 +13,12 @@ import org.raftbroker.systemtests.cluster.DirectoryTree;
 public final class TurnProcess {
   private TurnProcess() {}
 
-  /**  Starts the process and waits for it to exit. Deletes the servers' data and logs, unless the turn failed.
- * @return empty if the turn failed; the process has printed why
- */
+  /**
+   * Starts the process and waits for it to exit. Deletes the servers' data and logs, unless the
+   * turn failed.
+   *
+   * @return empty if the turn failed; the process has printed why
+   */
   public static Optional<Turn> run(Contender contender, Duration measured)
       throws IOException, InterruptedException {
     // Avoid the system temp directory, which may be in memory, where fsync is free.

@@ -1,8 +1,11 @@
 package org.raftbroker.systemtests.comparison;
 
-/**  What a load publishes and reads.
+/**
+ * What a load publishes and reads.
+ *
  * @param outstanding maximum number of in-flight messages per thread
- * @param perSecond messages that are due each second, however slow the responses are (an open loop); 0 to publish as fast as the responses allow (a closed loop)
+ * @param perSecond messages that are due each second, however slow the responses are (an open
+ *     loop); 0 to publish as fast as the responses allow (a closed loop)
  * @param hasRandomKeys whether each message has a UUID as its idempotency key
  */
 record Workload(
@@ -16,7 +19,10 @@ record Workload(
   private static final int SMALL = 256;
   private static final int LARGE = 16 << 10;
 
-  /** A few seconds' worth of messages. If a message waits for a free slot, its latency is still measured from its scheduled time. */
+  /**
+   * A few seconds' worth of messages. If a message waits for a free slot, its latency is still
+   * measured from its scheduled time.
+   */
   private static final int STEADY_OUTSTANDING = 4096;
 
   static final int CALLER_COUNT = 30;

@@ -13,23 +13,31 @@ import java.util.List;
 import java.util.Random;
 import java.util.stream.Stream;
 
-/** Flips single bits in files, like a failing disk. Other processes may use the files at the same time. Not thread-safe. */
+/**
+ * Flips single bits in files, like a failing disk. Other processes may use the files at the same
+ * time. Not thread-safe.
+ */
 public final class BitFlips {
   private final Random random;
 
-  /**  Creates the fault injector.
- * @param seed determines which files and bits are chosen
- */
+  /**
+   * Creates the fault injector.
+   *
+   * @param seed determines which files and bits are chosen
+   */
   public BitFlips(long seed) {
     this.random = new Random(seed);
   }
 
-  /**  Flips one bit of one file. Never chooses the zeros at the end of a file: they may be a log's preallocated space.
- * @param directory contains the files, at any depth
- * @param glob selects files by their path relative to {@code directory}, such as {@code **.sst}
- * @return the file and the position of the bit
- * @throws IllegalStateException if no selected file contains anything but zeros
- */
+  /**
+   * Flips one bit of one file. Never chooses the zeros at the end of a file: they may be a log's
+   * preallocated space.
+   *
+   * @param directory contains the files, at any depth
+   * @param glob selects files by their path relative to {@code directory}, such as {@code **.sst}
+   * @return the file and the position of the bit
+   * @throws IllegalStateException if no selected file contains anything but zeros
+   */
   public String flip(Path directory, String glob) {
     while (true) {
       try {

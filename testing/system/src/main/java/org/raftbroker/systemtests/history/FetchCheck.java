@@ -7,7 +7,10 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 
-/** Checks that each fetch saw every message known to any client before the fetch began, with the content that all nodes hold. */
+/**
+ * Checks that each fetch saw every message known to any client before the fetch began, with the
+ * content that all nodes hold.
+ */
 final class FetchCheck {
   private final SubjectHistory history;
   private final NodeLog log;
@@ -80,7 +83,10 @@ final class FetchCheck {
     return known == null ? 0 : known.getValue();
   }
 
-  /** Returns the highest ID that any client had seen, by time. IDs are assigned in order, so an ID is known as soon as a higher one is. */
+  /**
+   * Returns the highest ID that any client had seen, by time. IDs are assigned in order, so an ID
+   * is known as soon as a higher one is.
+   */
   private static NavigableMap<Long, Long> highestIdKnownAt(SubjectHistory history) {
     record Seen(long atNanos, long id) {}
     List<Seen> seen = new ArrayList<>();

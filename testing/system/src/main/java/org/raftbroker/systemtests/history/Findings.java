@@ -7,7 +7,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
-/** Collects the findings of all checks. Each finding appears once, even if several nodes show it, and the number shown per kind is limited. */
+/**
+ * Collects the findings of all checks. Each finding appears once, even if several nodes show it,
+ * and the number shown per kind is limited.
+ */
 final class Findings {
   static final int SHOWN_OF_A_KIND = 20;
 

@@ -18,8 +18,12 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.MessageResponse;
 
-/**  All client requests and their responses, with nanosecond timestamps from a single clock. Any thread may record. The checker runs after the last call. 
- * <p>A history must contain every publish and every reservation on its subjects: the checker reports any other message as invented.
+/**
+ * All client requests and their responses, with nanosecond timestamps from a single clock. Any
+ * thread may record. The checker runs after the last call.
+ *
+ * <p>A history must contain every publish and every reservation on its subjects: the checker
+ * reports any other message as invented.
  */
 public final class History {
   private final Bodies bodies = new Bodies();
@@ -39,10 +43,12 @@ public final class History {
     this.nodes = new TreeSet<>(nodes);
   }
 
-  /**  Records that a client wants to publish a message. Attempts are recorded on the returned object.
- * @param body different from all other bodies in this history
- * @param key the idempotency key of all attempts; null for none
- */
+  /**
+   * Records that a client wants to publish a message. Attempts are recorded on the returned object.
+   *
+   * @param body different from all other bodies in this history
+   * @param key the idempotency key of all attempts; null for none
+   */
   public Publish publish(String subject, ByteString body, @Nullable String key) {
     bodies.add(body);
     Publish publish = new Publish(subject, body, key);

@@ -2,7 +2,28 @@ package org.raftbroker.systemtests.history;
 
 import java.util.List;
 
-/** Checks a history against the broker's guarantees: <ul> <li>Every node has each acknowledged message, at the acknowledged ID, with the same bytes. <li>A message with an idempotency key exists at most once, no matter how many attempts there were, and every acknowledgement names the same ID. A message without a key exists once for each acknowledgement, and at most once more for each attempt without a definite outcome. If all attempts were rejected, the message does not exist. <li>If a publish was acknowledged before another began, it has the lower ID. IDs also increase in the order of a publish stream. <li>Every ID up to the last is either one message or reserved once, never both. <li>All nodes have the same IDs, bodies and times, and their previous IDs and checksums form a chain. <li>A subscriber received each message from its start on, in order, once, with the bytes that all nodes have. This also holds if the subscriber reconnected. <li>A fetch saw everything that was acknowledged, delivered or fetched before it began. </ul> Pure: the same history gives the same verdict. Not thread-safe; nothing may be recorded during the check. */
+/**
+ * Checks a history against the broker's guarantees:
+ *
+ * <ul>
+ *   <li>Every node has each acknowledged message, at the acknowledged ID, with the same bytes.
+ *   <li>A message with an idempotency key exists at most once, no matter how many attempts there
+ *       were, and every acknowledgement names the same ID. A message without a key exists once for
+ *       each acknowledgement, and at most once more for each attempt without a definite outcome. If
+ *       all attempts were rejected, the message does not exist.
+ *   <li>If a publish was acknowledged before another began, it has the lower ID. IDs also increase
+ *       in the order of a publish stream.
+ *   <li>Every ID up to the last is either one message or reserved once, never both.
+ *   <li>All nodes have the same IDs, bodies and times, and their previous IDs and checksums form a
+ *       chain.
+ *   <li>A subscriber received each message from its start on, in order, once, with the bytes that
+ *       all nodes have. This also holds if the subscriber reconnected.
+ *   <li>A fetch saw everything that was acknowledged, delivered or fetched before it began.
+ * </ul>
+ *
+ * Pure: the same history gives the same verdict. Not thread-safe; nothing may be recorded during
+ * the check.
+ */
 public final class HistoryChecker {
   private HistoryChecker() {}
 

@@ -6,7 +6,9 @@ import java.util.TreeSet;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
-/** Checks that the messages of each node form a chain, and that all nodes have the same messages. */
+/**
+ * Checks that the messages of each node form a chain, and that all nodes have the same messages.
+ */
 final class NodeLogCheck {
   private NodeLogCheck() {}
 

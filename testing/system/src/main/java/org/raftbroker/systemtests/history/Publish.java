@@ -25,9 +25,12 @@ public final class Publish {
     return attempt(null, atNanos);
   }
 
-  /**  Begins an attempt.
- * @param stream the publish stream that carries it; IDs increase in the order in which the attempts of one stream began
- */
+  /**
+   * Begins an attempt.
+   *
+   * @param stream the publish stream that carries it; IDs increase in the order in which the
+   *     attempts of one stream began
+   */
   public Attempt attempt(@Nullable String stream, long atNanos) {
     Attempt attempt = new Attempt(stream, atNanos);
     attempts.add(attempt);

@@ -4,7 +4,10 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 
-/**  An acknowledged publish with its timing and its nodes, to help find the cause of a delay in the nodes' logs.
+/**
+ * An acknowledged publish with its timing and its nodes, to help find the cause of a delay in the
+ * nodes' logs.
+ *
  * @param took from its first attempt to its acknowledgement
  * @param begunAt time of the first attempt, on the clock that the logs use
  */

@@ -15,7 +15,10 @@ record SubjectHistory(
     List<FetchCall> fetches,
     SortedMap<String, NodeLog> logByNode) {
 
-  /** Returns the content with which subscriptions and fetches are compared. Any node's content will do: differences between nodes are reported by another check. */
+  /**
+   * Returns the content with which subscriptions and fetches are compared. Any node's content will
+   * do: differences between nodes are reported by another check.
+   */
   NodeLog anyLog() {
     return logByNode.values().iterator().next();
   }

@@ -5,7 +5,9 @@ import java.util.List;
 import java.util.Set;
 import org.raftbroker.systemtests.history.SubscriberRecord.Begin;
 
-/** Checks that each subscriber received all messages from its start on, in order and exactly once. */
+/**
+ * Checks that each subscriber received all messages from its start on, in order and exactly once.
+ */
 final class SubscriberCheck {
   private final SubjectHistory history;
   private final NodeLog log;

@@ -4,7 +4,9 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 
-/**  The result of checking a history.
+/**
+ * The result of checking a history.
+ *
  * @param findings violated guarantees, at most {@value Findings#SHOWN_OF_A_KIND} per kind
  * @param countByKind how many there are of each kind, shown or not
  * @param acknowledged publishes with at least one acknowledgement

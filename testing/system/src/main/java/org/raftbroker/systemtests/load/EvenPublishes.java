@@ -13,7 +13,10 @@ public final class EvenPublishes {
 
   private EvenPublishes() {}
 
-  /** Blocks while it sends, and reports each publish's latency in nanoseconds. The latency is measured from the scheduled time, so that a late start does not hide a delay. */
+  /**
+   * Blocks while it sends, and reports each publish's latency in nanoseconds. The latency is
+   * measured from the scheduled time, so that a late start does not hide a delay.
+   */
   public static void send(
       BrokerClient client,
       String subject,

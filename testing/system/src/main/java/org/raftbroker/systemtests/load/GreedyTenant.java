@@ -16,7 +16,11 @@ import java.util.concurrent.CompletionException;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.client.BrokerClientException;
 
-/** A publisher that ignores its quota. It has its own JVM, so that its garbage collection and its threads do not delay the client that is measured. The process exits when stdin is closed. Not thread-safe. */
+/**
+ * A publisher that ignores its quota. It has its own JVM, so that its garbage collection and its
+ * threads do not delay the client that is measured. The process exits when stdin is closed. Not
+ * thread-safe.
+ */
 public final class GreedyTenant implements AutoCloseable {
   private final Writer orders;
   private final BufferedReader reports;

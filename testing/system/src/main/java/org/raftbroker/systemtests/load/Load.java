@@ -185,7 +185,10 @@ public final class Load implements AutoCloseable {
     return progress.retryCount();
   }
 
-  /** Returns the subscribers that do not reconnect and have lost their stream. Each name contains the node's name. */
+  /**
+   * Returns the subscribers that do not reconnect and have lost their stream. Each name contains
+   * the node's name.
+   */
   public List<String> subscribersBrokenOff() {
     return subscribers.stream()
         .filter(subscriber -> !subscriber.isAlive())
@@ -204,7 +207,10 @@ public final class Load implements AutoCloseable {
     return history.slowestPublishes(most);
   }
 
-  /** Waits until the given number of additional publishes are acknowledged, while the clients continue. */
+  /**
+   * Waits until the given number of additional publishes are acknowledged, while the clients
+   * continue.
+   */
   public void awaitAcknowledged(long more, Duration bound) {
     long target = acknowledged() + more;
     Awaitility.await(more + " more acknowledged publishes")
@@ -234,9 +240,12 @@ public final class Load implements AutoCloseable {
     }
   }
 
-  /**  Stops the load, waits until every connected subscriber has the last message, reads every subject from every node, and checks the history. All nodes must be running.
- * @param bound the timeout for each step
- */
+  /**
+   * Stops the load, waits until every connected subscriber has the last message, reads every
+   * subject from every node, and checks the history. All nodes must be running.
+   *
+   * @param bound the timeout for each step
+   */
   public Verdict settle(Duration bound) throws InterruptedException {
     stop();
     for (String subject : plan.subjects()) {

@@ -13,9 +13,11 @@ record Nodes(List<NodeClient> clients) {
     return clients.size();
   }
 
-  /**  Returns the node for a turn.
- * @param turn any non-negative number; consecutive turns map to different nodes
- */
+  /**
+   * Returns the node for a turn.
+   *
+   * @param turn any non-negative number; consecutive turns map to different nodes
+   */
   NodeClient at(int turn) {
     return clients.get(Math.floorMod(turn, clients.size()));
   }

@@ -5,7 +5,8 @@ import java.util.concurrent.atomic.AtomicReferenceArray;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Acknowledged messages that fetchers can ask for: the newest, and a sample of older ones. Thread-safe.
+ * Acknowledged messages that fetchers can ask for: the newest, and a sample of older ones.
+ * Thread-safe.
  */
 final class RecentIds {
   private static final int SIZE = 512;

@@ -19,7 +19,11 @@ import org.raftbroker.systemtests.history.Attempt;
 import org.raftbroker.systemtests.history.History;
 import org.raftbroker.systemtests.history.Publish;
 
-/** Publishes over one PublishStream at a time, with a limited number of in-flight messages. When a stream breaks or stops responding, it opens a new stream to the next node. There it first resends the unacknowledged messages, in order and with their keys. Runs on its own thread. */
+/**
+ * Publishes over one PublishStream at a time, with a limited number of in-flight messages. When a
+ * stream breaks or stops responding, it opens a new stream to the next node. There it first resends
+ * the unacknowledged messages, in order and with their keys. Runs on its own thread.
+ */
 final class StreamPublisher implements Runnable {
   /** Maximum number of messages in a request frame. */
   static final int MAX_FRAME = 8;
@@ -152,7 +156,10 @@ final class StreamPublisher implements Runnable {
       return requests;
     }
 
-    /** Waits until the window has room for another frame. Returns false if the stream has ended, has been silent for too long, or has rejected a message, which must be retried first. */
+    /**
+     * Waits until the window has room for another frame. Returns false if the stream has ended, has
+     * been silent for too long, or has rejected a message, which must be retried first.
+     */
     synchronized boolean awaitRoom() {
       return awaitAtMost(WINDOW - MAX_FRAME) && !ended && failed.isEmpty();
     }

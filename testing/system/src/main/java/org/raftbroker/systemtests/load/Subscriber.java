@@ -125,7 +125,10 @@ public final class Subscriber implements AutoCloseable {
     }
   }
 
-  /** Waits until the subscriber has received a message with at least this ID. Returns false if that takes longer than {@code bound}. */
+  /**
+   * Waits until the subscriber has received a message with at least this ID. Returns false if that
+   * takes longer than {@code bound}.
+   */
   public synchronized boolean awaitId(long id, Duration bound) throws InterruptedException {
     long end = System.nanoTime() + bound.toNanos();
     for (long left = bound.toNanos();

@@ -39,7 +39,7 @@ final class BrokerFaults {
     testbed.report.say("pausing %s for %s ms".formatted(victim.id(), millis));
     victim.pause();
     Thread.sleep(millis); // the outage
-    testbed.cluster().makeWhole();
+    testbed.cluster().restoreAllNodes();
     return true;
   }
 
@@ -56,7 +56,7 @@ final class BrokerFaults {
     testbed.report.require(
         !check.succeeded(),
         "brokerctl cluster --check succeeds without a quorum:\n" + check.output());
-    testbed.cluster().makeWhole();
+    testbed.cluster().restoreAllNodes();
     return true;
   }
 }

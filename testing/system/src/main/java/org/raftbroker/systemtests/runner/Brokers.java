@@ -133,7 +133,7 @@ final class Brokers {
       node.install(ServerProgram.launcher());
       cluster.configure(n, settings.of(n));
       testbed.restart(n);
-      cluster.awaitWhole();
+      cluster.awaitAllReplicas();
     }
     runsPreviousRelease = false;
   }
@@ -165,7 +165,7 @@ final class Brokers {
           return replicas.size() == shards * INITIAL_NODES
               && replicas.stream().noneMatch(Replica::getPruning);
         });
-    cluster.awaitWhole();
+    cluster.awaitAllReplicas();
   }
 
   void awaitArchived() {
@@ -183,7 +183,9 @@ final class Brokers {
     return all().stream().flatMap(n -> cluster.replicas(n).stream()).toList();
   }
 
-  /** Returns the log lines about quarantined replicas. No injected fault should cause a quarantine. */
+  /**
+   * Returns the log lines about quarantined replicas. No injected fault should cause a quarantine.
+   */
   List<String> quarantines() {
     return all().stream()
         .flatMap(

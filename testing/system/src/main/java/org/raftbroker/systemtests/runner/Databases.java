@@ -12,9 +12,7 @@ import org.raftbroker.localservers.CassandraRing;
 import org.raftbroker.localservers.LocalPostgres;
 import org.raftbroker.localservers.PortBlock;
 
-/**
- * A Cassandra cluster, and a PostgreSQL primary with an asynchronous standby. Not thread-safe.
- */
+/** A Cassandra cluster, and a PostgreSQL primary with an asynchronous standby. Not thread-safe. */
 final class Databases {
   private static final String SETTINGS =
       """

@@ -38,7 +38,11 @@ import org.raftbroker.systemtests.original.BrokerGrpc;
 import org.raftbroker.systemtests.original.FetchRequest;
 import org.raftbroker.systemtests.original.PublishRequest;
 
-/** Causes a disaster, and recovers with the commands of docs/operations/disaster-recovery.md. Afterwards, a client of the original int32 API must publish and fetch, a worker must resume, and no ID may be reused. */
+/**
+ * Causes a disaster, and recovers with the commands of docs/operations/disaster-recovery.md.
+ * Afterwards, a client of the original int32 API must publish and fetch, a worker must resume, and
+ * no ID may be reused.
+ */
 final class DisasterRecovery {
   private static final String GROUP = "recovered";
   private static final String LATE_GROUP = "late";
@@ -231,7 +235,7 @@ final class DisasterRecovery {
   }
 
   private void awaitRecovered() {
-    cluster.makeWhole();
+    cluster.restoreAllNodes();
     cluster.awaitSpreadOver(cluster.size());
     testbed.nodeClients().forEach(NodeClient::reconnectNow);
   }

@@ -7,7 +7,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 
-/** Checks that health reports are accurate: while a workload is stuck, {@code brokerctl cluster --check} must fail. Runs on its own thread. */
+/**
+ * Checks that health reports are accurate: while a workload is stuck, {@code brokerctl cluster
+ * --check} must fail. Runs on its own thread.
+ */
 final class HealthMonitor implements AutoCloseable {
   /** Each check starts a JVM, which competes with recovering nodes for the CPUs. */
   private static final Duration PERIOD = Duration.ofSeconds(5);

@@ -31,7 +31,9 @@ record NodeSettings(Plan plan, String storage, Optional<Path> certificates) {
             ofPreviousRelease(n), plan.preset == null ? "" : plan.preset.settings, plan.settings));
   }
 
-  /** Omits the settings of the preset and the command line, which the previous release may not know. */
+  /**
+   * Omits the settings of the preset and the command line, which the previous release may not know.
+   */
   String ofPreviousRelease(int n) {
     return merge(
         List.of(

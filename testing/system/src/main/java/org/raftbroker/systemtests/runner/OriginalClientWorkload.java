@@ -23,8 +23,8 @@ import org.raftbroker.systemtests.original.PublishRequest;
 import org.raftbroker.systemtests.original.SubscribeRequest;
 
 /**
- * A client generated from the original API: int32 IDs, no idempotency keys, and subscriptions
- * that cannot resume. It never retries a publish, and subscribes again when its stream breaks.
+ * A client generated from the original API: int32 IDs, no idempotency keys, and subscriptions that
+ * cannot resume. It never retries a publish, and subscribes again when its stream breaks.
  */
 final class OriginalClientWorkload implements Workload {
   private static final String SUBJECT = "original";

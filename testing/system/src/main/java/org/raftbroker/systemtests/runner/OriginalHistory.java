@@ -8,7 +8,11 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
 
-/** Records and checks the observations of one sequential client of the original API. A publish without a response may take effect at any later time, so it is checked only for duplicates. Thread-safe. */
+/**
+ * Records and checks the observations of one sequential client of the original API. A publish
+ * without a response may take effect at any later time, so it is checked only for duplicates.
+ * Thread-safe.
+ */
 final class OriginalHistory {
   private final Map<Integer, String> bodyById = new LinkedHashMap<>();
   private final List<List<String>> streams = new ArrayList<>();

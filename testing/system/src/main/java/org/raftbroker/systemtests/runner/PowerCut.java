@@ -3,7 +3,9 @@ package org.raftbroker.systemtests.runner;
 import java.util.ArrayList;
 import java.util.List;
 
-/**  A power failure scenario.
+/**
+ * A power failure scenario.
+ *
  * @param duringFsync whether the power fails during an fsync
  * @param everywhere whether the power of all other nodes fails at the same time
  */

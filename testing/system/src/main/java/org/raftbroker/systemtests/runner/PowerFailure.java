@@ -42,7 +42,7 @@ final class PowerFailure implements Step.Action {
         "every shard has a quorum after a power failure",
         Duration.ofSeconds(testbed.plan.maxOutageSeconds),
         () -> countQuorums(brokers.replicas()) == shards);
-    testbed.cluster().awaitWhole();
+    testbed.cluster().awaitAllReplicas();
     testbed.nodeClients().forEach(NodeClient::reconnectNow);
     List<String> quarantines = brokers.quarantines();
     if (!quarantines.isEmpty()) {

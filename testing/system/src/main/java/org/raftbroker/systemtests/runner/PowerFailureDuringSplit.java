@@ -64,7 +64,7 @@ final class PowerFailureDuringSplit implements Step.Action {
       int victim = holders.get(parent).get(random.nextInt(holders.get(parent).size()));
       interrupt(testbed, shards, shards + parent, victim, random);
     }
-    testbed.cluster().makeWhole();
+    testbed.cluster().restoreAllNodes();
     testbed.nodeClients().forEach(NodeClient::reconnectNow);
     testbed.brokers().awaitSplit(2 * shards);
     return true;

@@ -9,7 +9,10 @@ enum Preset {
   /** Kills random nodes under a high load, and limits how long publishing may stall. */
   CHAOS("--faults=kill --rate=150 --max-stall=3 --seconds=60", ""),
 
-  /** Runs each power failure scenario once. All messages stay in memory, so keep runs below 30 rounds. */
+  /**
+   * Runs each power failure scenario once. All messages stay in memory, so keep runs below 30
+   * rounds.
+   */
   POWER("--faults=power --interval=0 --rounds=16", ""),
 
   /**

@@ -81,7 +81,7 @@ final class Run {
   private void verify(Testbed testbed) throws Exception {
     report.say("stopping the workloads");
     testbed.workloads().forEach(Workload::stop);
-    testbed.cluster().awaitWhole();
+    testbed.cluster().awaitAllReplicas();
     for (Workload workload : testbed.workloads()) {
       workload.verify(report);
     }

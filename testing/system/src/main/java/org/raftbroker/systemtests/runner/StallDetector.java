@@ -27,7 +27,10 @@ final class StallDetector {
     return now.minus(advancedAt).compareTo(STUCK_AFTER) >= 0;
   }
 
-  /** Records a health report, and returns whether the cluster has been reported healthy throughout a stall of {@link #GRACE}. */
+  /**
+   * Records a health report, and returns whether the cluster has been reported healthy throughout a
+   * stall of {@link #GRACE}.
+   */
   boolean contradicts(boolean healthy, Duration now) {
     if (!healthy || !isStuck(now)) {
       healthySince = null;

@@ -14,7 +14,10 @@ interface Step {
     EXCLUSIVE
   }
 
-  /** The implementation of a step. An instance serves all clusters of a run, so it can cycle through variants. */
+  /**
+   * The implementation of a step. An instance serves all clusters of a run, so it can cycle through
+   * variants.
+   */
   interface Action {
     /**
      * Performs the step, and returns when everything that it stopped is running again.

@@ -54,7 +54,10 @@ final class Testbed implements AutoCloseable {
     this.leaks = Optional.ofNullable(plan.leakChart).map(chart -> new LeakCheck(chart, report));
   }
 
-  /** Builds or downloads the tools that the plan needs, and returns the missing prerequisite, if any. */
+  /**
+   * Builds or downloads the tools that the plan needs, and returns the missing prerequisite, if
+   * any.
+   */
   static Optional<String> missingPrerequisite(Plan plan) {
     if (plan.leakChart != null && !LoopDisk.isAvailable()) {
       return Optional.of("root and loop devices");
@@ -147,7 +150,10 @@ final class Testbed implements AutoCloseable {
     brokers().changeStorage(databases.settings());
   }
 
-  /** Registers a resource to be closed with the testbed, before all resources that were registered earlier. */
+  /**
+   * Registers a resource to be closed with the testbed, before all resources that were registered
+   * earlier.
+   */
   <T extends AutoCloseable> T own(T resource) {
     resources.push(resource);
     return resource;

@@ -44,7 +44,9 @@ interface Workload extends AutoCloseable {
 
   String name();
 
-  /** Returns a count of completed work, which increases unless the workload is stuck. Thread-safe. */
+  /**
+   * Returns a count of completed work, which increases unless the workload is stuck. Thread-safe.
+   */
   long progress();
 
   /** Returns whether the workload has no more work, which ends the run. Thread-safe. */

@@ -19,12 +19,18 @@ import org.raftbroker.proto.SubscribeRequest;
 import org.raftbroker.systemtests.cluster.GrowingCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 
-/** Many subscribers, each on a different subject, spread over all nodes and a few connections. Each connection's thread records what its subscribers receive. */
+/**
+ * Many subscribers, each on a different subject, spread over all nodes and a few connections. Each
+ * connection's thread records what its subscribers receive.
+ */
 public final class Audience implements AutoCloseable {
   /** Less than a node allows for one connection ({@code limits.maxStreamsPerConnection}). */
   private static final int STREAMS_OF_A_CONNECTION = 500;
 
-  /** Maximum number of subscriptions being opened concurrently. Any more would only queue on the nodes. */
+  /**
+   * Maximum number of subscriptions being opened concurrently. Any more would only queue on the
+   * nodes.
+   */
   private static final int OPENING = 200;
 
   private static final Duration BOUND = Duration.ofMinutes(3);
@@ -107,10 +113,15 @@ public final class Audience implements AutoCloseable {
     return connections.size();
   }
 
-  /**  Waits until the subscribers of these subjects have received their messages, and returns the problems found.
- * @param messages number of messages that each subscriber of {@code subjects} must receive, with the IDs that follow {@code afterId}; other subscribers must receive none
- * @return one line for each subscriber that was disconnected, or received missing, duplicated or reordered messages
- */
+  /**
+   * Waits until the subscribers of these subjects have received their messages, and returns the
+   * problems found.
+   *
+   * @param messages number of messages that each subscriber of {@code subjects} must receive, with
+   *     the IDs that follow {@code afterId}; other subscribers must receive none
+   * @return one line for each subscriber that was disconnected, or received missing, duplicated or
+   *     reordered messages
+   */
   public List<String> check(Set<Integer> subjects, long afterId, int messages) {
     long deadline = System.nanoTime() + BOUND.toNanos();
     for (Seat seat : seats) {

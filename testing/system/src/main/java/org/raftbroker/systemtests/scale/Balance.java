@@ -58,7 +58,10 @@ public record Balance(List<Integer> replicas, List<Integer> leads, long subjects
         .describeCluster(DescribeClusterRequest.newBuilder().build());
   }
 
-  /** Returns the number of replicas that have moved from the initial members to nodes that joined later. */
+  /**
+   * Returns the number of replicas that have moved from the initial members to nodes that joined
+   * later.
+   */
   public static int moved(GrowingCluster cluster, int founders) {
     Set<String> old = new TreeSet<>();
     IntStream.rangeClosed(1, founders).forEach(n -> old.add(cluster.node(n).id()));

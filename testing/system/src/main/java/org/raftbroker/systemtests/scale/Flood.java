@@ -35,9 +35,11 @@ public final class Flood implements AutoCloseable {
 
   private Flood() {}
 
-  /**  Starts the clients.
- * @param window maximum number of in-flight messages per client
- */
+  /**
+   * Starts the clients.
+   *
+   * @param window maximum number of in-flight messages per client
+   */
   public static Flood start(GrowingCluster cluster, int bodyBytes, int window) {
     List<String> addresses = new ArrayList<>();
     for (int n = 1; n <= cluster.size(); n++) {

@@ -17,7 +17,10 @@ import org.raftbroker.proto.PublishResult;
 import org.raftbroker.systemtests.cluster.GrowingCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 
-/** Publishes on many subjects, through all nodes in parallel. Every call waits for its acknowledgements, so that the ID of each message is known in advance. */
+/**
+ * Publishes on many subjects, through all nodes in parallel. Every call waits for its
+ * acknowledgements, so that the ID of each message is known in advance.
+ */
 public final class Subjects {
   /** Messages in one call. */
   private static final int BATCH = 1_000;
@@ -44,9 +47,11 @@ public final class Subjects {
     return ByteString.copyFromUtf8("%08d".formatted(id)).concat(FILLING);
   }
 
-  /**  Publishes the message that is expected to get {@code id} on each of these subjects.
- * @return the errors, one line per message
- */
+  /**
+   * Publishes the message that is expected to get {@code id} on each of these subjects.
+   *
+   * @return the errors, one line per message
+   */
   public List<String> publish(List<Integer> subjects, long id) throws InterruptedException {
     AtomicInteger nextBatch = new AtomicInteger();
     int batches = (subjects.size() + BATCH - 1) / BATCH;

@@ -13,7 +13,12 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.systemtests.cluster.NodePlace;
 
-/** The traffic between nodes so far, for each connection, as the kernel counts it ({@code ss}, from iproute2): the bytes that TCP carried, without headers and acknowledgements, and the packets. The difference between two samples omits connections that closed in between. Traffic between clients and nodes is not counted. */
+/**
+ * The traffic between nodes so far, for each connection, as the kernel counts it ({@code ss}, from
+ * iproute2): the bytes that TCP carried, without headers and acknowledgements, and the packets. The
+ * difference between two samples omits connections that closed in between. Traffic between clients
+ * and nodes is not counted.
+ */
 public final class Traffic {
   private static final Pattern LINE =
       Pattern.compile(
@@ -103,9 +108,11 @@ public final class Traffic {
     return matcher.find() ? Long.parseLong(matcher.group(1)) : 0;
   }
 
-  /**  Returns the traffic that one node has sent to others since an earlier measurement.
- * @param pids process IDs of all nodes, keyed by {@code NodePlace}
- */
+  /**
+   * Returns the traffic that one node has sent to others since an earlier measurement.
+   *
+   * @param pids process IDs of all nodes, keyed by {@code NodePlace}
+   */
   public Map<Kind, Sent> sentSince(Traffic before, NodePlace node, Map<NodePlace, Long> pids) {
     Map<Integer, Kind> kindByPort = kinds(pids.keySet());
     Map<Integer, Long> pidByLocalPort = new HashMap<>();

@@ -19,9 +19,11 @@ import org.raftbroker.systemtests.cluster.BrokerProcess;
 public record Usage(long residentBytes, long liveHeapBytes, long threads, long openFiles) {
   private static final Pattern TOTAL = Pattern.compile("(?m)^Total +\\d+ +(\\d+)");
 
-  /**  Triggers a garbage collection on the node and measures its resource usage.
- * @throws IllegalStateException if the required tools are missing
- */
+  /**
+   * Triggers a garbage collection on the node and measures its resource usage.
+   *
+   * @throws IllegalStateException if the required tools are missing
+   */
   public static Usage of(BrokerProcess node) {
     long liveHeapBytes = liveHeapBytes(node.pid());
     return new Usage(
@@ -46,7 +48,10 @@ public record Usage(long residentBytes, long liveHeapBytes, long threads, long o
     }
   }
 
-  /** Collects garbage and measures the heap in one pause, so that a busy node's new garbage does not count. */
+  /**
+   * Collects garbage and measures the heap in one pause, so that a busy node's new garbage does not
+   * count.
+   */
   private static long liveHeapBytes(long pid) {
     String histogram = jcmd(pid, "GC.class_histogram");
     Matcher total = TOTAL.matcher(histogram);

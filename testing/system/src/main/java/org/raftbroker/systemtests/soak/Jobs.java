@@ -12,7 +12,10 @@ import java.util.concurrent.TimeoutException;
 import org.raftbroker.client.Publisher;
 import org.raftbroker.systemtests.load.Pace;
 
-/** Publishes numbered jobs, each on a new subject, no faster than workers process them. One thread runs it; any thread may pause or stop it and read its count. */
+/**
+ * Publishes numbered jobs, each on a new subject, no faster than workers process them. One thread
+ * runs it; any thread may pause or stop it and read its count.
+ */
 public final class Jobs {
   public static final String GROUP = "jobs";
   public static final String SUBJECTS = "jobs.>";

@@ -27,7 +27,11 @@ public final class Samples {
     return values.computeIfAbsent(resource, absent -> new TreeMap<>());
   }
 
-  /** Prints the means of the second and the last quarter, and returns whether any resource's usage has grown by more than a tenth. The first quarter fills caches. Returns false if there are too few samples. */
+  /**
+   * Prints the means of the second and the last quarter, and returns whether any resource's usage
+   * has grown by more than a tenth. The first quarter fills caches. Returns false if there are too
+   * few samples.
+   */
   public boolean showGrowth(PrintStream out) {
     boolean grown = false;
     for (Resource resource : Resource.values()) {

@@ -10,7 +10,10 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-/** Checks the events recorded by the workers of an ordered group with a batch size of 1. Has no side effects. */
+/**
+ * Checks the events recorded by the workers of an ordered group with a batch size of 1. Has no side
+ * effects.
+ */
 public final class WorkCheck {
   /** A violated guarantee. */
   public enum Violation {
@@ -18,7 +21,10 @@ public final class WorkCheck {
     UNSETTLED,
     /** A handler started while another handler held the subject. */
     HELD_TWICE,
-    /** A message started before its predecessor in the subject had finished, or after a later message. */
+    /**
+     * A message started before its predecessor in the subject had finished, or after a later
+     * message.
+     */
     OUT_OF_ORDER,
     SETTLED_TWICE,
     /** A message was redelivered after the broker had confirmed its settlement. */
@@ -27,9 +33,11 @@ public final class WorkCheck {
     TAKEN_FROM_THE_LIVING
   }
 
-  /**  The violations found.
- * @param redelivered the number of redeliveries after a worker crash
- */
+  /**
+   * The violations found.
+   *
+   * @param redelivered the number of redeliveries after a worker crash
+   */
   public record Verdict(Map<Violation, List<String>> findings, long redelivered) {
     public int count(Violation violation) {
       return findings.getOrDefault(violation, List.of()).size();

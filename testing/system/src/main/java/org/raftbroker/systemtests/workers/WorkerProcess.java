@@ -21,7 +21,10 @@ import org.raftbroker.proto.Lease;
 import org.raftbroker.proto.Settlement;
 import org.raftbroker.systemtests.cluster.ClientAccess;
 
-/** A worker in a process that can be killed. It writes each event to a file before continuing, so that the file is complete. The process exits when stdin is closed. */
+/**
+ * A worker in a process that can be killed. It writes each event to a file before continuing, so
+ * that the file is complete. The process exits when stdin is closed.
+ */
 public final class WorkerProcess implements AutoCloseable {
   /** The body of a message that always fails. */
   public static final String POISON = "poison";
@@ -33,9 +36,12 @@ public final class WorkerProcess implements AutoCloseable {
   private final Process process;
   private long killedNanos;
 
-  /**  Starts the process.
- * @param jdbcUrl the database that {@link ExactlyOnce} writes to; empty for a handler that does nothing
- */
+  /**
+   * Starts the process.
+   *
+   * @param jdbcUrl the database that {@link ExactlyOnce} writes to; empty for a handler that does
+   *     nothing
+   */
   public WorkerProcess(int number, Path directory, String group, String jdbcUrl, List<String> nodes)
       throws IOException {
     this(number, directory, group, jdbcUrl, new ClientAccess(nodes, null));

@@ -1,4 +1,6 @@
-/** Workers that run in separate processes, their event records, and the checker for those records. */
+/**
+ * Workers that run in separate processes, their event records, and the checker for those records.
+ */
 @NullMarked
 package org.raftbroker.systemtests.workers;
 

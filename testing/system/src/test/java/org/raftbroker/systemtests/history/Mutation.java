@@ -13,7 +13,9 @@ import org.raftbroker.systemtests.history.RandomHistory.Try;
 import org.raftbroker.systemtests.history.RandomHistory.Wanted;
 import org.raftbroker.systemtests.history.SubscriberRecord.Begin;
 
-/** The ways in which a broker can violate its guarantees. Each mutation corrupts a correct history. */
+/**
+ * The ways in which a broker can violate its guarantees. Each mutation corrupts a correct history.
+ */
 enum Mutation {
   ONE_NODE_LOSES_A_MESSAGE(Kind.LOST) {
     @Override

@@ -10,7 +10,11 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.systemtests.history.SubscriberRecord.Begin;
 
-/** A random valid history of one subject: publishes, reservations, fetches and subscribers that overlap at random, some of them without a response. Tests may change all lists before {@link #history} converts them. */
+/**
+ * A random valid history of one subject: publishes, reservations, fetches and subscribers that
+ * overlap at random, some of them without a response. Tests may change all lists before {@link
+ * #history} converts them.
+ */
 final class RandomHistory {
   static final String SUBJECT = "orders";
   static final List<String> NODES = List.of("n1", "n2", "n3");

@@ -6,11 +6,13 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-class OwnKeysTest {
-  /** Nodes store such keys together. Storing a key separately cost more than storing its message. */
+class IdempotencyKeyGeneratorTest {
+  /**
+   * Nodes store such keys together. Storing a key separately cost more than storing its message.
+   */
   @Test
   void consecutiveKeysDifferInTheLastCharacterAcrossSubjects() {
-    List<String> keys = Stream.generate(new OwnKeys()::next).limit(35).toList();
+    List<String> keys = Stream.generate(new IdempotencyKeyGenerator()::next).limit(35).toList();
 
     assertThat(keys).doesNotHaveDuplicates().allMatch(key -> key.startsWith("#"));
     assertThat(keys)

@@ -6,11 +6,12 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 
-class CatchUpPaceTest {
+class CatchUpThrottleTest {
   private static final long BYTES_PER_SECOND = 10_000;
 
   private final AtomicLong nanos = new AtomicLong(Long.MAX_VALUE - 5); // clocks may overflow
-  private final CatchUpPace pace = new CatchUpPace(BYTES_PER_SECOND, group -> true, nanos::get);
+  private final CatchUpThrottle pace =
+      new CatchUpThrottle(BYTES_PER_SECOND, group -> true, nanos::get);
 
   @Test
   void delaysEachRequestByCostOfEarlierRequests() {

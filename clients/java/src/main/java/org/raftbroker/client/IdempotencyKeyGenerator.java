@@ -5,8 +5,12 @@ import java.util.Base64;
 import java.util.concurrent.atomic.AtomicLong;
 import org.raftbroker.proto.PublishRequest;
 
-/** Generates unique idempotency keys. The keys start with {@code #} and are sequential, so nodes can store dozens of them in one row, which is several times cheaper than storing random keys. Thread-safe. */
-final class OwnKeys {
+/**
+ * Generates unique idempotency keys. The keys start with {@code #} and are sequential, so nodes can
+ * store dozens of them in one row, which is several times cheaper than storing random keys.
+ * Thread-safe.
+ */
+final class IdempotencyKeyGenerator {
   private static final SecureRandom RANDOM = new SecureRandom();
 
   // Keys share a row if they differ only in the last character, so that position cycles through all
@@ -17,7 +21,7 @@ final class OwnKeys {
   private final String origin;
   private final AtomicLong count = new AtomicLong();
 
-  OwnKeys() {
+  IdempotencyKeyGenerator() {
     byte[] bytes = new byte[12];
     RANDOM.nextBytes(bytes);
     origin = "#" + Base64.getUrlEncoder().withoutPadding().encodeToString(bytes) + "-";

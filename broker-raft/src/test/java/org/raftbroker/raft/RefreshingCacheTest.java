@@ -8,11 +8,11 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.raftbroker.time.SystemScheduler;
 
-final class RecentAnswersTest {
+final class RefreshingCacheTest {
   private final List<String> asked = new ArrayList<>();
   private final List<CompletableFuture<Integer>> pending = new ArrayList<>();
-  private final RecentAnswers<String, Integer> answers =
-      new RecentAnswers<>(SystemScheduler.create("timer", 1), 2, -1, this::ask);
+  private final RefreshingCache<String, Integer> answers =
+      new RefreshingCache<>(SystemScheduler.create("timer", 1), 2, -1, this::ask);
 
   @Test
   void returnsPlaceholderAndSendsOneRequestUntilFirstResponse() {

@@ -23,10 +23,13 @@ import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Reads every SST file of this node's stores once a day, at a throttled rate, to detect corruption in rarely read messages while other replicas can still repair it. Also compares the running checksum of each subject with those of the other replicas. Runs on a dedicated thread.
+/**
+ * Reads every SST file of this node's stores once a day, at a throttled rate, to detect corruption
+ * in rarely read messages while other replicas can still repair it. Also compares the running
+ * checksum of each subject with those of the other replicas. Runs on a dedicated thread.
  */
-final class Scrub implements AutoCloseable {
-  private static final Logger log = LoggerFactory.getLogger(Scrub.class);
+final class Scrubber implements AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(Scrubber.class);
 
   private static final Duration PERIOD = Duration.ofDays(1);
   private static final Duration RETRY = Duration.ofMinutes(5);
@@ -34,12 +37,10 @@ final class Scrub implements AutoCloseable {
   /** Enough to read 8 TB. */
   private static final Duration TIMEOUT = Duration.ofDays(7);
 
-  /**  The initial delay, because the disk is busy right after startup.
- */
+  /** The initial delay, because the disk is busy right after startup. */
   private static final Duration FIRST_DELAY = Duration.ofHours(1);
 
-  /**  A small fraction of any disk's read throughput; 1 TB takes 17 hours.
- */
+  /** A small fraction of any disk's read throughput; 1 TB takes 17 hours. */
   private static final long BYTES_PER_SECOND = 16 << 20;
 
   private static final int PAGE_SUBJECTS = 500;
@@ -52,7 +53,7 @@ final class Scrub implements AutoCloseable {
   private final Peers peers;
   private final Scheduler thread;
 
-  Scrub(
+  Scrubber(
       String selfId,
       List<RatisReplica> replicas,
       List<ReplicatedShard> shards,
@@ -136,8 +137,10 @@ final class Scrub implements AutoCloseable {
     return heads;
   }
 
-  /**  Compares a subject's checksum across replicas. Two replicas that agree outvote this replica. With only one other comparable replica, it is impossible to tell which is correct.
- */
+  /**
+   * Compares a subject's checksum across replicas. Two replicas that agree outvote this replica.
+   * With only one other comparable replica, it is impossible to tell which is correct.
+   */
   private static void compare(
       RatisReplica replica, KnownSubject known, List<Map<Subject, Head>> headsElsewhere) {
     Head own = known.state().head();

@@ -4,10 +4,9 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
 
-/**  Creates group-related errors.
- */
-public final class Refusals {
-  private Refusals() {}
+/** Creates group-related errors. */
+public final class GroupErrors {
+  private GroupErrors() {}
 
   public static BrokerException groupNotFound(String name) {
     return new BrokerException(
@@ -16,8 +15,7 @@ public final class Refusals {
             .formatted(Subject.shown(name)));
   }
 
-  /**  Returns the error for a shard that cannot currently serve groups.
- */
+  /** Returns the error for a shard that cannot currently serve groups. */
   public static BrokerException noLeader(int shard, String why) {
     return new BrokerException(
         Reason.NO_QUORUM,

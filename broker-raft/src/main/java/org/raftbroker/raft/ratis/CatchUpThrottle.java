@@ -6,9 +6,13 @@ import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import org.apache.ratis.protocol.RaftGroupId;
 
-/**  Throttles the snapshots and log entries that this node receives for learners. The rate limit is shared by all learners. It also applies backpressure to the senders, because each sender has one request in flight at a time. Entries for up-to-date replicas are never delayed. Thread-safe; blocks.
+/**
+ * Throttles the snapshots and log entries that this node receives for learners. The rate limit is
+ * shared by all learners. It also applies backpressure to the senders, because each sender has one
+ * request in flight at a time. Entries for up-to-date replicas are never delayed. Thread-safe;
+ * blocks.
  */
-final class CatchUpPace {
+final class CatchUpThrottle {
   private final long bytesPerSecond;
   private final Predicate<RaftGroupId> isArriving;
   private final LongSupplier nanoClock;
@@ -16,11 +20,11 @@ final class CatchUpPace {
   // The time until which the bytes admitted so far use up the rate limit. Guarded by "this".
   private long paidUntilNanos;
 
-  CatchUpPace(long bytesPerSecond, Predicate<RaftGroupId> isArriving) {
+  CatchUpThrottle(long bytesPerSecond, Predicate<RaftGroupId> isArriving) {
     this(bytesPerSecond, isArriving, System::nanoTime);
   }
 
-  CatchUpPace(long bytesPerSecond, Predicate<RaftGroupId> isArriving, LongSupplier nanoClock) {
+  CatchUpThrottle(long bytesPerSecond, Predicate<RaftGroupId> isArriving, LongSupplier nanoClock) {
     this.bytesPerSecond = bytesPerSecond;
     this.isArriving = isArriving;
     this.nanoClock = nanoClock;
@@ -37,8 +41,9 @@ final class CatchUpPace {
     }
   }
 
-  /**  Charges the given bytes to the rate limit, and returns how long to wait before admitting them.
- */
+  /**
+   * Charges the given bytes to the rate limit, and returns how long to wait before admitting them.
+   */
   synchronized long nanosToWait(long bytes) {
     long now = nanoClock.getAsLong();
     long begin = paidUntilNanos - now > 0 ? paidUntilNanos : now;

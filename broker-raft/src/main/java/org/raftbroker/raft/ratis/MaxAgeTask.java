@@ -18,10 +18,14 @@ import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardReader.AgingSubject;
 import org.raftbroker.storage.SubjectState;
 
-/**  Purges messages that are older than their subject's maximum age. The leader makes repeated passes over the subjects that have both a maximum age and messages. A slow archive delays the purges, but does not hold up other shards. 
+/**
+ * Purges messages that are older than their subject's maximum age. The leader makes repeated passes
+ * over the subjects that have both a maximum age and messages. A slow archive delays the purges,
+ * but does not hold up other shards.
+ *
  * <p>Confined to one thread.
  */
-final class AgeLimit {
+final class MaxAgeTask {
   private static final int PAGE_SUBJECTS = 1_000;
   private static final int CONCURRENT_SEARCHES = 16;
   private static final long SEARCH_TIMEOUT_MILLIS = 60_000;
@@ -55,14 +59,13 @@ final class AgeLimit {
    */
   private record Search(Subject subject, int maxAgeSeconds, CompletableFuture<Long> firstId) {}
 
-  AgeLimit(ReplicatedShard shard, LongSupplier clockMillis) {
+  MaxAgeTask(ReplicatedShard shard, LongSupplier clockMillis) {
     this.shard = shard;
     this.reader = shard.reader();
     this.clockMillis = clockMillis;
   }
 
-  /**  Does a bounded amount of work, and returns whether more can be done immediately.
- */
+  /** Does a bounded amount of work, and returns whether more can be done immediately. */
   boolean step() throws InterruptedException, ExecutionException, TimeoutException {
     if (!shard.leads() || reader.retention().isPaused()) {
       page.clear();

@@ -17,14 +17,14 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 @Tag("system")
 @SharedCluster.Usual
 @Tag("slow")
-class ComingBackTest {
+class RejoinTest {
   private static final String SHARDS = "BROKER_CLUSTER_SHARDS";
   private static final Duration BOUND = Duration.ofMinutes(2);
   private static final int VICTIM = 3;
 
   /**
-   * Regression test: such a node was ready immediately, and a rolling restart continued with the next node
-   * too early.
+   * Regression test: such a node was ready immediately, and a rolling restart continued with the
+   * next node too early.
    */
   @Test
   void aNodeWithANewDiskIsReadyWhenAllItsReplicasVote(LocalCluster cluster) {

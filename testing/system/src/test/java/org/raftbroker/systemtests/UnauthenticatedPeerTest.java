@@ -21,13 +21,13 @@ import org.raftbroker.systemtests.cluster.NodePlace;
 
 /**
  * An attacker who knows the nodes' addresses and protocols tries to change the cluster or to crash
- * a node. Regression test: garbage in a shard's log put the shard out of service on all nodes, a single
- * call deleted logs, and 33 bytes crashed a process.
+ * a node. Regression test: garbage in a shard's log put the shard out of service on all nodes, a
+ * single call deleted logs, and 33 bytes crashed a process.
  */
 @Tag("system")
 @SharedCluster.Usual
 @Tag("slow")
-class StrangerTest {
+class UnauthenticatedPeerTest {
   private static final int LISTENING_MILLIS = 3_000;
 
   private List<Long> pidsBefore = List.of();
@@ -91,8 +91,8 @@ class StrangerTest {
   }
 
   /**
-   * Sends bytes, and keeps the connection open for a while: if it closed immediately, the node might
-   * not process them.
+   * Sends bytes, and keeps the connection open for a while: if it closed immediately, the node
+   * might not process them.
    */
   private static void send(String host, int port, byte[] bytes) throws IOException {
     try (Socket socket = new Socket(host, port)) {

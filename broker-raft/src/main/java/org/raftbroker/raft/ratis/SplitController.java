@@ -15,15 +15,22 @@ import org.raftbroker.raft.placement.ClusterMap;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.time.ProgressDeadline;
 
-/**  Performs a replica's periodic work for splits. Before the shard is split, it flushes the write buffers, so that little remains to be flushed while publishes are waiting. On the leader, it starts the {@link Splitter} once all voters can participate. One thread calls {@link #step}, which blocks.
+/**
+ * Performs a replica's periodic work for splits. Before the shard is split, it flushes the write
+ * buffers, so that little remains to be flushed while publishes are waiting. On the leader, it
+ * starts the {@link Splitter} once all voters can participate. One thread calls {@link #step},
+ * which blocks.
  */
-final class SplitUpkeep {
-  /**  Maximum lag of a replica that counts as up to date. A busy shard commits this many entries very quickly.
- */
+final class SplitController {
+  /**
+   * Maximum lag of a replica that counts as up to date. A busy shard commits this many entries very
+   * quickly.
+   */
   private static final long MAX_LAG_ENTRIES = 1_000;
 
-  /**  The time allowed for followers to learn about the upcoming split and flush their write buffers.
- */
+  /**
+   * The time allowed for followers to learn about the upcoming split and flush their write buffers.
+   */
   private static final long NOTICE_NANOS = TimeUnit.SECONDS.toNanos(2);
 
   private static final long ENTRY_SECONDS = 10;
@@ -33,13 +40,12 @@ final class SplitUpkeep {
   private final ProgressDeadline deadline = new ProgressDeadline(System::nanoTime);
   private long notReadyNanos = System.nanoTime();
 
-  SplitUpkeep(RatisReplica replica, Splitter splitter) {
+  SplitController(RatisReplica replica, Splitter splitter) {
     this.replica = replica;
     this.splitter = splitter;
   }
 
-  /**  Takes the next step, and returns whether another one can follow immediately.
- */
+  /** Takes the next step, and returns whether another one can follow immediately. */
   boolean step(@Nullable ClusterMap map)
       throws InterruptedException, ExecutionException, TimeoutException {
     RocksShardStore store = replica.reader.store();
@@ -73,7 +79,7 @@ final class SplitUpkeep {
     return state != null
         && state.voters().equals(Set.copyOf(placement))
         && state.formerVoters().isEmpty()
-        && replica.health.isEveryVoterWell()
+        && replica.health.areAllVotersHealthy()
         && replica.group.largestLag(placement::contains) < MAX_LAG_ENTRIES;
   }
 }

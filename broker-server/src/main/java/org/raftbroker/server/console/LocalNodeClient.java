@@ -24,13 +24,16 @@ import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.server.transport.PortTls;
 import org.raftbroker.tls.NodeCredentials;
 
-/** The console's client for this node's gRPC port. The console has no more privileges than any other client. Connects on first use. Calls block, so do not use it on an event loop. */
-public final class OwnNode implements AutoCloseable {
+/**
+ * The console's client for this node's gRPC port. The console has no more privileges than any other
+ * client. Connects on first use. Calls block, so do not use it on an event loop.
+ */
+public final class LocalNodeClient implements AutoCloseable {
   /** Shorter than the page's own timeout. A read either succeeds quickly or not at all. */
-  private static final Duration READ_PATIENCE = Duration.ofMillis(2500);
+  private static final Duration READ_TIMEOUT = Duration.ofMillis(2500);
 
   /** Longer than a write waits for a quorum, so that the page receives the node's error. */
-  private static final Duration CHANGE_PATIENCE = Duration.ofSeconds(15);
+  private static final Duration CHANGE_TIMEOUT = Duration.ofSeconds(15);
 
   private static final Metadata.Key<String> AUTHORIZATION =
       Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER);
@@ -39,7 +42,8 @@ public final class OwnNode implements AutoCloseable {
   private final String authorization;
 
   /** Creates a client for the address on which the node listens for gRPC. */
-  public OwnNode(NodeCredentials own, Address listen, int maxMessageBytes, EventLoops loops) {
+  public LocalNodeClient(
+      NodeCredentials own, Address listen, int maxMessageBytes, EventLoops loops) {
     this.channel =
         loops
             .connect(PortTls.toSelf(own, listen.fromThisMachine()))
@@ -48,19 +52,22 @@ public final class OwnNode implements AutoCloseable {
     this.authorization = "";
   }
 
-  private OwnNode(ManagedChannel channel, String authorization) {
+  private LocalNodeClient(ManagedChannel channel, String authorization) {
     this.channel = channel;
     this.authorization = authorization;
   }
 
   /** Returns a view of this connection that makes calls with the requesting user's token. */
-  OwnNode as(Exchange request) {
-    return new OwnNode(
+  LocalNodeClient as(Exchange request) {
+    return new LocalNodeClient(
         channel,
         Objects.requireNonNullElse(request.requestHeaders().getFirst("Authorization"), ""));
   }
 
-  /** Returns the user's token. Even an empty token is sent, because it takes precedence over the node's certificate. */
+  /**
+   * Returns the user's token. Even an empty token is sent, because it takes precedence over the
+   * node's certificate.
+   */
   CallCredentials person() {
     return new CallCredentials() {
       @Override
@@ -76,23 +83,23 @@ public final class OwnNode implements AutoCloseable {
   BrokerGrpc.BrokerBlockingStub reader() {
     return BrokerGrpc.newBlockingStub(channel)
         .withCallCredentials(person())
-        .withDeadlineAfter(READ_PATIENCE);
+        .withDeadlineAfter(READ_TIMEOUT);
   }
 
   BrokerGrpc.BrokerBlockingStub publisher() {
     return BrokerGrpc.newBlockingStub(channel)
         .withCallCredentials(person())
-        .withDeadlineAfter(CHANGE_PATIENCE);
+        .withDeadlineAfter(CHANGE_TIMEOUT);
   }
 
   AdminGrpc.AdminBlockingStub admin() {
     return AdminGrpc.newBlockingStub(channel)
         .withCallCredentials(person())
-        .withDeadlineAfter(READ_PATIENCE);
+        .withDeadlineAfter(READ_TIMEOUT);
   }
 
   AdminGrpc.AdminBlockingStub adminForChange() {
-    return admin().withDeadlineAfter(CHANGE_PATIENCE);
+    return admin().withDeadlineAfter(CHANGE_TIMEOUT);
   }
 
   /** Starts a subscription that is read message by message and ends after {@code lifetime}. */

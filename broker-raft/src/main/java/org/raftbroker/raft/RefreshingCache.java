@@ -8,9 +8,13 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.time.Scheduler;
 
-/**  An LRU cache of responses from other nodes, for callers that cannot wait. A lookup returns the cached value immediately, and refreshes it in the background if it is more than a second old. Until the first response arrives, lookups return a placeholder that means "not known yet". Thread-safe; never blocks.
+/**
+ * An LRU cache of responses from other nodes, for callers that cannot wait. A lookup returns the
+ * cached value immediately, and refreshes it in the background if it is more than a second old.
+ * Until the first response arrives, lookups return a placeholder that means "not known yet".
+ * Thread-safe; never blocks.
  */
-final class RecentAnswers<K, V> {
+final class RefreshingCache<K, V> {
   private static final long FRESH_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   private final Scheduler time;
@@ -21,7 +25,8 @@ final class RecentAnswers<K, V> {
   // Guarded by "this".
   private final Map<K, Answer> answerByKey = new LinkedHashMap<>(16, 0.75f, true);
 
-  RecentAnswers(Scheduler time, int maxAnswers, V unknown, Function<K, CompletableFuture<V>> ask) {
+  RefreshingCache(
+      Scheduler time, int maxAnswers, V unknown, Function<K, CompletableFuture<V>> ask) {
     this.time = time;
     this.maxAnswers = maxAnswers;
     this.unknown = unknown;
@@ -66,8 +71,7 @@ final class RecentAnswers<K, V> {
       return true;
     }
 
-    /**  Records a response or a failure. In both cases, the next refresh is delayed.
- */
+    /** Records a response or a failure. In both cases, the next refresh is delayed. */
     synchronized void answered(@Nullable V answer, @Nullable Throwable failure) {
       asking = false;
       answeredNanos = time.nanoTime();
