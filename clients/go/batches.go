@@ -10,33 +10,33 @@ import (
 )
 
 const (
-	// frameSettlements fits the largest request of a node, even with the longest subjects and reasons.
+	// frameSettlements keeps a frame within a node's request size limit, even with the longest subjects and reasons.
 	frameSettlements = 1000
 	longestTick      = 250 * time.Millisecond
-	// A worker tries other nodes from moveBefore ahead of its deadline, each for moveAttempt.
+	// Starting moveBefore ahead of its deadline, a worker tries other nodes for moveAttempt each.
 	moveBefore  = 3 * time.Second
 	moveAttempt = 2 * time.Second
 )
 
-// batches has the batches of a worker, from their arrival to the result of their last settlement. It decides which message may start,
-// which handler must stop, and what must be sent.
+// batches tracks a worker's batches from arrival until their last settlement is confirmed. It decides which message may
+// start, which handler must stop, and what must be sent.
 type batches struct {
 	concurrency    int
 	handlerTimeout time.Duration
 	warnings       warnings
-	// tickPeriod is how often tick must be called. It only ever falls.
+	// tickPeriod is how often tick must be called. It never increases.
 	tickPeriod time.Duration
 
 	byToken map[uint64]*batch
-	// waiting has the batches whose next message only needs a handler.
+	// waiting holds the batches whose next message is waiting for a free handler.
 	waiting        []*batch
 	unsent         []*unanswered
 	running, stuck int
 	draining       bool
-	// After the deadline, another worker may get the batches; zero: none yet.
+	// After the deadline, another worker may receive the batches. Zero means no deadline yet.
 	deadline time.Time
 
-	// Of the current stream.
+	// State of the current stream.
 	openedAt             time.Time
 	connected, sentDrain bool
 	sentStuck            int
@@ -57,7 +57,7 @@ type unanswered struct {
 	sends int
 }
 
-// run is one call of the handler. It is stuck if it continues after its message was settled.
+// run is one handler invocation. It is stuck if it is still running after its message was settled.
 type run struct {
 	*contract.LeasedMessage
 	batch     *batch
@@ -66,7 +66,7 @@ type run struct {
 	stopped   bool
 }
 
-// current returns the lease of the message that is in progress, or next; nil if the batch has none.
+// current returns the lease of the message in progress, or else of the next message; nil if the batch has none.
 func (b *batch) current() *contract.Lease {
 	switch {
 	case b.run != nil:
@@ -77,7 +77,8 @@ func (b *batch) current() *contract.Lease {
 	return b.left[0].Lease
 }
 
-// isAtRisk does not count repeated settlements: on a slow link, their results may wait behind a large message on every new stream.
+// isAtRisk does not count repeated settlements: on a slow link, their results may be queued behind a large message on
+// every new stream.
 func (b *batch) isAtRisk() bool {
 	return b.current() != nil || (!b.lost && slices.ContainsFunc(b.unanswered, func(u *unanswered) bool { return u.sends <= 1 }))
 }
@@ -105,7 +106,7 @@ func (b *batches) receive(frame *contract.ConsumeResponse, now time.Time) {
 func (b *batches) add(arrived *contract.Batch, now time.Time) {
 	batch := &batch{left: arrived.Messages, lease: time.Duration(arrived.LeaseMillis) * time.Millisecond, renewedAt: now}
 	b.byToken[batch.current().Token] = batch
-	// A renewal is then sent between a third and half of the lease.
+	// This ensures that a renewal is sent between a third and half of the way through the lease.
 	b.tickPeriod = min(b.tickPeriod, batch.lease/6)
 	if arrived.Alone && !b.draining {
 		b.settle(batch, &contract.Settlement{Lease: batch.current(), Action: contract.Settlement_START})
@@ -114,7 +115,7 @@ func (b *batches) add(arrived *contract.Batch, now time.Time) {
 	}
 }
 
-// lose starts no further message of a batch. One more settlement frees its slot at the node.
+// lose marks a batch as lost, so that no more of its messages start. One more settlement frees its slot on the node.
 func (b *batches) lose(batch *batch, now time.Time) {
 	current := batch.current()
 	batch.lost = true
@@ -144,7 +145,7 @@ func (b *batches) answer(batch *batch, result *contract.SettleResult, now time.T
 		b.queue(batch)
 		return
 	}
-	// A repeated settlement is also refused if its first copy took effect.
+	// A resent settlement is also rejected if the original took effect.
 	if result.Error != nil && sent.sends == 1 && sent.Action != contract.Settlement_RELEASE {
 		b.warnings.add(warnLost, sent.Lease, now)
 	}
@@ -165,7 +166,7 @@ func (b *batches) start(now time.Time, cancel context.CancelCauseFunc) *run {
 	return batch.run
 }
 
-// finish takes the outcome of a handler. That of a stuck handler is discarded.
+// finish records a handler's outcome. The outcome of a stuck handler is discarded.
 func (b *batches) finish(run *run, outcome *contract.Settlement, now time.Time) {
 	batch := run.batch
 	if batch.run != run {
@@ -174,7 +175,7 @@ func (b *batches) finish(run *run, outcome *contract.Settlement, now time.Time) 
 	}
 	batch.run, batch.renewedAt = nil, now
 	b.running--
-	// The deadline has stopped it, and a failure of the broker must not cost an attempt.
+	// The deadline stopped the handler, and a broker failure must not consume an attempt.
 	if run.stopped && (outcome.Action == contract.Settlement_RETRY || outcome.Action == contract.Settlement_DEAD_LETTER) {
 		outcome = &contract.Settlement{Lease: run.Lease, Action: contract.Settlement_RELEASE}
 	}
@@ -184,7 +185,7 @@ func (b *batches) finish(run *run, outcome *contract.Settlement, now time.Time) 
 	}
 }
 
-// tick renews leases, and stops the handlers whose time is over.
+// tick renews leases and stops handlers that have passed their deadline.
 func (b *batches) tick(now time.Time) {
 	for _, batch := range b.byToken {
 		switch current, run := batch.current(), batch.run; {
@@ -201,13 +202,13 @@ func (b *batches) tick(now time.Time) {
 			b.renew(batch, now)
 		}
 	}
-	// They were on their way before the node knew of the stuck handlers.
+	// These batches were already in flight when the node learned of the stuck handlers.
 	if b.stuck > 0 && b.running+b.stuck >= b.concurrency {
 		b.releaseWaiting()
 	}
 }
 
-// isUrgent returns whether the worker has messages to lose, and can still keep them.
+// isUrgent returns whether the worker has leases at risk that it can still retain.
 func (b *batches) isUrgent(now time.Time) bool {
 	if now.Before(b.deadline) {
 		for _, batch := range b.byToken {
@@ -219,7 +220,7 @@ func (b *batches) isUrgent(now time.Time) bool {
 	return false
 }
 
-// mustMove returns whether the worker must try another node, because this one gives it no more time.
+// mustMove returns whether the worker must try another node, because the current node is not extending its deadline.
 func (b *batches) mustMove(now time.Time) bool {
 	return b.isOverdue(now.Add(moveBefore)) && now.Sub(b.openedAt) >= moveAttempt && b.isUrgent(now)
 }
@@ -228,7 +229,7 @@ func (b *batches) isOverdue(now time.Time) bool {
 	return !b.deadline.IsZero() && !now.Before(b.deadline)
 }
 
-// drain releases all messages that have not started, now and later.
+// drain releases all messages that have not started, including any that arrive later.
 func (b *batches) drain() {
 	b.draining = true
 	b.releaseWaiting()
@@ -238,7 +239,7 @@ func (b *batches) hasUnsent() bool {
 	return len(b.unsent) > 0 || b.stuck != b.sentStuck || b.draining != b.sentDrain
 }
 
-// nextFrame returns what the current stream has not received yet.
+// nextFrame returns a frame with the updates not yet sent on the current stream.
 func (b *batches) nextFrame() *contract.ConsumeRequest {
 	count := min(len(b.unsent), frameSettlements)
 	frame := &contract.ConsumeRequest{Drain: b.draining, Settlements: make([]*contract.Settlement, count)}
@@ -253,7 +254,7 @@ func (b *batches) nextFrame() *contract.ConsumeRequest {
 	return frame
 }
 
-// resume returns the leases that a new stream must state, and makes all that is unanswered unsent.
+// resume returns the leases that a new stream must declare, and marks all unconfirmed settlements for resending.
 func (b *batches) resume(now time.Time) (held []*contract.Lease) {
 	b.unsent, b.openedAt, b.sentStuck, b.sentDrain = nil, now, 0, false
 	for _, batch := range b.byToken {

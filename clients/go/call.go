@@ -13,7 +13,7 @@ import (
 	"raftbroker.org/raftbroker/contract"
 )
 
-// repetition says whether a request is sent again after a node may have received it.
+// repetition specifies whether a request may be retried after a node may have received it.
 type repetition bool
 
 const (
@@ -21,7 +21,7 @@ const (
 	atMostOnce repetition = false
 )
 
-// call sends a request to one node after another until a node answers or refuses, or the time is over.
+// call sends a request to each node in turn until a node responds or rejects it, or the timeout expires.
 func call[Answer any](ctx context.Context, nodes *nodes, method string, request proto.Message, repeat repetition) (*Answer, error) {
 	retries := newRetries(nodes)
 	for {
@@ -53,7 +53,8 @@ func call[Answer any](ctx context.Context, nodes *nodes, method string, request 
 	}
 }
 
-// pages returns the items of a list. It reads a page at a time: read returns the items for a page token, and the next token.
+// pages returns the items of a list. Results are fetched one page at a time: read returns the items for a page token,
+// and the next token.
 func pages[Item any](read func(token string) ([]*Item, string, error)) iter.Seq2[*Item, error] {
 	return func(yield func(*Item, error) bool) {
 		for token, more := "", true; more; more = token != "" {

@@ -13,16 +13,16 @@ import (
 	"raftbroker.org/raftbroker/contract"
 )
 
-// Client is the client of a RaftBroker cluster. It uses one node until that fails, then the next one. Only publishes go to the
-// leader if a node names it. Any goroutine may use it.
+// Client is a client for a RaftBroker cluster. It uses one node at a time and fails over to the next. Publishes are the
+// exception: they go to the leader once a node identifies it. A Client is safe for concurrent use.
 type Client struct {
 	nodes  *nodes
 	inject func(context.Context, map[string]string)
-	// Generated idempotency keys start with # and count up: nodes store dozens of such keys in one row.
+	// Generated idempotency keys start with # and are sequential, which lets nodes store dozens of them in one row.
 	origin string
 	keys   atomic.Int64
 
-	// closing ends when Close begins, which drains the workers. The mutex orders that with their start.
+	// closing is cancelled when Close begins, which drains the workers. The mutex serializes this with worker startup.
 	mutex      sync.Mutex
 	closing    context.Context
 	beginClose context.CancelFunc
@@ -34,8 +34,8 @@ func New(addresses ...string) (*Client, error) {
 	return NewWith(Config{Addresses: addresses})
 }
 
-// NewWith returns a client that connects on first use. Until a node has answered once, a call fails as soon as no address accepts
-// a connection. Later, calls wait for the nodes to return.
+// NewWith returns a client that connects on first use. Before the first response from any node, a call fails fast if no
+// address accepts a connection. After that, calls wait for the nodes to become available again.
 func NewWith(config Config) (*Client, error) {
 	nodes, err := newNodes(config)
 	if err != nil {
@@ -46,8 +46,8 @@ func NewWith(config Config) (*Client, error) {
 	return client, nil
 }
 
-// Close drains the workers and waits for them, then ends all calls and connections. A handler must not call it, because it would
-// wait for itself.
+// Close drains the workers and waits for them, then cancels all calls and closes all connections. A handler must not
+// call it, because it would deadlock.
 func (c *Client) Close() error {
 	c.mutex.Lock()
 	c.beginClose()
@@ -59,9 +59,8 @@ func (c *Client) Close() error {
 // PublishOption sets an optional field of a message.
 type PublishOption func(*contract.PublishRequest)
 
-// WithIdempotencyKey sets the idempotency key. All publishes with the same key happen once, even from different processes, so use
-// something that identifies the message in your own data. Without a key, the client generates one, which covers only its own
-// attempts.
+// WithIdempotencyKey sets the idempotency key. Publishes with the same key are deduplicated, even across processes, so
+// derive the key from your own data. By default, the client generates a key, which deduplicates only its own retries.
 func WithIdempotencyKey(key string) PublishOption {
 	return func(request *contract.PublishRequest) { request.IdempotencyKey = key }
 }
@@ -71,7 +70,8 @@ func WithHeaders(headers map[string]string) PublishOption {
 	return func(request *contract.PublishRequest) { request.Headers = headers }
 }
 
-// WithExpiration makes the message unreadable after this time, rounded up to whole seconds. Nodes refuse a negative time.
+// WithExpiration makes the message expire after the given duration, rounded up to whole seconds. Nodes reject a
+// negative duration.
 func WithExpiration(after time.Duration) PublishOption {
 	seconds := int32(-1)
 	if after >= 0 {
@@ -80,21 +80,22 @@ func WithExpiration(after time.Duration) PublishOption {
 	return func(request *contract.PublishRequest) { request.ExpirationSeconds = seconds }
 }
 
-// WithExpectedLastID publishes only if this is the subject's highest id; 0: only as its first message. Otherwise, the publish fails
-// with UNEXPECTED_LAST_ID, and [LastIDOf] returns the highest id.
+// WithExpectedLastID makes the publish conditional on the subject's highest ID being this value; 0 requires the message
+// to be the subject's first. On a mismatch, the publish fails with UNEXPECTED_LAST_ID, and [LastIDOf] returns the
+// highest ID.
 func WithExpectedLastID(id int64) PublishOption {
 	return func(request *contract.PublishRequest) { request.ExpectedLastId = &id }
 }
 
-// WithDeliverAfter makes groups deliver the message no earlier than after this time; at most 366 days. Subscriptions and fetches
-// get it at once.
+// WithDeliverAfter delays delivery to groups by the given duration, up to 366 days. Subscriptions and fetches see the
+// message immediately.
 func WithDeliverAfter(delay time.Duration) PublishOption {
 	return func(request *contract.PublishRequest) { request.DeliverAfterMillis = millisOf(delay) }
 }
 
-// Publish publishes one message and returns its id, once a majority of the replicas have it on disk. Until then, it repeats
-// the call, also at other nodes, until the timeout or the end of ctx. If [Error.MayHaveHappened] is true for the error, the message
-// may or may not have been published; publish it again with the same key to be certain.
+// Publish publishes one message and returns its ID once a majority of replicas have persisted it. It retries, failing
+// over between nodes, until the timeout expires or ctx is done. If [Error.MayHaveHappened] is true for the error, the
+// message may or may not have been published; it is safe to retry with the same idempotency key.
 func (c *Client) Publish(ctx context.Context, subject string, body []byte, options ...PublishOption) (int64, error) {
 	request := c.keyed(c.request(ctx, subject, body, options))
 	response, err := call[contract.PublishResponse](ctx, c.nodes, contract.Broker_Publish_FullMethodName, request, repeatable)
@@ -123,7 +124,7 @@ func (c *Client) keyed(request *contract.PublishRequest) *contract.PublishReques
 	return request
 }
 
-// Fetch returns one message. It finds every message whose Publish has returned, at any node.
+// Fetch returns one message. A message is visible on every node once its publish has completed.
 func (c *Client) Fetch(ctx context.Context, subject string, id int64) (Message, error) {
 	request := &contract.FetchRequest{Subject: subject, Id: id}
 	response, err := call[contract.MessageResponse](ctx, c.nodes, contract.Broker_Fetch_FullMethodName, request, repeatable)
@@ -133,17 +134,18 @@ func (c *Client) Fetch(ctx context.Context, subject string, id int64) (Message, 
 	return messageOf(response), nil
 }
 
-// Reach says how many subscriptions got a broadcast, and how many nodes could not pass it to theirs.
+// Reach reports the number of subscriptions that received a broadcast, and the number of nodes that could not deliver
+// it.
 type Reach struct{ Subscriptions, UnreachableNodes int }
 
-// Broadcast delivers a message at most once to the current subscribers on all nodes. It stores nothing.
+// Broadcast delivers a message at most once to the current subscribers on all nodes. The message is not stored.
 func (c *Client) Broadcast(ctx context.Context, subject string, body []byte, options ...PublishOption) (Reach, error) {
 	request := c.request(ctx, subject, body, options)
 	response, err := call[contract.BroadcastResponse](ctx, c.nodes, contract.Broker_Broadcast_FullMethodName, request, atMostOnce)
 	return Reach{int(response.GetReached()), int(response.GetUnreachableNodes())}, err
 }
 
-// Reserve reserves 1 to 1,000,000 ids that will never have a message, and returns the last of them.
+// Reserve reserves 1 to 1,000,000 IDs that will never have a message, and returns the last reserved ID.
 func (c *Client) Reserve(ctx context.Context, subject string, count int32) (int64, error) {
 	request := &contract.IncIdxRequest{Subject: subject, Count: count}
 	response, err := call[contract.IncIdxResponse](ctx, c.nodes, contract.Broker_IncIdx_FullMethodName, request, atMostOnce)

@@ -6,14 +6,14 @@ import (
 	"time"
 )
 
-// Config has the settings of a client. Only Addresses is required.
+// Config holds the client settings. Only Addresses is required.
 type Config struct {
-	// Addresses has host:port of each node, in the order in which to try them. If you run many clients, shuffle the addresses to
+	// Addresses lists the host:port of each node, in failover order. If you run many clients, shuffle the addresses to
 	// spread the load.
 	Addresses []string
-	// Timeout limits a call with all its attempts, and a subscription's search for a node; 0 means 30 s.
+	// Timeout limits a call, including retries, and the time a subscription spends finding a node; 0 means 30 s.
 	Timeout time.Duration
-	// TLS encrypts the connections, and may have a certificate of the client; nil: no TLS.
+	// TLS configures encryption and an optional client certificate. If nil, TLS is disabled.
 	TLS *tls.Config
 	// Token returns the bearer token for the next call or stream.
 	Token func(context.Context) (string, error)
@@ -23,18 +23,18 @@ type Config struct {
 	Observe func(Event)
 }
 
-// Event is an attempt of a call, a frame received on a stream, or the break of a stream. A settlement that a node refuses is a
-// failed Settle.
+// Event is a call attempt, a received stream frame, or a stream failure. A rejected settlement is reported as a failed
+// Settle.
 type Event struct {
-	// Method is the name in the contract, such as Publish.
+	// Method is the RPC method name, such as Publish.
 	Method string
 	// Node is the address that was called.
 	Node string
-	// Count is how many answers or messages arrived.
+	// Count is the number of responses or messages received.
 	Count int
 	// Duration is how long the attempt took; 0 for streams.
 	Duration time.Duration
-	// Err is nil after a success.
+	// Err is nil on success.
 	Err *Error
 }
 
@@ -46,5 +46,5 @@ func (b bearer) GetRequestMetadata(ctx context.Context, _ ...string) (map[string
 	return map[string]string{"authorization": "Bearer " + token}, err
 }
 
-// RequireTransportSecurity returns false, because a proxy beside the program may add TLS.
+// RequireTransportSecurity returns false, because a sidecar proxy may add TLS.
 func (bearer) RequireTransportSecurity() bool { return false }

@@ -24,7 +24,7 @@ const (
 	consumeMethod         = "Consume"
 	defaultDrainTimeout   = 30 * time.Second
 	defaultHandlerTimeout = time.Hour
-	// urgentPause is the longest pause between two streams while the worker has messages to lose.
+	// urgentPause is the maximum reconnect delay while the worker has leases at risk.
 	urgentPause = 250 * time.Millisecond
 )
 
@@ -34,28 +34,30 @@ var (
 	errNotDrained   = status.Error(codes.DeadlineExceeded, "the worker has not drained in time; its messages may be delivered again")
 )
 
-// Handler processes a message of a group. Returning nil acknowledges it. An error or a panic retries it after the group's backoff, with
-// its text as the reason; [RetryAfter], [Release] and [DeadLetter] choose other outcomes. The context ends with [ErrLeaseLost] or
-// [ErrHandlerTimeout], or when [Client.Consume] returns, but not while the worker drains. Stop with an error then.
+// Handler processes a message from a consumer group. Returning nil acknowledges it. An error or a panic retries it
+// after the group's backoff, with its text as the reason; [RetryAfter], [Release] and [DeadLetter] choose other
+// outcomes. The context is cancelled with [ErrLeaseLost] or [ErrHandlerTimeout], or when [Client.Consume] returns, but
+// not while the worker drains. On cancellation, the handler should return an error.
 type Handler func(context.Context, Delivery) error
 
-// GroupStatus has the backlog of a group, and why a worker is idle.
+// GroupStatus reports a group's backlog and the reason a worker is idle.
 type GroupStatus = contract.GroupStatus
 
 // ConsumeOption sets an option of a worker.
 type ConsumeOption func(*worker)
 
-// Concurrency sets how many handlers may run at once: 1 to 10,000; default 1.
+// Concurrency sets the maximum number of concurrent handlers: 1 to 10,000; default 1.
 func Concurrency(handlers int) ConsumeOption {
 	return func(w *worker) { w.batches.concurrency = handlers }
 }
 
-// HandlerTimeout sets how long a handler may take for a message; default 1 h. After that, its context ends, and the attempt has failed.
+// HandlerTimeout sets the maximum processing time per message; default 1 h. On timeout, the handler's context is
+// cancelled and the attempt fails.
 func HandlerTimeout(timeout time.Duration) ConsumeOption {
 	return func(w *worker) { w.batches.handlerTimeout = timeout }
 }
 
-// DrainTimeout sets how long running handlers may take after the worker has begun to drain; default 30 s.
+// DrainTimeout sets how long running handlers have to finish once draining starts; default 30 s.
 func DrainTimeout(timeout time.Duration) ConsumeOption {
 	return func(w *worker) { w.drainTimeout = timeout }
 }
@@ -65,14 +67,14 @@ func OnStatus(onStatus func(*GroupStatus)) ConsumeOption {
 	return func(w *worker) { w.onStatus = onStatus }
 }
 
-// Consume passes the messages of a group to a handler, and settles them. Messages of one subject are processed one after the other,
-// unless the group is unordered. If its node fails, it keeps its messages and searches for another node, without a time limit.
-// It renews the lease of a message until the handler returns or reaches the [HandlerTimeout]. It logs the messages that it has to give
-// up, and panics, with log/slog.
+// Consume delivers a group's messages to a handler and settles them. Messages of one subject are processed
+// sequentially, unless the group is unordered. If its node fails, the worker keeps its messages and tries other nodes
+// indefinitely. It renews each message's lease until the handler returns or reaches the [HandlerTimeout]. Handler
+// panics and abandoned messages are logged with log/slog.
 //
-// When ctx ends or the client is closed, it drains: it starts no further message, and returns nil when the others are settled. It
-// returns an [Error], without waiting for handlers, if a node refuses it (GROUP_NOT_FOUND), if no node accepts it at first, or if
-// draining exceeds the [DrainTimeout].
+// When ctx is done or the client is closed, Consume drains the worker: it starts no new messages and returns nil once
+// the messages in progress are settled. It returns an [Error], without waiting for handlers, if a node rejects the
+// worker (GROUP_NOT_FOUND), if no node accepts its initial connection, or if draining exceeds the [DrainTimeout].
 func (c *Client) Consume(ctx context.Context, group string, handler Handler, options ...ConsumeOption) error {
 	if !c.addWorker() {
 		return &Error{Code: codes.Canceled, Message: "the client is closed"}
@@ -115,7 +117,7 @@ func (c *Client) Consume(ctx context.Context, group string, handler Handler, opt
 	return w.run(identity(group, w.batches.concurrency))
 }
 
-// identity returns how this process introduces itself to a group, with a new session.
+// identity returns the worker identity that this process presents to a group, with a new session.
 func identity(group string, concurrency int) *contract.Worker {
 	self := &contract.Worker{Group: group, Concurrency: int32(concurrency), Session: rand.Uint64() | 1}
 	// Without a name, the node uses the worker's address.
@@ -136,25 +138,26 @@ func (c *Client) addWorker() bool {
 	return true
 }
 
-// worker receives batches and sends settlements, over a series of streams.
+// worker receives batches and sends settlements over successive streams.
 type worker struct {
 	nodes        *nodes
 	handler      Handler
 	drainTimeout time.Duration
 	onStatus     func(*GroupStatus)
-	// The worker drains when caller ends. life ends with the worker.
+	// The worker drains when caller is done. life is cancelled when the worker stops.
 	caller, life context.Context
-	// changed has an element if there may be something new to send.
+	// changed is signalled when there may be something new to send.
 	changed chan struct{}
 	ticker  *time.Ticker
 
 	mutex   sync.Mutex
 	batches batches
-	// move ends the current stream.
+	// move cancels the current stream.
 	move context.CancelCauseFunc
 }
 
-// run opens one stream after another. Once a node has accepted the worker, only a refusal ends the search.
+// run reopens the stream whenever it fails. Once a node has accepted the worker, it retries until a node rejects the
+// worker.
 func (w *worker) run(self *contract.Worker) error {
 	retries, accepted := newRetries(w.nodes), false
 	for self.ReportsStart = true; ; self.Reconnects++ {
@@ -192,7 +195,7 @@ func (w *worker) run(self *contract.Worker) error {
 	}
 }
 
-// tick is the worker's only timer for leases, so that a fast handler pays for none.
+// tick is the worker's only lease timer, which avoids the cost of a timer per message.
 func (w *worker) tick() {
 	for {
 		select {
@@ -208,8 +211,8 @@ func (w *worker) tick() {
 	}
 }
 
-// consumeAt works at one node until the stream breaks, and returns the reason; nil if the worker has drained. The first frame may
-// take as long as allowance.
+// consumeAt consumes from one node until the stream fails. It returns the error, or nil if the worker has drained. The
+// first frame must arrive within allowance.
 func (w *worker) consumeAt(node *node, self *contract.Worker, allowance time.Duration) error {
 	ctx, cancel := context.WithCancelCause(w.life)
 	w.change(func(b *batches, now time.Time) { self.Held, w.move = b.resume(now), cancel })
@@ -290,7 +293,7 @@ func (w *worker) receive(frame *contract.ConsumeResponse, node *node) {
 	}
 }
 
-// change changes the state under the mutex, and then starts and sends what has become possible.
+// change updates the state under the mutex, then starts any runnable handlers and triggers pending sends.
 func (w *worker) change(change func(*batches, time.Time)) {
 	w.mutex.Lock()
 	defer w.mutex.Unlock()

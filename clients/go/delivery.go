@@ -11,20 +11,20 @@ import (
 
 const longestDelay = 366 * 24 * time.Hour
 
-// The [context.Cause] of a handler's context if the handler must stop, because another worker may get the message.
+// The [context.Cause] of a handler's context if the handler must stop, because another worker may receive the message.
 var (
-	// ErrLeaseLost means that the lease is over, or that no node has confirmed it in time.
+	// ErrLeaseLost means that the lease has ended, or that no node has confirmed it in time.
 	ErrLeaseLost = errors.New("the lease is lost")
 	// ErrHandlerTimeout means that the handler has reached the [HandlerTimeout].
 	ErrHandlerTimeout = errors.New("the handler reached its timeout")
 )
 
-// Delivery is one attempt to process a message of a group.
+// Delivery is one attempt to process a message from a consumer group.
 type Delivery struct {
 	Message
-	// Attempt is 1 in the first attempt. Each failed attempt adds 1.
+	// Attempt is the attempt number. It starts at 1 and increases with each failed attempt.
 	Attempt int
-	// LastFailure is why the previous attempt failed; empty in the first attempt.
+	// LastFailure is the reason the previous attempt failed; empty on the first attempt.
 	LastFailure string
 }
 
@@ -32,15 +32,17 @@ func deliveryOf(leased *contract.LeasedMessage) Delivery {
 	return Delivery{messageOf(leased.Message), int(leased.Lease.Attempt), leased.LastFailure}
 }
 
-// RetryAfter returns an error with which a handler chooses the delay of the retry, up to 366 days; 0: the group's backoff.
+// RetryAfter returns an error that a handler can return to retry after the given delay, up to 366 days. A delay of 0
+// uses the group's backoff.
 func RetryAfter(delay time.Duration, reason error) error {
 	return outcome{contract.Settlement_RETRY, delay, reason}
 }
 
-// Release returns an error with which a handler gives its message back for a delay of up to 366 days, without counting an attempt.
+// Release returns an error that a handler can return to release its message for a delay of up to 366 days, without
+// counting an attempt.
 func Release(delay time.Duration) error { return outcome{contract.Settlement_RELEASE, delay, nil} }
 
-// DeadLetter returns an error with which a handler makes its message a dead letter, without further attempts.
+// DeadLetter returns an error that a handler can return to dead-letter its message without further attempts.
 func DeadLetter(reason error) error { return outcome{contract.Settlement_DEAD_LETTER, 0, reason} }
 
 type outcome struct {
@@ -58,7 +60,7 @@ func (o outcome) Error() string {
 
 func (o outcome) Unwrap() error { return o.reason }
 
-// settlementOf converts what a handler has returned.
+// settlementOf converts a handler's result to a settlement.
 func settlementOf(lease *contract.Lease, err error) *contract.Settlement {
 	if err == nil {
 		return &contract.Settlement{Lease: lease, Action: contract.Settlement_ACK}
@@ -70,7 +72,7 @@ func settlementOf(lease *contract.Lease, err error) *contract.Settlement {
 	settlement := &contract.Settlement{
 		Lease:  lease,
 		Action: chosen.action,
-		// Nodes keep 256 characters, and protobuf refuses text that is not UTF-8.
+		// Nodes keep only 256 characters, and protobuf rejects invalid UTF-8.
 		Reason: strings.ToValidUTF8(fmt.Sprintf("%.256s", err.Error()), "?"),
 	}
 	millis := millisOf(min(max(chosen.delay, 0), longestDelay))

@@ -1,5 +1,5 @@
-// Package raftbroker is a small client of RaftBroker. It publishes each message once, subscribes without gaps or duplicates,
-// fetches messages, and works for groups. It works while any node of the cluster can be reached.
+// Package raftbroker is a lightweight RaftBroker client. It supports exactly-once publishing, subscriptions without
+// gaps or duplicates, fetches and consumer groups. It needs only one reachable node.
 package raftbroker
 
 //go:generate go run ./internal/generate

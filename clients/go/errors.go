@@ -12,25 +12,27 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// Error is a failed call: a node refused it, or no node answered in time. Get it with [errors.As], or use [ReasonOf].
+// Error is a failed call: a node rejected it, or no node responded in time. Get it with [errors.As], or use [ReasonOf].
 type Error struct {
 	// Node is the address of the node that was called last.
 	Node string
 	// Code is the gRPC status code.
 	Code codes.Code
-	// Reason is one of those in docs/reference/errors.md, for example SUBJECT_INVALID; empty if no node gave one.
+	// Reason is one of the reasons listed in docs/reference/errors.md, for example SUBJECT_INVALID; empty if no node
+	// returned a reason.
 	Reason string
-	// Message is for people; it may change between versions.
+	// Message is a human-readable description that may change between versions.
 	Message string
-	// Metadata has details of the reason. For IDEMPOTENCY_KEY_REUSED, "id" is the id of the message that was published with the key.
+	// Metadata holds additional error details. For IDEMPOTENCY_KEY_REUSED, "id" is the ID of the message that was
+	// published with the key.
 	Metadata map[string]string
-	// RetryAfter is how long the node wants the client to wait before it repeats the call; 0 if it gave no time.
+	// RetryAfter is the retry delay requested by the node, or 0 if there is none.
 	RetryAfter time.Duration
 
 	cause error
 }
 
-// errorOf converts an error of gRPC, with the details from google.rpc.
+// errorOf converts a gRPC error, including its google.rpc details.
 func errorOf(err error, node string) *Error {
 	answer := status.Convert(err)
 	failure := &Error{Node: node, Code: answer.Code(), Message: answer.Message(), cause: err}
@@ -59,7 +61,7 @@ func ReasonOf(err error) string {
 	return ""
 }
 
-// LastIDOf returns the subject's highest id and true if the error is an UNEXPECTED_LAST_ID.
+// LastIDOf returns the subject's highest ID and true if the error is an UNEXPECTED_LAST_ID.
 func LastIDOf(err error) (int64, bool) {
 	failure, ok := errors.AsType[*Error](err)
 	if !ok {
@@ -79,8 +81,8 @@ func (e *Error) Unwrap() error { return e.cause }
 // MayHaveHappened returns whether the message may have been published despite the error.
 func (e *Error) MayHaveHappened() bool { return e.isOutage() }
 
-// isOutage returns whether the node went away, cannot serve or did not answer, so that another may succeed. A killed node
-// cancels its calls.
+// isOutage returns whether the node is unreachable, unavailable or unresponsive, in which case another node may
+// succeed. A killed node cancels its calls.
 func (e *Error) isOutage() bool {
 	return e.Code == codes.Unavailable || e.Code == codes.DeadlineExceeded || e.Code == codes.Canceled
 }

@@ -8,36 +8,38 @@ import (
 )
 
 type (
-	// GroupSettings has the subjects of a group, its lease and its retries. A nil field has its default.
+	// GroupSettings holds a group's subjects, lease duration and retry settings. A nil field uses its default.
 	GroupSettings = contract.GroupSettings
 	// GroupStart is where a group starts in its subjects.
 	GroupStart = contract.GroupStart
-	// GroupDescription has the settings and the backlog of a group.
+	// GroupDescription holds a group's settings and backlog.
 	GroupDescription = contract.GroupDescription
-	// WorkerDescription has a worker of a group, and the messages that it holds.
+	// WorkerDescription describes a group's worker and the messages it holds.
 	WorkerDescription = contract.WorkerDescription
 	// Retry is a message that has failed and will be tried again.
 	Retry = contract.Retry
-	// Position is how far a group has come in a subject.
+	// Position is a group's progress in a subject.
 	Position = contract.Position
-	// DeadLetterDescription is a message that a group has given up.
+	// DeadLetterDescription is a message that a group has stopped retrying.
 	DeadLetterDescription = contract.DeadLetter
 )
 
-// Groups administers groups and their dead letters. One that does not exist gives the reason GROUP_NOT_FOUND or DEAD_LETTER_NOT_FOUND.
+// Groups manages consumer groups and their dead letters. Calls for a nonexistent group or dead letter fail with
+// GROUP_NOT_FOUND or DEAD_LETTER_NOT_FOUND.
 type Groups struct{ nodes *nodes }
 
-// Groups returns the administration of groups.
+// Groups returns the consumer group administration API.
 func (c *Client) Groups() Groups { return Groups{c.nodes} }
 
-// Create creates a group; with a nil start, at the earliest messages of its subjects. It keeps an existing group as it is, and
-// fails with GROUP_EXISTS if that has other subjects, another order or another fairness depth.
+// Create creates a group, which starts at the earliest messages of its subjects if start is nil. An existing group is
+// left unchanged; the call fails with GROUP_EXISTS if the existing group has different subjects, ordering or fairness
+// depth.
 func (g Groups) Create(ctx context.Context, group string, settings *GroupSettings, start *GroupStart) (*GroupDescription, error) {
 	request := &contract.CreateGroupRequest{Name: group, Settings: settings, Start: start}
 	return call[GroupDescription](ctx, g.nodes, contract.Admin_CreateGroup_FullMethodName, request, repeatable)
 }
 
-// List returns the groups, sorted by name. It reads a page at a time.
+// List returns the groups, sorted by name. Results are fetched one page at a time.
 func (g Groups) List(ctx context.Context) iter.Seq2[*GroupDescription, error] {
 	return pages(func(token string) ([]*GroupDescription, string, error) {
 		request := &contract.ListGroupsRequest{PageToken: token}
@@ -46,7 +48,7 @@ func (g Groups) List(ctx context.Context) iter.Seq2[*GroupDescription, error] {
 	})
 }
 
-// Describe describes a group, with its backlog.
+// Describe returns a group's description, including its backlog.
 func (g Groups) Describe(ctx context.Context, group string) (*GroupDescription, error) {
 	request := &contract.DescribeGroupRequest{Name: group}
 	return call[GroupDescription](ctx, g.nodes, contract.Admin_DescribeGroup_FullMethodName, request, repeatable)
@@ -58,33 +60,33 @@ func (g Groups) Update(ctx context.Context, group string, settings *GroupSetting
 	return call[GroupDescription](ctx, g.nodes, contract.Admin_UpdateGroup_FullMethodName, request, repeatable)
 }
 
-// Pause stops deliveries. Workers can still settle what they hold.
+// Pause stops deliveries. Workers can still settle the messages they hold.
 func (g Groups) Pause(ctx context.Context, group string) (*GroupDescription, error) {
 	return g.Update(ctx, group, &GroupSettings{Paused: new(true)})
 }
 
-// Resume ends a pause.
+// Resume resumes deliveries to a paused group.
 func (g Groups) Resume(ctx context.Context, group string) (*GroupDescription, error) {
 	return g.Update(ctx, group, &GroupSettings{Paused: new(false)})
 }
 
-// Seek moves all subjects of a group. Workers lose their leases.
+// Seek moves the group's cursor in all of its subjects. Workers lose their leases.
 func (g Groups) Seek(ctx context.Context, group string, start *GroupStart) (*GroupDescription, error) {
 	return g.seek(ctx, &contract.SeekGroupRequest{Name: group, To: &contract.SeekGroupRequest_Start{Start: start}})
 }
 
-// SeekSubject moves one subject of a group, so that id is delivered next.
+// SeekSubject moves the group's cursor in one subject so that id is delivered next.
 func (g Groups) SeekSubject(ctx context.Context, group, subject string, id int64) (*GroupDescription, error) {
 	to := &contract.SeekGroupRequest_Message{Message: &contract.SubjectId{Subject: subject, Id: id}}
 	return g.seek(ctx, &contract.SeekGroupRequest{Name: group, To: to})
 }
 
 func (g Groups) seek(ctx context.Context, request *contract.SeekGroupRequest) (*GroupDescription, error) {
-	// A second seek would deliver messages again that were settled in between.
+	// Retrying the seek would redeliver messages that were settled in the meantime.
 	return call[GroupDescription](ctx, g.nodes, contract.Admin_SeekGroup_FullMethodName, request, atMostOnce)
 }
 
-// Delete deletes a group with its dead letters, and ends its workers. The subjects keep their messages.
+// Delete deletes a group and its dead letters, and stops its workers. The subjects keep their messages.
 func (g Groups) Delete(ctx context.Context, group string) error {
 	request := &contract.DeleteGroupRequest{Name: group}
 	_, err := call[contract.DeleteGroupResponse](ctx, g.nodes, contract.Admin_DeleteGroup_FullMethodName, request, atMostOnce)
@@ -98,7 +100,7 @@ func (g Groups) Workers(ctx context.Context, group string) ([]*WorkerDescription
 	return response.GetWorkers(), err
 }
 
-// Retries returns the messages that will be tried again, by subject and id. It reads a page at a time.
+// Retries returns the messages awaiting a retry, sorted by subject and ID. Results are fetched one page at a time.
 func (g Groups) Retries(ctx context.Context, group string) iter.Seq2[*Retry, error] {
 	return pages(func(token string) ([]*Retry, string, error) {
 		request := &contract.ListRetriesRequest{Group: group, PageToken: token}
@@ -107,14 +109,15 @@ func (g Groups) Retries(ctx context.Context, group string) iter.Seq2[*Retry, err
 	})
 }
 
-// Positions returns how far each group has come in a subject, sorted by group.
+// Positions returns each group's position in a subject, sorted by group.
 func (g Groups) Positions(ctx context.Context, subject string) ([]*Position, error) {
 	request := &contract.ListPositionsRequest{Subject: subject}
 	response, err := call[contract.ListPositionsResponse](ctx, g.nodes, contract.Admin_ListPositions_FullMethodName, request, repeatable)
 	return response.GetPositions(), err
 }
 
-// DeadLetters returns the dead letters without bodies, by subject and id. It reads a page at a time.
+// DeadLetters returns the dead letters without their bodies, sorted by subject and ID. Results are fetched one page at
+// a time.
 func (g Groups) DeadLetters(ctx context.Context, group string) iter.Seq2[*DeadLetterDescription, error] {
 	return pages(func(token string) ([]*DeadLetterDescription, string, error) {
 		request := &contract.ListDeadLettersRequest{Group: group, PageToken: token}
@@ -129,7 +132,8 @@ func (g Groups) ReadDeadLetter(ctx context.Context, group, subject string, id in
 	return call[DeadLetterDescription](ctx, g.nodes, contract.Admin_ReadDeadLetter_FullMethodName, request, repeatable)
 }
 
-// ResendDeadLetter delivers a dead letter to its group again, and removes it. It returns the id that the message gets.
+// ResendDeadLetter redelivers a dead letter to its group and removes the dead letter. It returns the ID assigned to the
+// message.
 func (g Groups) ResendDeadLetter(ctx context.Context, group, subject string, id int64) (int64, error) {
 	request := &contract.DeadLetterRequest{Group: group, Subject: subject, Id: id}
 	response, err := call[contract.ResendDeadLetterResponse](ctx, g.nodes, contract.Admin_ResendDeadLetter_FullMethodName, request, atMostOnce)

@@ -7,20 +7,21 @@ import (
 	"raftbroker.org/raftbroker/contract"
 )
 
-// Message is one message of a subject.
+// Message is a message in a subject.
 type Message struct {
-	// ID is the message's number in its subject, from 1. Broadcasts are not stored and have 0.
+	// ID is the message's sequence number in its subject, starting at 1. Broadcasts are not stored and have ID 0.
 	ID      int64
 	Subject string
 	Body    []byte
 	Headers map[string]string
 	// PublishedAt is when the broker accepted the message.
 	PublishedAt time.Time
-	// ExpiresAt is when the message becomes unreadable; zero: never.
+	// ExpiresAt is when the message expires, or the zero time if it never expires.
 	ExpiresAt time.Time
-	// DeliverAt is when groups may deliver the message; zero: at once.
+	// DeliverAt is the earliest time at which groups may deliver the message; zero means immediately.
 	DeliverAt time.Time
-	// Position is where a subscription of a pattern resumes after this message; see [FromPosition]. Otherwise, it is empty.
+	// Position is where a pattern subscription resumes after this message; see [FromPosition]. It is empty for other
+	// messages.
 	Position []byte
 }
 
@@ -49,7 +50,7 @@ type Start struct {
 	lastReceivedMillis *int64
 }
 
-// FromNow starts with the first message published after the subscription is in place.
+// FromNow starts with the first message published after the subscription is established.
 func FromNow() Start { return Start{} }
 
 // FromEarliest starts with the earliest message that still exists.
@@ -59,15 +60,15 @@ func FromEarliest() Start {
 	}}
 }
 
-// FromID starts with the first message whose id is at least this one. To resume in another process, use the last id + 1. Not
-// for a pattern.
+// FromID starts with the first message whose ID is at least the given ID. To resume in another process, use the last ID
+// + 1. Not supported for patterns.
 func FromID(id int64) Start {
 	return Start{request: func(request *contract.SubscribeRequest) {
 		request.Start = &contract.SubscribeRequest_FromId{FromId: id}
 	}}
 }
 
-// FromPosition resumes a pattern after the message that had this position.
+// FromPosition resumes a pattern subscription after the message with the given position.
 func FromPosition(position []byte) Start {
 	position = bytes.Clone(position)
 	return Start{request: func(request *contract.SubscribeRequest) {
@@ -105,7 +106,7 @@ func (s Start) after(frame *contract.MessageResponse) Start {
 	case frame.GetProgress().GetRollback() != nil:
 		return s.received(frame.GetProgress().GetRollback().GetRecoveryPointMillis())
 	case frame.GetProgress() != nil && s.request == nil:
-		// "Now" would be later after a break. All other starts keep their meaning.
+		// After a reconnect, "now" would mean a later position. All other start positions are stable.
 		return FromID(frame.GetProgress().GetHeadId() + 1).received(0)
 	}
 	return s

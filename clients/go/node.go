@@ -17,16 +17,17 @@ import (
 const (
 	// connectTimeout limits a connection attempt, for example to a host that drops packets.
 	connectTimeout = 2 * time.Second
-	// longestReconnectPause limits gRPC's own pause between connection attempts. By default it grows to two minutes, during
-	// which the client would not use a node that is back.
+	// longestReconnectPause limits gRPC's backoff between connection attempts. By default it grows to two minutes, during
+	// which the client would not use a node that has recovered.
 	longestReconnectPause = 2 * time.Second
-	// A connection that was silent for keepaliveTime is pinged, and closed if no answer comes within keepaliveTimeout. gRPC
-	// allows no shorter time.
+	// A connection that is idle for keepaliveTime is pinged, and closed if there is no response within keepaliveTimeout.
+	// gRPC allows no shorter interval.
 	keepaliveTime    = 10 * time.Second
 	keepaliveTimeout = 3 * time.Second
-	// maxMessageBytes is above the highest limit for a body that a node can have (8 MiB). gRPC's default, 4 MiB, is not.
+	// maxMessageBytes is larger than the highest configurable body size limit (8 MiB), unlike gRPC's default of 4 MiB.
 	maxMessageBytes = 16 << 20
-	// anyAddress keeps a new connection from always choosing the same address of a name. gRPC itself skips one that does not answer.
+	// anyAddress keeps a new connection from always choosing the same address of a DNS name. gRPC skips unresponsive
+	// addresses automatically.
 	anyAddress = `{"loadBalancingConfig": [{"pick_first": {"shuffleAddressList": true}}]}`
 )
 
@@ -38,7 +39,7 @@ type node struct {
 	connection *grpc.ClientConn
 	broker     contract.BrokerClient
 	created    time.Time
-	// users counts the calls on the connection, plus one until the node is replaced. The mutex of nodes guards it.
+	// users counts the calls on the connection, plus one until the node is replaced. Guarded by the mutex in nodes.
 	users int
 }
 

@@ -16,24 +16,24 @@ import (
 
 const (
 	defaultTimeout = 30 * time.Second
-	// shortestLife is how long a connection gets before it is replaced. Many calls may fail at the same time.
+	// shortestLife is the minimum age at which a connection is replaced, because many calls may fail at the same time.
 	shortestLife = time.Second
 )
 
-// nodes are the nodes that a client knows. All calls use one node until it fails, then the next one. Only publishes go to the
-// leader if a node names it.
+// nodes are the nodes that a client knows. All calls use the current node and fail over to the next. Publishes are the
+// exception: they go to the leader once a node identifies it.
 type nodes struct {
 	timeout time.Duration
 	config  Config
-	// answered is whether any node has ever answered, which shows that the addresses are right.
+	// answered is whether any node has ever responded, which shows that the addresses are correct.
 	answered atomic.Bool
 	closed   atomic.Bool
 
 	mutex sync.Mutex
-	// all is in the order in which to try them: a node that fails becomes the last one.
+	// all is in failover order: a failed node moves to the end.
 	all    []*node
 	leader *node
-	// open also has the nodes that were replaced, until their last call ends.
+	// open also includes replaced nodes until their last call ends.
 	open map[*node]struct{}
 }
 
@@ -62,7 +62,7 @@ func (n *nodes) count() int {
 	return len(n.all)
 }
 
-// acquire returns the current node; for publishing, the leader if it is known. The caller releases it.
+// acquire returns the current node or, for publishing, the leader if it is known. The caller must release the node.
 func (n *nodes) acquire(publishing bool) *node {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
@@ -74,19 +74,19 @@ func (n *nodes) acquire(publishing bool) *node {
 	return node
 }
 
-// release closes the connection of a node that was replaced, after its last call.
+// release closes a replaced node's connection once its last call completes.
 func (n *nodes) release(node *node) {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
 	if node.users--; node.users == 0 {
 		delete(n.open, node)
-		// In the background, because it may wait for a dead peer. It fails only if the client has closed it before.
+		// Close in the background, because it may block on a dead peer. It fails only if the connection is already closed.
 		go node.connection.Close()
 	}
 }
 
-// follow publishes at the leader from now on, because other nodes only forward to it, and returns whether it does. A node whose
-// address the client was not given, or to which it is not connected, may be out of reach.
+// follow routes future publishes directly to the leader to avoid forwarding, and returns whether it did so. It ignores
+// a leader that is not configured or not connected, because that node may be unreachable.
 func (n *nodes) follow(address string) bool {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
@@ -95,7 +95,7 @@ func (n *nodes) follow(address string) bool {
 		return false
 	}
 	node := n.all[index]
-	// If it is not connected yet, this connects it, and a later answer names it again.
+	// Start connecting if necessary. A later response will identify the leader again.
 	node.connection.Connect()
 	if node.connection.GetState() != connectivity.Ready {
 		return false
@@ -104,7 +104,7 @@ func (n *nodes) follow(address string) bool {
 	return true
 }
 
-// report learns from an event at a node, and passes it to the observer.
+// report updates the node's state from an event and passes the event to the observer.
 func (n *nodes) report(node *node, event Event) {
 	if event.Err == nil || event.Err.Reason != "" {
 		n.answered.Store(true)
@@ -118,7 +118,7 @@ func (n *nodes) report(node *node, event Event) {
 	}
 }
 
-// failed converts an error of gRPC, and reports it unless the caller has cancelled the call.
+// failed converts a gRPC error and reports it unless the caller has cancelled the call.
 func (n *nodes) failed(ctx context.Context, node *node, event Event, err error) *Error {
 	event.Err = errorOf(err, node.address)
 	event.Err.cause = cmp.Or(ctx.Err(), err)
@@ -128,8 +128,8 @@ func (n *nodes) failed(ctx context.Context, node *node, event Event, err error) 
 	return event.Err
 }
 
-// leave tries all other nodes before this one, and then this one on a new connection. Its address may be a name for several
-// nodes, or a proxy, so another connection may reach a node that works.
+// leave moves the node to the end of the failover order and replaces its connection. The address may be a proxy or
+// resolve to several nodes, so a new connection may reach a healthy node.
 func (n *nodes) leave(failed *node) {
 	if n.moveToEnd(failed) {
 		n.release(failed)

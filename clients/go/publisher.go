@@ -19,12 +19,12 @@ import (
 )
 
 const (
-	// windowBytes limits the unanswered messages. It also limits one message: every node refuses a message of this size, and a
-	// larger one may break the stream instead.
+	// windowBytes limits the total size of in-flight messages. It also limits a single message: every node rejects a
+	// message of this size, and a larger message could break the stream instead.
 	windowBytes = 10 << 20
-	// frameBytes limits the messages in one frame. A larger message gets its own frame.
+	// frameBytes limits the total message size per frame. A larger message gets its own frame.
 	frameBytes = 512 << 10
-	// leastBytes is the size that smaller messages count as, which limits the window to 5,120 messages and a frame to 256.
+	// leastBytes is the minimum size charged per message, which limits the window to 5,120 messages and a frame to 256.
 	leastBytes = 2 << 10
 
 	streamMethod = "PublishStream"
@@ -35,37 +35,38 @@ var (
 	errMoved  = errors.New("the next stream starts at the leader")
 )
 
-// Publisher is a stream of publishes; the fastest way to publish. Messages published while a frame is being written travel
-// together in the next frame, so batches form without a delay. If a node fails, all unanswered messages are sent to the next
-// node, in order, and are still published exactly once.
+// Publisher is a publish stream, which is the fastest way to publish. Messages published while a frame is being written
+// are sent together in the next frame, so batching adds no delay. If a node fails, all in-flight messages are resent to
+// the next node, in order, and are still published exactly once.
 //
-// Messages of one subject get their ids in the order of the calls. The exception is a message that a node refuses for the
-// moment (TOO_MANY_PENDING, ARCHIVE_BACKLOG_FULL): it is sent again after the accepted ones. Any goroutine may publish.
+// Messages of one subject are assigned IDs in call order. The exception is a message that a node rejects temporarily
+// (TOO_MANY_PENDING, ARCHIVE_BACKLOG_FULL): it is resent after the accepted messages. A Publisher is safe for
+// concurrent use.
 type Publisher struct {
 	client *Client
 	window *semaphore.Weighted
-	// ctx ends with Close.
+	// ctx is cancelled by Close.
 	ctx context.Context
 	end context.CancelFunc
-	// added has an element if messages were added since it was last read.
+	// added is signalled when messages are added.
 	added chan struct{}
 
 	mutex sync.Mutex
-	// unanswered is in the order in which the messages are sent; answers arrive in the same order.
+	// unanswered is in send order; responses arrive in the same order.
 	unanswered []*Pending
-	// sent is how many of them were sent on the current stream.
+	// sent is the number of in-flight messages sent on the current stream.
 	sent int
-	// moving is whether the current stream ends when everything sent on it is answered, because another node leads.
+	// moving is whether the current stream closes once all its responses have arrived, because another node is the leader.
 	moving bool
-	// silence ends the current stream if the node does not answer in time.
+	// silence cancels the current stream if the node does not respond in time.
 	silence *time.Timer
 	// largest is the size of the largest frame of the current stream.
 	largest int64
-	// retries belongs to the goroutine of run, which changes it during a stream only under the mutex.
+	// retries is owned by the run goroutine, which holds the mutex to modify it while a stream is open.
 	retries *retries
 }
 
-// Pending is a published message whose answer may still be missing.
+// Pending is a published message whose response may not have arrived yet.
 type Pending struct {
 	request  *contract.PublishRequest
 	bytes    int64
@@ -84,16 +85,16 @@ func (c *Client) NewPublisher() *Publisher {
 	return p
 }
 
-// Close waits until all messages are answered or have failed, then ends the stream.
+// Close waits until all messages have been acknowledged or have failed, then closes the stream.
 func (p *Publisher) Close() {
-	// Never fails: this context does not end.
+	// Cannot fail: this context is never cancelled.
 	_ = p.window.Acquire(context.Background(), windowBytes)
 	p.end()
 	p.window.Release(windowBytes)
 }
 
-// Publish publishes one message without waiting for the answer. It blocks only while 10 MiB or 5,120 messages are unanswered,
-// at most until ctx ends. It copies the body and the headers, so the caller may reuse them.
+// Publish publishes one message without waiting for the response. It blocks only while 10 MiB or 5,120 messages are in
+// flight, and stops blocking when ctx is done. It copies the body and the headers, so the caller may reuse them.
 func (p *Publisher) Publish(ctx context.Context, subject string, body []byte, options ...PublishOption) *Pending {
 	request := p.client.keyed(p.client.request(ctx, subject, slices.Clone(body), options))
 	request.Headers = maps.Clone(request.Headers)
@@ -107,7 +108,8 @@ func (p *Publisher) Publish(ctx context.Context, subject string, body []byte, op
 }
 
 func (p *Publisher) admit(ctx context.Context, message *Pending) error {
-	// A message that cannot be encoded, for example because its subject is not UTF-8, would break the stream for all.
+	// A message that cannot be encoded, for example because its subject is not UTF-8, would break the stream for all
+	// messages.
 	encoded, err := proto.Marshal(message.request)
 	if err != nil {
 		return err
@@ -137,7 +139,7 @@ func (p *Publisher) add(messages ...*Pending) {
 	}
 }
 
-// run opens one stream after another while there are messages to send.
+// run keeps reopening the stream while there are messages to send.
 func (p *Publisher) run() {
 	p.retries = newRetries(p.client.nodes)
 	for p.awaitUnsent(p.ctx) {
@@ -150,7 +152,7 @@ func (p *Publisher) run() {
 		}
 		failure := p.client.nodes.failed(p.ctx, node, Event{Method: streamMethod}, err)
 		if p.client.nodes.answered.Load() && time.Since(began) > longestPause && failure.Code != codes.DeadlineExceeded {
-			// The stream lasted longer than any pause, so the next attempt may follow at once.
+			// The stream outlasted the maximum backoff, so the next attempt can start immediately.
 			p.retries = newRetries(p.client.nodes)
 		}
 		pause := p.retries.pauseAfter(failure)
@@ -163,7 +165,7 @@ func (p *Publisher) run() {
 	}
 }
 
-// publishAt sends the unanswered messages and all new ones to a node until the stream breaks, and returns the reason.
+// publishAt sends all unacknowledged and new messages to a node until the stream breaks, and returns the reason.
 func (p *Publisher) publishAt(node *node) error {
 	ctx, cancel := context.WithCancelCause(p.ctx)
 	p.mutex.Lock()
@@ -215,8 +217,8 @@ func (p *Publisher) receive(stream contract.Broker_PublishStreamClient, node *no
 	}
 }
 
-// moves returns whether the stream may end now, because another node leads and everything sent is answered. Messages keep their
-// order this way.
+// moves returns whether the stream can close now: another node is the leader and all responses have arrived. Waiting
+// for the responses preserves message order.
 func (p *Publisher) moves(leader string, node *node) bool {
 	follows := leader != node.address && p.client.nodes.follow(leader)
 	p.mutex.Lock()
@@ -225,7 +227,7 @@ func (p *Publisher) moves(leader string, node *node) bool {
 	return p.moving && p.sent == 0
 }
 
-// awaitUnsent waits until there is a message to send, and returns true; false if ctx ends before that.
+// awaitUnsent waits until there is a message to send. It returns false if ctx is done first.
 func (p *Publisher) awaitUnsent(ctx context.Context) bool {
 	for ctx.Err() == nil {
 		p.mutex.Lock()
@@ -266,7 +268,7 @@ func (p *Publisher) nextFrame() *contract.PublishStreamRequest {
 	return frame
 }
 
-// watch restarts the timer that ends the stream if answers are missing for too long.
+// watch restarts the timer that cancels the stream when a response is overdue.
 func (p *Publisher) watch() {
 	if p.sent > 0 {
 		p.silence.Reset(p.allowance())
@@ -275,14 +277,15 @@ func (p *Publisher) watch() {
 	}
 }
 
-// allowance returns how long the next answer may take. Beyond the usual time, it ends with the oldest message's timeout.
+// allowance returns how long to wait for the next response. Any extension beyond the normal attempt timeout is capped
+// by the oldest message's deadline.
 func (p *Publisher) allowance() time.Duration {
 	usual := min(attemptTimeout, p.client.nodes.timeout)
 	return max(usual, min(p.retries.allowance(p.largest), time.Until(p.unanswered[0].giveUpAt)))
 }
 
-// settle passes the answers to the oldest messages, in order. If this node cannot publish some of them now, but another may, they
-// keep their places for the next node, and settle returns the reason.
+// settle completes the oldest messages with the responses, in order. Messages that this node cannot publish now, but
+// another node might, keep their queue positions for the next node, and settle returns the reason.
 func (p *Publisher) settle(results []*contract.PublishResult, node *node) error {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
@@ -318,13 +321,14 @@ func (p *Publisher) settle(results []*contract.PublishResult, node *node) error 
 	return outage
 }
 
-// takeBack prepares all unanswered messages to be sent again, except those that have failed.
+// takeBack requeues all in-flight messages, except those that have failed.
 func (p *Publisher) takeBack(failure *Error, hopeless bool) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	p.sent = 0
 	if !failure.isTransient() && len(p.unanswered) > 0 {
-		// The node refused a whole frame, after it had answered the earlier ones: the first unanswered message is in it.
+		// The node rejected a whole frame after responding to the earlier frames, so the first in-flight message is in the
+		// rejected frame.
 		p.answer(p.unanswered[0], 0, failure)
 		p.unanswered = slices.Delete(p.unanswered, 0, 1)
 		return
@@ -343,9 +347,9 @@ func (p *Publisher) answer(message *Pending, id int64, err error) {
 	p.window.Release(message.bytes)
 }
 
-// ID waits for the answer and returns the message's id. A majority of the replicas then have the message on disk. If
-// [Error.MayHaveHappened] is true for the error, the message may or may not have been published; publish it again with the same
-// key to be certain.
+// ID waits for the response and returns the message's ID. On success, a majority of replicas have persisted the
+// message. If [Error.MayHaveHappened] is true for the error, the message may or may not have been published; it is safe
+// to retry with the same idempotency key.
 func (m *Pending) ID(ctx context.Context) (int64, error) {
 	select {
 	case <-m.answered:

@@ -16,15 +16,16 @@ import (
 
 const (
 	receiveMethod = "Receive"
-	// A grant needs a commit, so a wait below shortestWait could miss messages that are ready.
+	// Granting a lease requires a commit, so a wait below shortestWait could miss messages that are ready.
 	shortestWait = 250 * time.Millisecond
-	// linger is how long the first message waits for others.
+	// linger is how long to wait for more messages after the first arrives.
 	linger = 50 * time.Millisecond
 )
 
-// Receive returns up to most messages of a group (1 to 10,000), which the caller settles later. It returns soon after the first message
-// has arrived, or with none after wait; at least 250 ms. An ordered group gives one message of each subject. Unlike [Client.Consume],
-// it does not renew their leases.
+// Receive returns messages from a group for the caller to settle later. The parameter most limits their number (1 to
+// 10,000). It returns shortly after the first message arrives. The result is empty if none arrives within the wait
+// time, which is at least 250 ms. An ordered group returns at most one message per subject. Unlike [Client.Consume],
+// this method does not renew leases.
 func (c *Client) Receive(ctx context.Context, group string, most int, wait time.Duration) ([]ReceivedMessage, error) {
 	if most < 1 {
 		return nil, fmt.Errorf("most is %d; the minimum is 1", most)
@@ -40,14 +41,14 @@ func (c *Client) Receive(ctx context.Context, group string, most int, wait time.
 	return r.messages, err
 }
 
-// receive is one call of [Client.Receive]. It has a session of its own, so that it can release messages without touching those of
-// other calls.
+// receive is one call of [Client.Receive]. It has its own session, so that releasing its messages does not affect other
+// calls.
 type receive struct {
 	nodes    *nodes
 	self     *contract.Worker
 	wait     time.Duration
 	messages []ReceivedMessage
-	// endAt is zero until the first frame, from which the wait counts.
+	// endAt is zero until the first frame arrives, which starts the wait time.
 	endAt time.Time
 }
 
@@ -112,8 +113,9 @@ func (r *receive) take(frame *contract.ConsumeResponse) {
 	}
 }
 
-// releaseUnread releases the messages that were on their way when the call ended. A new stream of the session does that. It must receive
-// nothing itself: so it is full, or it drains and leaves. If this fails, their leases expire.
+// releaseUnread releases the messages that were in flight when the call ended, by opening a new stream in the same
+// session. That stream must not receive messages, so it either has no free capacity, or drains and closes. If this
+// fails, their leases expire.
 func (r *receive) releaseUnread(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
@@ -135,9 +137,9 @@ func (r *receive) releaseUnread(ctx context.Context) {
 	}
 }
 
-// ReceivedMessage is a message from [Client.Receive]. Settle or extend it within the group's lease. Each method returns when a majority
-// has the settlement on disk. It fails with LEASE_LOST if the lease is over; after a node's failure, the call's own first attempt may
-// have ended it. Durations are limited to 0 to 366 days.
+// ReceivedMessage is a message from [Client.Receive]. Settle or extend it before its lease expires. Each method returns
+// once a majority of replicas have persisted the settlement. It fails with LEASE_LOST if the lease has ended; after a
+// node failure, the call's own first attempt may have ended it. Durations are limited to between 0 and 366 days.
 type ReceivedMessage struct {
 	Delivery
 
@@ -149,7 +151,8 @@ type ReceivedMessage struct {
 // Ack acknowledges the message. The group never delivers it again.
 func (m ReceivedMessage) Ack(ctx context.Context) error { return m.settle(ctx, nil) }
 
-// Retry counts the attempt as failed. The message returns after the delay; 0: after the group's backoff.
+// Retry counts the attempt as failed. The message is redelivered after the delay, or after the group's backoff if the
+// delay is 0.
 func (m ReceivedMessage) Retry(ctx context.Context, delay time.Duration, reason error) error {
 	return m.settle(ctx, RetryAfter(delay, reason))
 }
@@ -159,12 +162,12 @@ func (m ReceivedMessage) Release(ctx context.Context, delay time.Duration) error
 	return m.settle(ctx, Release(delay))
 }
 
-// DeadLetter makes the message a dead letter, without further attempts.
+// DeadLetter dead-letters the message without further attempts.
 func (m ReceivedMessage) DeadLetter(ctx context.Context, reason error) error {
 	return m.settle(ctx, DeadLetter(reason))
 }
 
-// Extend begins the lease again, for this long; 0: for the group's lease.
+// Extend renews the lease for the given duration, or for the group's lease duration if it is 0.
 func (m ReceivedMessage) Extend(ctx context.Context, lease time.Duration) error {
 	return m.settle(ctx, outcome{contract.Settlement_EXTEND, lease, nil})
 }

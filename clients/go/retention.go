@@ -7,32 +7,32 @@ import (
 )
 
 type (
-	// RetentionPolicy says what the subjects of a pattern keep.
+	// RetentionPolicy specifies which messages are retained in the subjects that match a pattern.
 	RetentionPolicy = contract.RetentionPolicy
-	// RetentionEffect has what a policy would remove.
+	// RetentionEffect describes what a policy would remove.
 	RetentionEffect = contract.SetRetentionResponse
 )
 
-// Retention administers retention policies.
+// Retention manages retention policies.
 type Retention struct{ nodes *nodes }
 
-// Retention returns the administration of retention policies.
+// Retention returns the retention policy administration API.
 func (c *Client) Retention() Retention { return Retention{c.nodes} }
 
-// Set sets the policy of a pattern, and replaces its previous one.
+// Set sets a pattern's policy, replacing any existing policy.
 func (r Retention) Set(ctx context.Context, policy *RetentionPolicy) error {
 	request := &contract.SetRetentionRequest{Policy: policy}
 	_, err := call[RetentionEffect](ctx, r.nodes, contract.Admin_SetRetention_FullMethodName, request, repeatable)
 	return err
 }
 
-// DryRun returns what a policy would remove now, and changes nothing.
+// DryRun returns a report of what a policy would remove now, without applying it.
 func (r Retention) DryRun(ctx context.Context, policy *RetentionPolicy) (*RetentionEffect, error) {
 	request := &contract.SetRetentionRequest{Policy: policy, DryRun: true}
 	return call[RetentionEffect](ctx, r.nodes, contract.Admin_SetRetention_FullMethodName, request, repeatable)
 }
 
-// List returns the policies. A subject follows the first one that matches it.
+// List returns the policies. The first policy that matches a subject applies to it.
 func (r Retention) List(ctx context.Context) ([]*RetentionPolicy, error) {
 	request := &contract.ListRetentionRequest{}
 	response, err := call[contract.ListRetentionResponse](ctx, r.nodes, contract.Admin_ListRetention_FullMethodName, request, repeatable)

@@ -11,21 +11,22 @@ import (
 const (
 	firstPause   = 100 * time.Millisecond
 	longestPause = time.Second
-	// attemptTimeout limits one attempt at one node. A node that hangs must not use up the time of the others.
+	// attemptTimeout limits the duration of a single attempt. An unresponsive node must not consume the whole call
+	// timeout.
 	attemptTimeout = 3 * time.Second
 	// slowBytesPerSecond is 2 Mbit/s. On a slower link, a large message needs several attempts.
 	slowBytesPerSecond = 256 << 10
 	maxDoublings       = 10
 )
 
-// retries decides when a failed call, or a subscription after a break, tries again. A round tries each node once, without a
-// pause. The pauses between rounds grow.
+// retries schedules the retries of a failed call or interrupted subscription. Each round tries every node once without
+// delay, and the backoff between rounds increases.
 type retries struct {
 	nodes    *nodes
 	failures int
-	// absences counts the attempts that found no node.
+	// absences counts the attempts that could not reach a node.
 	absences int
-	// timeouts counts the attempts that got no answer in time.
+	// timeouts counts the attempts that timed out.
 	timeouts int
 	pause    time.Duration
 	giveUpAt time.Time
@@ -37,8 +38,8 @@ func newRetries(nodes *nodes) *retries {
 
 func (r *retries) left() time.Duration { return time.Until(r.giveUpAt) }
 
-// allowance returns how long a node may take to answer a request of this size. A slow link looks like a silent node, so the time
-// doubles with each attempt that was too short.
+// allowance returns how long a node may take to respond to a request of this size. A slow link is indistinguishable
+// from an unresponsive node, so the limit doubles after each attempt that times out.
 func (r *retries) allowance(requestBytes int64) time.Duration {
 	return (attemptTimeout + time.Duration(requestBytes)*time.Second/slowBytesPerSecond) << min(r.timeouts, maxDoublings)
 }
@@ -64,7 +65,7 @@ func (r *retries) wait(ctx context.Context, failure *Error) error {
 	}
 }
 
-// pauseAfter returns how long to wait after a failure that may pass.
+// pauseAfter returns how long to wait after a transient failure.
 func (r *retries) pauseAfter(failure *Error) time.Duration {
 	if !failure.isOutage() {
 		return failure.RetryAfter
@@ -79,7 +80,7 @@ func (r *retries) pauseAfter(failure *Error) time.Duration {
 	if r.failures%r.nodes.count() != 0 {
 		return 0
 	}
-	// The random part prevents all clients of a failed node from trying again at the same moment.
+	// Jitter prevents all clients of a failed node from retrying simultaneously.
 	pause := r.pause/2 + rand.N(r.pause/2)
 	r.pause = min(2*r.pause, longestPause)
 	return pause

@@ -8,19 +8,20 @@ import (
 )
 
 type (
-	// SubjectSettings has the limits of a subject. A nil field keeps its value; 0 removes a limit.
+	// SubjectSettings holds a subject's limits. A nil field keeps its value; 0 removes a limit.
 	SubjectSettings = contract.SubjectSettings
-	// SubjectDescription has the ids, sizes and settings of a subject.
+	// SubjectDescription holds the IDs, sizes and settings of a subject.
 	SubjectDescription = contract.SubjectDescription
 )
 
-// Subjects administers subjects. A subject that does not exist gives the reason SUBJECT_NOT_FOUND.
+// Subjects manages subjects. Calls for a nonexistent subject fail with SUBJECT_NOT_FOUND.
 type Subjects struct{ nodes *nodes }
 
-// Subjects returns the administration of subjects.
+// Subjects returns the subject administration API.
 func (c *Client) Subjects() Subjects { return Subjects{c.nodes} }
 
-// Create creates a subject with its own settings, or fails with SUBJECT_EXISTS. Without this, the first publish creates it.
+// Create creates a subject with its own settings, or fails with SUBJECT_EXISTS. This call is optional, because the
+// first publish creates a subject automatically.
 func (s Subjects) Create(ctx context.Context, subject string, settings *SubjectSettings) (*SubjectDescription, error) {
 	request := &contract.CreateSubjectRequest{Subject: subject, Settings: settings}
 	return call[SubjectDescription](ctx, s.nodes, contract.Admin_CreateSubject_FullMethodName, request, atMostOnce)
@@ -32,13 +33,13 @@ func (s Subjects) Update(ctx context.Context, subject string, settings *SubjectS
 	return call[SubjectDescription](ctx, s.nodes, contract.Admin_UpdateSubject_FullMethodName, request, repeatable)
 }
 
-// Describe describes a subject, including everything acknowledged before the call.
+// Describe returns a subject's description, which reflects all changes acknowledged before the call.
 func (s Subjects) Describe(ctx context.Context, subject string) (*SubjectDescription, error) {
 	request := &contract.DescribeSubjectRequest{Subject: subject}
 	return call[SubjectDescription](ctx, s.nodes, contract.Admin_DescribeSubject_FullMethodName, request, repeatable)
 }
 
-// List returns the subjects that begin with a prefix, sorted by name. It reads a page at a time.
+// List returns the subjects that begin with a prefix, sorted by name. Results are fetched one page at a time.
 func (s Subjects) List(ctx context.Context, prefix string) iter.Seq2[*SubjectDescription, error] {
 	return pages(func(token string) ([]*SubjectDescription, string, error) {
 		request := &contract.ListSubjectsRequest{Prefix: prefix, PageToken: token}
@@ -47,15 +48,16 @@ func (s Subjects) List(ctx context.Context, prefix string) iter.Seq2[*SubjectDes
 	})
 }
 
-// Purge removes the messages up to an id, or all with 0. It returns the lowest id that may still have a message.
+// Purge removes the messages up to the given ID, or all messages if the ID is 0. It returns the lowest ID that may
+// still have a message.
 func (s Subjects) Purge(ctx context.Context, subject string, upToID int64) (int64, error) {
 	request := &contract.PurgeSubjectRequest{Subject: subject, UpToId: upToID}
-	// A second purge of all messages would remove those published in between.
+	// Retrying a full purge would remove messages published in the meantime.
 	response, err := call[contract.PurgeSubjectResponse](ctx, s.nodes, contract.Admin_PurgeSubject_FullMethodName, request, upToID != 0)
 	return response.GetFirstId(), err
 }
 
-// Delete deletes a subject with its messages and settings. It returns the id that a new message would get.
+// Delete deletes a subject with its messages and settings. It returns the ID that the next message would be assigned.
 func (s Subjects) Delete(ctx context.Context, subject string) (int64, error) {
 	request := &contract.DeleteSubjectRequest{Subject: subject}
 	response, err := call[contract.DeleteSubjectResponse](ctx, s.nodes, contract.Admin_DeleteSubject_FullMethodName, request, atMostOnce)

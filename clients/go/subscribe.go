@@ -16,8 +16,9 @@ import (
 
 const subscribeMethod = "SubscribeBatches"
 
-// silence is how long a stream may have no frame, unless the timeout is longer. A progress frame comes at least every 10 s, but a
-// large message on a slow link takes longer. Keepalive, which sees single bytes, ends a dead connection sooner.
+// silence is how long a stream may be idle, unless the client timeout is longer. A progress frame arrives at least
+// every 10 s, but a large message on a slow link takes longer. Keepalive works at the byte level and detects a dead
+// connection sooner.
 const silence = 25 * time.Second
 
 // errStopped means that the caller has left the loop.
@@ -26,21 +27,22 @@ var errStopped = errors.New("stopped")
 // SubscribeOption sets an option of a subscription.
 type SubscribeOption func(*subscription)
 
-// OnProgress calls a function, between the messages, when everything up to the subject's highest id was delivered, and then at
-// least every 10 s. The first call shows that the subscription is in place.
+// OnProgress sets a callback that runs between messages, once all messages up to the subject's highest ID have been
+// delivered, and then at least every 10 s. The first call shows that the subscription is established.
 func OnProgress(onProgress func(headID int64)) SubscribeOption {
 	return func(s *subscription) { s.onProgress = onProgress }
 }
 
-// OnRollback calls a function, between the messages, when a disaster recovery has lost messages that this subscriber had received:
-// those published between recoveryPoint and the recovery. The subscription continues. The default logs a warning with [slog].
+// OnRollback sets a callback that runs between messages when a disaster recovery has lost messages that this subscriber
+// had received: those published between recoveryPoint and the recovery. The subscription continues. The default logs a
+// warning with [slog].
 func OnRollback(onRollback func(recoveryPoint time.Time)) SubscribeOption {
 	return func(s *subscription) { s.onRollback = onRollback }
 }
 
-// Subscribe returns the messages of a subject in id order, without gaps or duplicates, until the caller leaves the loop. If its
-// node fails, it resumes at the next node after the last message delivered. The loop ends with an error if ctx ends, if a node
-// refuses the subscription, or if no node accepts it within the timeout:
+// Subscribe returns the messages of a subject in ID order, without gaps or duplicates, until the caller leaves the
+// loop. If its node fails, it resumes on the next node after the last message delivered. The loop ends with an error if
+// ctx is done, if a node rejects the subscription, or if no node accepts it within the timeout:
 //
 //	for message, err := range client.Subscribe(ctx, "orders", raftbroker.FromEarliest()) {
 //		if err != nil {
@@ -49,7 +51,8 @@ func OnRollback(onRollback func(recoveryPoint time.Time)) SubscribeOption {
 //		// A slow loop slows the subscription down, and uses no memory here or at the node.
 //	}
 //
-// With a pattern such as "orders.>", it returns all matching subjects, each in id order, and [OnProgress] gets 0.
+// With a pattern such as "orders.>", it returns the messages of all matching subjects, in ID order per subject, and
+// [OnProgress] receives 0.
 func (c *Client) Subscribe(ctx context.Context, subject string, start Start, options ...SubscribeOption) iter.Seq2[Message, error] {
 	return func(yield func(Message, error) bool) {
 		s := subscription{nodes: c.nodes, subject: subject, next: start, retries: newRetries(c.nodes), onProgress: func(int64) {}}
@@ -102,14 +105,14 @@ func (s *subscription) follow(ctx context.Context, node *node, deliver func(Mess
 	if err != nil {
 		return err
 	}
-	// The headers arrive when the subscription is in place.
+	// The headers arrive when the subscription is established.
 	if _, err := stream.Header(); err != nil {
 		return err
 	}
 	for {
 		watchdog.Reset(max(silence, s.nodes.timeout))
 		batch, err := stream.Recv()
-		// The time that the caller needs for a message does not count as silence of the node.
+		// The caller's processing time does not count toward the idle timeout.
 		watchdog.Stop()
 		if errors.Is(err, io.EOF) {
 			return status.Error(codes.Unavailable, "the node ended the subscription")

@@ -17,8 +17,8 @@ const (
 	warningWindow  = 10 * time.Second
 )
 
-// warnings logs the messages that a worker had to give up. Thousands may be lost at once, so it limits its lines; the next line counts
-// those that were left out.
+// warnings logs the messages that a worker had to abandon. Thousands may be lost at once, so logging is rate-limited;
+// the next line reports the number of suppressed warnings.
 type warnings struct {
 	group             string
 	windowBegan       time.Time

@@ -1,4 +1,4 @@
-// Lets the tests use the client. Their class ClientDriver defines the commands.
+// Exposes the client to the tests. The ClientDriver test class defines the commands.
 import { rejects } from "node:assert/strict";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";

@@ -1,4 +1,5 @@
-"""Lets the tests use the client, with --blocking the one for threads. Their class ClientDriver defines the commands."""
+"""Exposes the client to the tests; --blocking selects the blocking client. The ClientDriver test class defines the
+commands."""
 
 import asyncio
 import multiprocessing
@@ -40,7 +41,7 @@ TRACE: ContextVar[dict[str, str]] = ContextVar("trace")
 
 
 def say(*words: object) -> None:
-    """Prints a line in one piece, because several threads print."""
+    """Prints a line atomically, because several threads print."""
     with PRINTING:
         print(*(str(word).lower() if isinstance(word, bool) else word for word in words), flush=True)
 
@@ -62,7 +63,8 @@ def lazy(_: Delivery) -> Generator[None, None, None]:
 
 
 def fork(subject: str, address: str) -> str:
-    """Returns what children get from the parent's client, from a pickled copy, and while the parent subscribes."""
+    """Returns the results that forked children get with the parent's client, with a pickled copy, and while the parent
+    is subscribed."""
 
     def in_child(client: BlockingClient, to: str) -> object:
         def publish() -> None:
@@ -338,7 +340,7 @@ class Driver:
         assert signal.getsignal(signal.SIGTERM) == earlier
 
     async def leave(self, group: str, how: str) -> str:
-        """Passes one message, and leaves the loop at the second: with "raise", or with "break" inside `with`."""
+        """Processes one message, and leaves the loop at the second: with "raise", or with "break" inside `with`."""
         seen: list[str] = []
 
         def is_last(message: Delivery) -> bool:

@@ -2,7 +2,7 @@ import { Client, type Message, newKey, type Start } from "raftbroker/web";
 
 const KEPT_MESSAGES = 200;
 
-/** The Envoy of docker/compose.yaml. */
+/** The Envoy proxy in docker/compose.yaml. */
 const USUAL_SERVER = "https://127.0.0.1:8443";
 
 function element<T extends HTMLElement>(id: string, type: new () => T): T {
@@ -130,13 +130,13 @@ class Watch {
   }
 }
 
-/** Publishes the lines one after the other. Lines that are not published yet stay in the form. */
+/** Publishes the lines sequentially. Lines that are not published yet stay in the form. */
 class Publishing {
   private readonly form = element("publish", HTMLFormElement);
   private readonly lines = element("lines", HTMLTextAreaElement);
   private readonly button = element("publish-button", HTMLButtonElement);
   private readonly state = element("publish-state", HTMLElement);
-  /** The last attempt, if the message may have been published. Repeating it with the same key publishes it once. */
+  /** The last attempt, if the message may have been published. A retry with the same key is deduplicated. */
   private uncertain: { subject: string; line: string; key: string } | undefined;
 
   constructor() {

@@ -12,7 +12,9 @@ import type { Node, Nodes } from "./nodes.js";
 /** A stream has ended with the status OK. */
 export class StreamEnded extends Error {}
 
-/** One call or stream at one node. Its time limit, the caller's signal and the closing of the client each abort it. */
+/**
+ * A single call or stream to one node. It is aborted by its timeout, by the caller's signal, or by closing the client.
+ */
 export class Attempt {
   private readonly controller = new AbortController();
   readonly signal: AbortSignal = this.controller.signal;
@@ -27,7 +29,7 @@ export class Attempt {
     private readonly method: DescMethod,
     private readonly caller?: AbortSignal,
   ) {
-    // Not AbortSignal.any, with which a signal that lives long keeps memory for each attempt.
+    // Avoid AbortSignal.any, which makes a long-lived signal retain memory for every attempt.
     caller?.addEventListener("abort", this.cancel);
     nodes.begin(this);
     if (nodes.closed || caller?.aborted) {
@@ -35,7 +37,7 @@ export class Attempt {
     }
   }
 
-  /** Replaces the time limit; undefined: none. */
+  /** Replaces the timeout; undefined disables it. */
   limit(millis: number | undefined): void {
     clearTimeout(this.timer);
     if (millis !== undefined) {
@@ -70,7 +72,7 @@ export class Attempt {
     };
   }
 
-  /** Reports how many answers or messages have arrived, or a failure. */
+  /** Reports the number of responses or messages received, or a failure. */
   report(count: number, error?: BrokerError): void {
     const millis = this.method.methodKind === "unary" ? performance.now() - this.began : 0;
     const event = { method: this.method.name, node: this.node.address, count, millis };

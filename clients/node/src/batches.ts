@@ -10,12 +10,12 @@ import {
 import { settlementOf } from "./delivery.js";
 import { CUT_OFF, LOST, TIMED_OUT, type Warnings } from "./warnings.js";
 
-/** Fits the largest request of a node, even with the longest subjects and reasons. */
+/** Keeps a frame within a node's request size limit, even with the longest subjects and reasons. */
 const FRAME_SETTLEMENTS = 1_000;
 
 const LONGEST_TICK_MILLIS = 250;
 
-/** How long before its deadline a worker tries other nodes, and for how long each. */
+/** How long before its deadline a worker starts trying other nodes, and the timeout per node. */
 const MOVE_BEFORE_MILLIS = 3_000;
 const MOVE_ATTEMPT_MILLIS = 2_000;
 
@@ -24,7 +24,7 @@ interface Unanswered {
   sends: number;
 }
 
-/** One call of the handler. It is stuck if it continues after its message was settled. */
+/** One handler invocation. It is stuck if it is still running after its message was settled. */
 export interface Run {
   readonly message: LeasedMessage;
   readonly batch: Held;
@@ -34,22 +34,25 @@ export interface Run {
 
 interface Held {
   left: LeasedMessage[];
-  /** By id, in their order. */
+  /** Keyed by message ID, in order. */
   readonly unanswered: Map<bigint, Unanswered>;
   readonly leaseMillis: number;
   renewedAt: number;
   lost: boolean;
   run?: Run | undefined;
-  /** Its runs share this until it aborts, because a new one costs more than a fast handler. */
+  /** Shared by the batch's runs until aborted, because creating a controller costs more than a fast handler. */
   stop?: AbortController;
 }
 
-/** Returns the lease of the message that is in progress, or next. */
+/** Returns the lease of the message in progress, or else of the next message. */
 function currentOf({ lost, run, left }: Held): Lease | undefined {
   return lost ? undefined : (run?.message ?? left[0])?.lease;
 }
 
-/** Repeated settlements do not count: on a slow link, their results may wait behind a large message on every new stream. */
+/**
+ * Repeated settlements do not count: on a slow link, their results may be queued behind a large message on every new
+ * stream.
+ */
 function isAtRisk(batch: Held): boolean {
   return (
     currentOf(batch) !== undefined ||
@@ -58,24 +61,24 @@ function isAtRisk(batch: Held): boolean {
 }
 
 /**
- * The batches of a worker, from their arrival to the result of their last settlement. Decides which message may start, which
+ * A worker's batches from arrival until their last settlement is confirmed. Decides which message may start, which
  * handler must stop, and what must be sent. Times are milliseconds of a monotonic clock.
  */
 export class Batches {
   draining = false;
-  /** Handlers that run, without stuck ones. */
+  /** The number of running handlers, excluding stuck handlers. */
   running = 0;
-  /** How often `tick` must be called. It only ever falls. */
+  /** How often `tick` must be called. It never increases. */
   tickMillis = LONGEST_TICK_MILLIS;
   private readonly byToken = new Map<bigint, Held>();
-  /** The batches whose next message only needs a handler. */
+  /** The batches whose next message is waiting for a free handler. */
   private readonly waiting = new Set<Held>();
   private unsent: Unanswered[] = [];
   private stuck = 0;
-  /** After this time, another worker may get the batches. */
+  /** After this time, another worker may receive the batches. */
   private deadline = Infinity;
 
-  // Of the current stream.
+  // State of the current stream.
   connected = false;
   private openedAt = 0;
   private sentStuck = 0;
@@ -94,7 +97,7 @@ export class Batches {
     return this.draining && this.byToken.size === 0;
   }
 
-  /** Takes a frame, except for its results. */
+  /** Processes a frame, except for its results. */
   receive({ heldMillis, batches, lost }: ConsumeResponse, now: number): void {
     this.connected = true;
     if (heldMillis > 0n) {
@@ -114,7 +117,7 @@ export class Batches {
       lost: false,
     };
     this.byToken.set(first.token, batch);
-    // A renewal is then sent between a third and half of the lease.
+    // This ensures that a renewal is sent between a third and half of the way through the lease.
     this.tickMillis = Math.min(this.tickMillis, batch.leaseMillis / 6);
     if (alone && this.reports && !this.draining) {
       this.settle(batch, settlementOf(first, Action.START));
@@ -123,7 +126,7 @@ export class Batches {
     }
   }
 
-  /** Starts no further message of a batch. One more settlement frees its slot at the node. */
+  /** Marks a batch as lost, so that no more of its messages start. One more settlement frees its slot on the node. */
   private lose(batch: Held, now: number): void {
     const current = currentOf(batch);
     batch.lost = true;
@@ -131,7 +134,7 @@ export class Batches {
       return;
     }
     this.warnings.add(LOST, current, now);
-    // A batch that neither runs nor waits is released after the result of START.
+    // A batch that is neither running nor waiting is released after the result of START.
     if (batch.run !== undefined) {
       this.abandon(batch.run, settlementOf(current, Action.RELEASE), LOST);
     } else if (this.waiting.delete(batch)) {
@@ -154,7 +157,7 @@ export class Batches {
       this.queue(batch);
       return;
     }
-    // A repeated settlement is also refused if its first copy took effect.
+    // A resent settlement is also rejected if the original took effect.
     if (error !== undefined && sent.sends === 1 && action !== Action.RELEASE) {
       this.warnings.add(LOST, lease!, now);
     }
@@ -185,7 +188,7 @@ export class Batches {
     return this.running + (this.reports ? this.stuck : 0) >= this.concurrency;
   }
 
-  /** Takes the outcome of a handler. That of a stuck handler is discarded. */
+  /** Records a handler's outcome. The outcome of a stuck handler is discarded. */
   finish(run: Run, outcome: Settlement, now: number): void {
     const { batch } = run;
     if (batch.run !== run) {
@@ -195,7 +198,7 @@ export class Batches {
     batch.run = undefined;
     batch.renewedAt = now;
     this.running--;
-    // The deadline has stopped it, and a failure of the broker must not cost an attempt.
+    // The deadline stopped the handler, and a broker failure must not consume an attempt.
     const failed = outcome.action === Action.RETRY || outcome.action === Action.DEAD_LETTER;
     const excused = failed && run.stop.signal.aborted;
     this.settle(batch, excused ? settlementOf(outcome.lease!, Action.RELEASE) : outcome);
@@ -204,7 +207,7 @@ export class Batches {
     }
   }
 
-  /** Renews leases, and stops the handlers whose time is over. */
+  /** Renews leases and stops handlers that have passed their deadline. */
   tick(now: number): void {
     for (const batch of this.byToken.values()) {
       const [current, run] = [currentOf(batch), batch.run];
@@ -222,19 +225,19 @@ export class Batches {
         this.renew(batch, current, now);
       }
     }
-    // They were on their way before the node knew of the stuck handlers.
+    // These batches were already in flight when the node learned of the stuck handlers.
     if (this.reports && this.stuck > 0 && this.isFull) {
       this.releaseWaiting();
     }
   }
 
-  /** Returns whether the worker has messages to lose, and can still keep them. */
+  /** Returns whether the worker has leases at risk that it can still retain. */
   isUrgent(now: number): boolean {
     const { deadline, byToken } = this;
     return now < deadline && deadline < Infinity && [...byToken.values()].some(isAtRisk);
   }
 
-  /** Returns whether the worker must try another node, because this one gives it no more time. */
+  /** Returns whether the worker must try another node, because the current node is not extending its deadline. */
   mustMove(now: number): boolean {
     return (
       now + MOVE_BEFORE_MILLIS >= this.deadline &&
@@ -243,13 +246,13 @@ export class Batches {
     );
   }
 
-  /** Releases all messages that have not started, now and later. */
+  /** Releases all messages that have not started, including any that arrive later. */
   drain(): void {
     this.draining = true;
     this.releaseWaiting();
   }
 
-  /** Stops all handlers, because the worker ends. */
+  /** Stops all handlers when the worker shuts down. */
   stop(): void {
     this.byToken.forEach(({ run }) => run?.stop.abort(new Error("the worker has ended")));
   }
@@ -260,7 +263,7 @@ export class Batches {
     );
   }
 
-  /** Returns what the current stream has not received yet. */
+  /** Returns a frame with the updates not yet sent on the current stream. */
   nextFrame(): { settlements: Settlement[]; drain: boolean; stuckHandlers?: number } {
     const taken = this.unsent.splice(0, FRAME_SETTLEMENTS);
     taken.forEach((sent) => sent.sends++);
@@ -270,7 +273,7 @@ export class Batches {
     return { settlements: taken.map((sent) => sent.settlement), drain: this.draining, ...stuck };
   }
 
-  /** Returns the leases that a new stream must state, and makes all that is unanswered unsent. */
+  /** Returns the leases that a new stream must declare, and marks all unconfirmed settlements for resending. */
   resume(now: number): Lease[] {
     const held: Lease[] = [];
     this.unsent = [];

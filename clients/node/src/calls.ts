@@ -15,8 +15,8 @@ import type { CallOptions } from "./options.js";
 import { Retries } from "./retries.js";
 
 /**
- * Sends a request to one node after another until a node answers or refuses, or the time is over. With `once`, it is not sent
- * again after a node may have received it.
+ * Sends a request to each node in turn until a node responds or rejects it, or the timeout expires. With `once`, it is
+ * not sent again after a node may have received it.
  */
 export async function call<I extends DescMessage, O extends DescMessage>(
   nodes: Nodes,
@@ -56,7 +56,7 @@ export async function call<I extends DescMessage, O extends DescMessage>(
   }
 }
 
-/** Yields the items of a list. It reads a page at a time. */
+/** Yields the items of a list. Results are fetched one page at a time. */
 export async function* pages<Page extends { nextPageToken: string }, Item>(
   read: (pageToken: string) => Promise<Page>,
   itemsOf: (page: Page) => Item[],
@@ -69,7 +69,7 @@ export async function* pages<Page extends { nextPageToken: string }, Item>(
   } while (pageToken !== "");
 }
 
-/** Yields the frames of a subscription. After a break, it resumes after the last frame yielded. */
+/** Yields the frames of a subscription. After a stream failure, it resumes after the last frame yielded. */
 export async function* batches(
   nodes: Nodes,
   subject: string,
@@ -89,7 +89,7 @@ export async function* batches(
       for (;;) {
         attempt.limit(nodes.silenceMillis);
         const { messages } = await next();
-        // The time that the caller needs does not count as silence of the node.
+        // The caller's processing time does not count toward the idle timeout.
         attempt.limit(undefined);
         attempt.report(messages.filter((frame) => frame.progress === undefined).length);
         served = true;

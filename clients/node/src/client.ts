@@ -15,9 +15,10 @@ import { warnOfRollback } from "./warnings.js";
 import type { Worker } from "./worker.js";
 
 /**
- * What the clients for Node.js and for browsers share. A client connects on first use, and uses one node until that fails, then
- * the next one. If you run many clients, shuffle the addresses to spread the load. Until a node has answered once, a call fails
- * as soon as no address accepts a connection. Later, calls wait for the nodes to return.
+ * The base class of the Node.js and browser clients. A client connects on first use. It uses one node at a time and
+ * fails over to the next. If you run many clients, shuffle the addresses to spread the load. Before the first response
+ * from any node, a call fails fast if no address accepts a connection. After that, calls wait for the nodes to become
+ * available again.
  */
 export abstract class CommonClient {
   protected readonly nodes: Nodes;
@@ -29,7 +30,10 @@ export abstract class CommonClient {
     this.requests = new Requests(options.inject);
   }
 
-  /** Drains the workers and waits for them, then ends all calls and connections. Never rejects. A handler must not await it. */
+  /**
+   * Drains the workers and waits for them, then cancels all calls and closes all connections. Never rejects. A handler
+   * must not await it.
+   */
   async close(): Promise<void> {
     while (this.workers.size > 0) {
       this.workers.forEach((_, worker) => worker.drain());
@@ -40,9 +44,9 @@ export abstract class CommonClient {
   }
 
   /**
-   * Publishes one message and resolves to its id, once a majority of the replicas have it on disk. It repeats the call, also at
-   * other nodes, until the timeout. If `mayHaveHappened` is true for the error, the message may or may not have been published;
-   * publish it again with the same key to be certain.
+   * Publishes one message and resolves to its ID once a majority of replicas have persisted it. Retries, failing over
+   * between nodes, until the timeout expires. If `mayHaveHappened` is true for the error, the message may or may not
+   * have been published; it is safe to retry with the same idempotency key.
    */
   async publish(
     subject: string,
@@ -55,13 +59,13 @@ export abstract class CommonClient {
     return numberOf(id);
   }
 
-  /** Resolves to one message. It finds every message whose publish has resolved, at any node. */
+  /** Resolves to one message. A message is visible on every node once its publish has completed. */
   async fetch(subject: string, id: number, options: CallOptions = {}): Promise<Message> {
     const request = { subject, id: BigInt(id) };
     return messageOf(await call(this.nodes, Broker.method.fetch, request, options));
   }
 
-  /** Delivers a message at most once to the current subscribers on all nodes. It stores nothing. */
+  /** Delivers a message at most once to the current subscribers on all nodes. The message is not stored. */
   async broadcast(
     subject: string,
     body: Uint8Array | string,
@@ -75,7 +79,7 @@ export abstract class CommonClient {
     return { subscriptions: answer.reached, unreachableNodes: answer.unreachableNodes };
   }
 
-  /** Reserves 1 to 1,000,000 ids that will never have a message, and resolves to the last of them. */
+  /** Reserves 1 to 1,000,000 IDs that will never have a message, and resolves to the last reserved ID. */
   async reserve(subject: string, count: number, { signal }: CallOptions = {}): Promise<number> {
     const request = { subject, count };
     const answer = await call(this.nodes, Broker.method.incIdx, request, { signal, once: true });
@@ -83,14 +87,15 @@ export abstract class CommonClient {
   }
 
   /**
-   * Yields the messages of a subject in id order, without gaps or duplicates, until `break` or `return()`. If its node fails, it
-   * resumes at the next node. It throws a BrokerError if a node refuses the subscription or none accepts it within the timeout:
+   * Yields the messages of a subject in ID order, without gaps or duplicates, until `break` or `return()`. If its node
+   * fails, it resumes on the next node. It throws a BrokerError if a node rejects the subscription or none accepts it
+   * within the timeout:
    *
    *     for await (const message of client.subscribe("orders", "earliest")) {
    *       // A slow loop slows the subscription down, and uses no memory here or at the node.
    *     }
    *
-   * With a pattern such as "orders.>", it yields all matching subjects, each in id order.
+   * With a pattern such as "orders.>", it yields the messages of all matching subjects, in ID order per subject.
    */
   subscribe(
     subject: string,
@@ -109,14 +114,15 @@ export abstract class CommonClient {
   }
 
   /**
-   * Passes the messages of a group to a handler, and settles them. Messages of one subject are processed one after the other,
-   * unless the group is unordered. If its node fails, it keeps its messages and searches for another node, without a time limit.
-   * It renews the lease of a message until the handler returns or reaches `handlerTimeoutMillis`. That needs the event loop, so a
-   * handler must not block it.
+   * Delivers a group's messages to a handler and settles them. Messages of one subject are processed sequentially,
+   * unless the group is unordered. If its node fails, the worker keeps its messages and tries other nodes indefinitely.
+   * It renews each message's lease until the handler returns or reaches `handlerTimeoutMillis`. Renewal runs on the
+   * event loop, so a handler must not block it.
    *
-   * SIGTERM, `options.signal` and `close` drain it: it starts no further message, and resolves when the others are settled. It
-   * rejects with a BrokerError, without waiting for handlers, if a node refuses it (GROUP_NOT_FOUND), if no node accepts it at
-   * first, or if draining exceeds `drainTimeoutMillis`.
+   * SIGTERM, `options.signal` and `close` drain the worker: it starts no new messages, and the promise resolves once
+   * the messages in progress are settled. It rejects with a BrokerError, without waiting for handlers, if a node
+   * rejects the worker (GROUP_NOT_FOUND), if no node accepts its initial connection, or if draining exceeds
+   * `drainTimeoutMillis`.
    */
   abstract consume(group: string, handler: Handler, options?: ConsumeOptions): Promise<void>;
 

@@ -13,7 +13,7 @@ export class ConsumeWorker extends Worker {
 
   protected async workAt(attempt: Attempt, self: Self, firstFrameMillis: number): Promise<void> {
     attempt.limit(firstFrameMillis);
-    // Taken now: a transport that connects late must not take what belongs to the next stream.
+    // Capture this now, so that a transport that connects late cannot take data meant for the next stream.
     const first = { worker: self, ...this.batches.nextFrame() };
     const next = await attempt.open(this.method, this.frames(attempt, first));
     try {
@@ -27,7 +27,10 @@ export class ConsumeWorker extends Worker {
     }
   }
 
-  /** Yields a frame whenever the stream has written the last one. Meanwhile, settlements collect for the next frame. */
+  /**
+   * Yields a frame each time the stream has written the previous frame. Meanwhile, settlements accumulate for the next
+   * frame.
+   */
   private async *frames(attempt: Attempt, first: Frame): AsyncGenerator<Frame> {
     yield first;
     while (!attempt.signal.aborted) {

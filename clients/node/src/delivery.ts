@@ -11,11 +11,11 @@ import { type Message, messageOf } from "./message.js";
 const LONGEST_MILLIS = 366 * 24 * 3_600_000;
 const REASON_CHARACTERS = 256;
 
-/** A message as a group hands it out. */
+/** A message as delivered by a group. */
 export interface GroupMessage extends Message {
-  /** 1 in the first attempt. Each failed attempt adds 1. */
+  /** The attempt number. It starts at 1 and increases with each failed attempt. */
   readonly attempt: number;
-  /** Why the previous attempt failed; empty in the first attempt. */
+  /** The reason the previous attempt failed; empty on the first attempt. */
   readonly lastFailure: string;
 }
 
@@ -24,20 +24,24 @@ export function groupMessageOf({ message, lease, lastFailure }: LeasedMessage): 
 }
 
 /**
- * One attempt to process a message of a group. `retry`, `release` and `deadLetter` choose the outcome. The last choice is sent when
- * the handler ends, even if it throws. Times are limited to 0 to 366 days.
+ * One attempt to process a message from a consumer group. `retry`, `release` and `deadLetter` choose the outcome. The
+ * last choice is sent when the handler ends, even if it throws. Durations are limited to between 0 and 366 days.
  */
 export interface Delivery extends GroupMessage {
   /**
-   * Aborts if the handler must stop, because another worker may get the message: the lease is lost, no node has confirmed it in
-   * time, or the handler has reached its timeout. Stop with an exception, because returning may acknowledge.
+   * Aborts if the handler must stop, because another worker may receive the message: the lease is lost, no node has
+   * confirmed it in time, or the handler has timed out. Stop with an exception, because returning normally may
+   * acknowledge the message.
    */
   readonly signal: AbortSignal;
-  /** Counts the attempt as failed. The message returns after the delay, by default the group's backoff, or becomes a dead letter. */
+  /**
+   * Counts the attempt as failed. The message is redelivered after the delay, by default the group's backoff, or
+   * becomes a dead letter.
+   */
   retry(reason: string, delayMillis?: number): void;
   /** Returns the message to the group after the delay, without counting an attempt. */
   release(delayMillis?: number): void;
-  /** Makes the message a dead letter, without further attempts. */
+  /** Dead-letters the message without further attempts. */
   deadLetter(reason: string): void;
 }
 

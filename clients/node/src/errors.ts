@@ -2,14 +2,19 @@ import { Code, ConnectError } from "@connectrpc/connect";
 import { ErrorInfoSchema, RetryInfoSchema } from "./contract/google/rpc/error_details_pb.js";
 import type { Status } from "./contract/google/rpc/status_pb.js";
 
-/** A failed call: a node refused it, or no node answered in time. */
+/** A failed call: a node rejected it, or no node responded in time. */
 export class BrokerError extends Error {
   override readonly name = "BrokerError";
-  /** One of the reasons in docs/reference/errors.md, for example SUBJECT_INVALID; empty if no node gave one. */
+  /**
+   * One of the reasons in docs/reference/errors.md, for example SUBJECT_INVALID; empty if no node returned a reason.
+   */
   readonly reason: string;
-  /** Details of the reason. For IDEMPOTENCY_KEY_REUSED, "id" is the id of the message that was published with the key. */
+  /**
+   * Additional error details. For IDEMPOTENCY_KEY_REUSED, "id" is the ID of the message that was published with the
+   * key.
+   */
   readonly metadata: Readonly<Record<string, string>>;
-  /** How many milliseconds the node wants the client to wait before it repeats the call; 0 if it gave no time. */
+  /** The retry delay requested by the node, in milliseconds, or 0 if there is none. */
   readonly retryAfterMillis: number;
 
   /** The gRPC status code. */
@@ -32,7 +37,7 @@ export class BrokerError extends Error {
       Number(retry?.retryDelay?.seconds ?? 0n) * 1000 + (retry?.retryDelay?.nanos ?? 0) / 1e6;
   }
 
-  /** Converts a failure of the transport. If the node has sent no status, the connection has failed. */
+  /** Converts a transport error. If the node has sent no status, the connection has failed. */
   static of(error: ConnectError, node: string): BrokerError {
     const refused =
       error.metadata.has("grpc-status") ||
@@ -44,7 +49,7 @@ export class BrokerError extends Error {
     );
   }
 
-  /** Converts the refusal of a single message on a stream. */
+  /** Converts the error for a single rejected message on a stream. */
   static refusal(status: Status, node: string): BrokerError {
     const error = new ConnectError(status.message, status.code);
     error.details = status.details.map(({ typeUrl, value }) => ({
@@ -54,7 +59,7 @@ export class BrokerError extends Error {
     return new BrokerError(node, error);
   }
 
-  /** The subject's highest id after UNEXPECTED_LAST_ID. */
+  /** The subject's highest ID after UNEXPECTED_LAST_ID. */
   get lastId(): number | undefined {
     return this.metadata.lastId === undefined ? undefined : Number(this.metadata.lastId);
   }
@@ -65,7 +70,8 @@ export class BrokerError extends Error {
   }
 
   /**
-   * Whether the node went away, cannot serve or did not answer, so that another may succeed. A killed node cancels its calls.
+   * Whether the node is unreachable, unavailable or unresponsive, in which case another node may succeed. A killed node
+   * cancels its calls.
    */
   get isOutage(): boolean {
     return (

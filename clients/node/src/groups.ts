@@ -13,19 +13,25 @@ import {
 import type { Nodes } from "./nodes.js";
 import type { CallOptions } from "./options.js";
 
-/** The subjects of a group, its lease and its retries, as docs/reference/api.md defines them. An absent setting has its default. */
+/**
+ * A group's subjects, lease duration and retry settings; see docs/reference/api.md. An omitted setting uses its
+ * default.
+ */
 export type GroupSettings = MessageInitShape<typeof GroupSettingsSchema>;
 
 /** Where a group starts: with the earliest messages, those published from now on, or those accepted at or after a time. */
 export type GroupStart = "earliest" | "now" | { readonly time: Date };
 
-/** Administers groups and their dead letters. One that does not exist gives the reason GROUP_NOT_FOUND or DEAD_LETTER_NOT_FOUND. */
+/**
+ * Manages consumer groups and their dead letters. Calls for a nonexistent group or dead letter fail with
+ * GROUP_NOT_FOUND or DEAD_LETTER_NOT_FOUND.
+ */
 export class Groups {
   constructor(private readonly nodes: Nodes) {}
 
   /**
-   * Creates a group, or keeps an existing one as it is. Fails with GROUP_EXISTS if that has other subjects, another order or
-   * another fairness depth.
+   * Creates a group, or leaves an existing group unchanged. Fails with GROUP_EXISTS if the existing group has different
+   * subjects, ordering or fairness depth.
    */
   create(
     name: string,
@@ -37,7 +43,7 @@ export class Groups {
     return call(this.nodes, Admin.method.createGroup, { name, settings, start }, options);
   }
 
-  /** Yields the groups, sorted by name. It reads a page at a time. */
+  /** Yields the groups, sorted by name. Results are fetched one page at a time. */
   list(options: CallOptions = {}): AsyncGenerator<GroupDescription> {
     return pages(
       (pageToken) => call(this.nodes, Admin.method.listGroups, { pageToken }, options),
@@ -45,12 +51,12 @@ export class Groups {
     );
   }
 
-  /** Describes a group, with its backlog. */
+  /** Returns a group's description, including its backlog. */
   describe(name: string, options: CallOptions = {}): Promise<GroupDescription> {
     return call(this.nodes, Admin.method.describeGroup, { name }, options);
   }
 
-  /** Changes the given settings, and keeps the others. */
+  /** Updates the given settings and leaves the others unchanged. */
   update(
     name: string,
     settings: GroupSettings,
@@ -59,24 +65,24 @@ export class Groups {
     return call(this.nodes, Admin.method.updateGroup, { name, settings }, options);
   }
 
-  /** Stops deliveries. Workers can still settle what they hold. */
+  /** Stops deliveries. Workers can still settle the messages they hold. */
   pause(name: string, options: CallOptions = {}): Promise<GroupDescription> {
     return this.update(name, { paused: true }, options);
   }
 
-  /** Ends a pause. */
+  /** Resumes deliveries to a paused group. */
   resume(name: string, options: CallOptions = {}): Promise<GroupDescription> {
     return this.update(name, { paused: false }, options);
   }
 
-  /** Moves all subjects of a group. Workers lose their leases. */
+  /** Moves the group's cursor in all of its subjects. Workers lose their leases. */
   seek(name: string, start: GroupStart, { signal }: CallOptions = {}): Promise<GroupDescription> {
     const to = { case: "start", value: startOf(start) } as const;
-    // A second seek would deliver messages again that were settled in between.
+    // Retrying the seek would redeliver messages that were settled in the meantime.
     return call(this.nodes, Admin.method.seekGroup, { name, to }, { signal, once: true });
   }
 
-  /** Moves one subject of a group, so that `id` is delivered next. */
+  /** Moves the group's cursor in one subject so that `id` is delivered next. */
   seekSubject(
     name: string,
     subject: string,
@@ -87,7 +93,7 @@ export class Groups {
     return call(this.nodes, Admin.method.seekGroup, { name, to }, { signal, once: true });
   }
 
-  /** Deletes a group with its dead letters, and ends its workers. The subjects keep their messages. */
+  /** Deletes a group and its dead letters, and stops its workers. The subjects keep their messages. */
   async delete(name: string, { signal }: CallOptions = {}): Promise<void> {
     await call(this.nodes, Admin.method.deleteGroup, { name }, { signal, once: true });
   }
@@ -97,7 +103,7 @@ export class Groups {
     return (await call(this.nodes, Admin.method.listWorkers, { group }, options)).workers;
   }
 
-  /** Yields the messages that will be tried again, by subject and id. It reads a page at a time. */
+  /** Yields the messages awaiting a retry, sorted by subject and ID. Results are fetched one page at a time. */
   retries(group: string, options: CallOptions = {}): AsyncGenerator<Retry> {
     return pages(
       (pageToken) => call(this.nodes, Admin.method.listRetries, { group, pageToken }, options),
@@ -105,12 +111,12 @@ export class Groups {
     );
   }
 
-  /** Resolves to how far each group has come in a subject, sorted by group. */
+  /** Resolves to each group's position in a subject, sorted by group. */
   async positions(subject: string, options: CallOptions = {}): Promise<Position[]> {
     return (await call(this.nodes, Admin.method.listPositions, { subject }, options)).positions;
   }
 
-  /** Yields the dead letters without bodies, by subject and id. It reads a page at a time. */
+  /** Yields the dead letters without their bodies, sorted by subject and ID. Results are fetched one page at a time. */
   deadLetters(group: string, options: CallOptions = {}): AsyncGenerator<DeadLetter> {
     return pages(
       (pageToken) => call(this.nodes, Admin.method.listDeadLetters, { group, pageToken }, options),
@@ -129,7 +135,7 @@ export class Groups {
     return call(this.nodes, Admin.method.readDeadLetter, letter, options);
   }
 
-  /** Delivers a dead letter to its group again, and removes it. Resolves to the id that the message gets. */
+  /** Redelivers a dead letter to its group and removes the dead letter. Resolves to the ID assigned to the message. */
   async resendDeadLetter(
     group: string,
     subject: string,

@@ -34,14 +34,14 @@ export type { RetentionPolicy } from "./retention.js";
 export type { SubjectSettings } from "./subjects.js";
 export type { Groups, Publisher, ReceivedMessage, Retention, Subjects };
 
-/** The contents of PEM files. Without `ca`, the client trusts the authorities that Node.js trusts. */
+/** The contents of PEM files. Without `ca`, the client trusts the default CAs of Node.js. */
 export interface Tls {
   readonly ca?: string;
   readonly cert?: string;
   readonly key?: string;
 }
 
-/** The client of a RaftBroker cluster in Node.js. */
+/** A client for a RaftBroker cluster in Node.js. */
 export class Client extends CommonClient {
   readonly subjects = new Subjects(this.nodes);
   readonly groups = new Groups(this.nodes);
@@ -52,7 +52,7 @@ export class Client extends CommonClient {
     super(addresses, options, (address, interceptors) => node(address, interceptors, options.tls));
   }
 
-  /** Returns a stream for many publishes, more than some hundred a second. Close it before the client. */
+  /** Returns a publish stream, for rates above a few hundred messages per second. Close it before the client. */
   publisher(): Publisher {
     return new Publisher(this.nodes, this.requests);
   }
@@ -64,9 +64,9 @@ export class Client extends CommonClient {
   }
 
   /**
-   * Resolves to at most `max` messages of a group (1 to 10,000), which the caller settles later. It resolves soon after the first
-   * one has arrived, or to none after the wait; at least 250 ms. An ordered group gives one message of each subject. Unlike
-   * `consume`, it does not renew their leases.
+   * Resolves to at most `max` messages of a group (1 to 10,000), which the caller settles later. It resolves shortly
+   * after the first message arrives. The result is empty if none arrives within the wait time, which is at least 250
+   * ms. An ordered group returns at most one message per subject. Unlike `consume`, this method does not renew leases.
    */
   async receive(
     group: string,
@@ -82,13 +82,16 @@ function processName(): string {
   return `${hostname().slice(0, 100)}:${process.pid}`;
 }
 
-// A connection that was silent for 10 s is pinged, and closed if nothing comes within 3 s.
+// A connection that is idle for 10 s is pinged, and closed if nothing arrives within 3 s.
 const KEEPALIVE = { pingIntervalMs: 10_000, pingTimeoutMs: 3_000 };
 
-// In megabytes. With the default of 10, Node.js refuses calls while a few large messages are being sent.
+// In megabytes. With the default of 10, Node.js rejects calls while a few large messages are being sent.
 const MEMORY = { maxSessionMemory: 4_096 };
 
-/** A session reports its failure after its calls have ended. By then it may be closed, and the error would end the process. */
+/**
+ * A session reports its failure after its calls have ended. By then it may be closed, and the error would crash the
+ * process.
+ */
 class Sessions extends Http2SessionManager {
   override async request(...request: Parameters<Http2SessionManager["request"]>) {
     const stream = await super.request(...request);

@@ -1,7 +1,7 @@
 import { lookup } from "node:dns";
 import type { LookupFunction } from "node:net";
 
-/** Returns a lookup of one name that puts those addresses first that have not been first for the longest time. */
+/** Returns a DNS lookup function for one name that rotates its addresses, least recently preferred first. */
 export function rotatingLookup(): LookupFunction {
   let used: string[] = [];
   return (name, options, callback) =>

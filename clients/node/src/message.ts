@@ -4,35 +4,36 @@ import type { MessageResponse, SubscribeRequestSchema } from "./contract/broker_
 // By default, a decoder drops a byte order mark.
 const UTF8 = new TextDecoder("utf-8", { ignoreBOM: true });
 
-/** One message of a subject. */
+/** A message in a subject. */
 export interface Message {
-  /** The message's number in its subject, from 1. Broadcasts are not stored and have 0. */
+  /** The message's sequence number in its subject, starting at 1. Broadcasts are not stored and have ID 0. */
   readonly id: number;
   readonly subject: string;
   readonly body: Uint8Array;
   readonly headers: Readonly<Record<string, string>>;
   /** When the broker accepted the message. */
   readonly publishedAt: Date;
-  /** When the message becomes unreadable; undefined: never. */
+  /** When the message expires, or undefined if it never expires. */
   readonly expiresAt: Date | undefined;
-  /** When groups may deliver the message; undefined: at once. */
+  /** The earliest time at which groups may deliver the message; undefined means immediately. */
   readonly deliverAt: Date | undefined;
-  /** Where a subscription of a pattern resumes after this message; otherwise empty. */
+  /** Where a pattern subscription resumes after this message; otherwise empty. */
   readonly position: Uint8Array;
   /** Decodes the body as UTF-8. */
   text(): string;
 }
 
-/** How many subscriptions got a broadcast, and how many nodes could not pass it to theirs. */
+/** The number of subscriptions that received a broadcast, and the number of nodes that could not deliver it. */
 export interface Reach {
   readonly subscriptions: number;
   readonly unreachableNodes: number;
 }
 
 /**
- * Where a subscription starts: with the first message published after it is in place ("now"), with the earliest message that
- * still exists ("earliest"), with the first message whose id is at least `id`, or with the first message accepted at or after
- * `time`. To resume in another process, use the last id + 1; for a pattern, the last message's `position`.
+ * Where a subscription starts: with the first message published after it is established ("now"), with the earliest
+ * message that still exists ("earliest"), with the first message whose ID is at least `id`, or with the first message
+ * accepted at or after `time`. To resume in another process, use the last ID + 1; for a pattern, the last message's
+ * `position`.
  */
 export type Start =
   | "now"
@@ -59,7 +60,10 @@ function dateUnlessZero(millis: bigint): Date | undefined {
   return millis === 0n ? undefined : new Date(Number(millis));
 }
 
-/** Converts an id to a number, which fits into JSON and URLs. Reaching 2^53 takes 285 years at a million messages a second. */
+/**
+ * Converts an ID to a number, which fits into JSON and URLs. Reaching 2^53 takes 285 years at a million messages per
+ * second.
+ */
 export function numberOf(id: bigint): number {
   if (id > BigInt(Number.MAX_SAFE_INTEGER)) {
     throw new RangeError(
@@ -86,7 +90,7 @@ export function cursorAfter(cursor: Cursor, frame: MessageResponse): Cursor {
   if (frame.progress?.rollback) {
     return { ...cursor, lastReceivedMillis: frame.progress.rollback.recoveryPointMillis };
   }
-  // "Now" would be later after a break. All other starts keep their meaning.
+  // After a reconnect, "now" would mean a later position. All other start positions are stable.
   return cursor.start === "now" && frame.progress
     ? { start: { id: numberOf(frame.progress.headId) + 1 }, lastReceivedMillis: 0n }
     : cursor;

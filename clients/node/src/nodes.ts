@@ -5,7 +5,7 @@ import type { ClientEvent, ClientOptions } from "./options.js";
 export interface Node {
   readonly address: string;
   readonly transport: Transport;
-  /** Returns whether it is connected, and begins to connect if not. */
+  /** Returns whether the node is connected, and starts connecting if not. */
   isConnected(): boolean;
   /** Fails if it is certain that no request can be sent. */
   connect(): Promise<void>;
@@ -21,30 +21,30 @@ interface Call {
 }
 
 /**
- * How long a stream may have no frame, unless the timeout is longer. A progress frame comes at least every 10 s, but a large
- * message on a slow link takes longer. Keepalive, which sees single bytes, ends a dead connection sooner.
+ * How long a stream may be idle, unless the client timeout is longer. A progress frame arrives at least every 10 s, but
+ * a large message on a slow link takes longer. Keepalive works at the byte level and detects a dead connection sooner.
  */
 const SILENCE_MILLIS = 25_000;
 
-/** How long a connection gets before it is replaced. Many calls may fail at the same time. */
+/** The minimum age at which a connection is replaced, because many calls may fail at the same time. */
 const SHORTEST_LIFE_MILLIS = 1_000;
 
 export type Connector = (address: string, interceptors: Interceptor[]) => Node;
 
 /**
- * The nodes that a client knows. All calls use one node until it fails, then the next one. Only publishes go to the leader if a
- * node names it.
+ * The nodes that a client knows. All calls use the current node and fail over to the next. Publishes are the exception:
+ * they go to the leader once a node identifies it.
  */
 export class Nodes {
   readonly timeoutMillis: number;
-  /** Whether any node has ever answered, which shows that the addresses are right. */
+  /** Whether any node has ever responded, which shows that the addresses are correct. */
   answered = false;
   closed = false;
-  /** In the order in which to try them: a node that fails becomes the last one. */
+  /** In failover order: a failed node moves to the end. */
   private nodes: readonly Node[];
   private leader: Node | undefined;
   private readonly calls = new Set<Call>();
-  /** When each address got its last new connection. */
+  /** When the connection to each address was last replaced. */
   private readonly renewedAt = new Map<string, number>();
 
   constructor(
@@ -85,12 +85,12 @@ export class Nodes {
   }
 
   /**
-   * Publishes at the leader from now on, because other nodes only forward to it, and returns whether it does. A node whose
-   * address the client was not given, or to which it is not connected, may be out of reach.
+   * Routes future publishes directly to the leader to avoid forwarding, and returns whether it did so. It ignores a
+   * leader that is not configured or not connected, because that node may be unreachable.
    */
   follow(address: string): boolean {
     const node = this.nodes.find((known) => known.address === address);
-    // If it is not connected yet, a later answer names it again.
+    // If the leader is not connected yet, a later response will identify it again.
     if (this.closed || !node?.isConnected()) {
       return false;
     }
@@ -98,7 +98,7 @@ export class Nodes {
     return true;
   }
 
-  /** Learns from an event at a node, and passes it to the observer. */
+  /** Updates the node's state from an event and passes the event to the observer. */
   report(node: Node, event: ClientEvent): void {
     if (this.closed) {
       return;
@@ -107,13 +107,13 @@ export class Nodes {
     if (event.error?.isOutage) {
       this.leave(node);
     }
-    // An exception of the observer is the program's own, not a failure of the call.
+    // An exception from the observer is an application error and must not fail the call.
     queueMicrotask(() => this.options.observe?.(event));
   }
 
   /**
-   * Tries all other nodes before this one, and then this one on a new connection. Its address may be a name for several nodes, or
-   * a proxy, so another connection may reach a node that works.
+   * Moves the node to the end of the failover order and replaces its connection. The address may be a proxy or resolve
+   * to several nodes, so a new connection may reach a healthy node.
    */
   leave(node: Node): void {
     if (this.closed || !this.nodes.includes(node)) {
@@ -146,7 +146,7 @@ export class Nodes {
     this.nodes.forEach((node) => node.close());
   }
 
-  /** Closes the connection of a node that was replaced, after its last call. */
+  /** Closes a replaced node's connection once its last call completes. */
   private closeIfUnused(node: Node): void {
     if (!this.nodes.includes(node) && ![...this.calls].some((call) => call.node === node)) {
       node.close();

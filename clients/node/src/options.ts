@@ -3,7 +3,7 @@ import type { Delivery } from "./delivery.js";
 import type { BrokerError } from "./errors.js";
 
 export interface ClientOptions {
-  /** Limits a call with all its attempts, and a subscription's search for a node; default 30,000. */
+  /** Timeout for a call, including retries, and for a subscription to find a node; default 30,000. */
   readonly timeoutMillis?: number;
   /** Returns the bearer token for the next call or stream. */
   readonly token?: () => string | Promise<string>;
@@ -13,13 +13,15 @@ export interface ClientOptions {
   readonly observe?: (event: ClientEvent) => void;
 }
 
-/** An attempt of a call, a frame received on a stream, or the break of a stream. A refused settlement is a failed Settle. */
+/**
+ * A call attempt, a received stream frame, or a stream failure. A rejected settlement is reported as a failed Settle.
+ */
 export interface ClientEvent {
-  /** The name in the contract, such as Publish. */
+  /** The RPC method name, such as Publish. */
   readonly method: string;
   /** The address that was called. */
   readonly node: string;
-  /** How many answers or messages arrived. */
+  /** The number of responses or messages received. */
   readonly count: number;
   /** How long the attempt took; 0 for streams. */
   readonly millis: number;
@@ -27,60 +29,64 @@ export interface ClientEvent {
 }
 
 export interface CallOptions {
-  /** Ends the call, which then fails with the signal's reason. */
+  /** Cancels the call, which then fails with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
 }
 
 export interface PublishOptions {
   /**
-   * The idempotency key. All publishes with the same key happen once, even from different processes, so use something that
-   * identifies the message in your own data. Without a key, the client generates one, which covers only its own attempts.
+   * The idempotency key. Publishes with the same key are deduplicated, even across processes, so derive the key from
+   * your own data. By default, the client generates a key, which deduplicates only its own retries.
    */
   readonly idempotencyKey?: string;
   /** Delivered with the message unchanged. */
   readonly headers?: Readonly<Record<string, string>>;
-  /** When the message becomes unreadable, rounded up to whole seconds; 0: never. */
+  /** When the message expires, rounded up to whole seconds; 0 means never. */
   readonly expirationSeconds?: number;
   /**
-   * Publishes only if this is the subject's highest id; 0: only as its first message. Otherwise, the publish fails with
-   * UNEXPECTED_LAST_ID, and the error's `lastId` is the highest id.
+   * Makes the publish conditional on the subject's highest ID being this value; 0 requires the message to be the
+   * subject's first. On a mismatch, the publish fails with UNEXPECTED_LAST_ID, and the error's `lastId` is the highest
+   * ID.
    */
   readonly expectedLastId?: number;
-  /** Groups deliver the message no earlier; at most 366 days. Subscriptions and fetches get it at once. */
+  /** Delays delivery to groups, by up to 366 days. Subscriptions and fetches see the message immediately. */
   readonly deliverAfterMillis?: number;
 }
 
 export interface SubscribeOptions extends CallOptions {
   /**
-   * Gets the subject's highest id when everything up to it was yielded, and then at least every 10 s. The first call shows that
-   * the subscription is in place. For a pattern, the id is 0.
+   * Called with the subject's highest ID once all messages up to that ID have been yielded, and then at least every 10
+   * s. The first call shows that the subscription is established. For a pattern, the ID is 0.
    */
   readonly onProgress?: (headId: number) => void;
   /**
-   * Gets the recovery point when a disaster recovery has lost later messages that this subscriber had received. The subscription
-   * continues. Default: `console.warn`.
+   * Called with the recovery point when a disaster recovery has lost later messages that this subscriber had received.
+   * The subscription continues. Default: `console.warn`.
    */
   readonly onRollback?: ((recoveryPoint: Date) => void) | undefined;
 }
 
 export interface ConsumeOptions {
-  /** How many handlers may run at once: 1 to 10,000; default 1. */
+  /** The maximum number of concurrent handlers: 1 to 10,000; default 1. */
   readonly concurrency?: number;
-  /** How long a handler may take for a message; default 3,600,000. After that, its signal aborts, and the attempt has failed. */
+  /**
+   * Maximum processing time per message; default 3,600,000. On timeout, the handler's signal is aborted and the attempt
+   * fails.
+   */
   readonly handlerTimeoutMillis?: number;
   /** Drains the worker. */
   readonly signal?: AbortSignal | undefined;
-  /** How long running handlers may take after the worker has begun to drain; default 30,000. */
+  /** How long running handlers have to finish once draining starts; default 30,000. */
   readonly drainTimeoutMillis?: number;
   /**
-   * Whether SIGTERM drains the worker, in Node.js; default true. If the program has no listener of its own, SIGTERM ends the
-   * process if it still runs 3 s after the last worker has drained.
+   * Whether SIGTERM drains the worker, in Node.js; default true. If the program has no listener of its own, SIGTERM
+   * terminates the process if it is still running 3 s after the last worker has drained.
    */
   readonly drainOnSigterm?: boolean;
-  /** Receives the group's backlog, and why the worker is idle, at least every 2 s. */
+  /** Receives the group's backlog and the reason the worker is idle. Called at least every 2 s. */
   readonly onStatus?: (status: GroupStatus) => void;
-  /** Receives a line about a message that the worker had to give up, at most ten in 10 s; default: `console.warn`. */
+  /** Receives warnings about abandoned messages, at most ten per 10 s; default: `console.warn`. */
   readonly onWarning?: (warning: string) => void;
-  /** Receives what a handler has thrown, unless it had to stop; default: `console.warn`. */
+  /** Receives errors thrown by a handler, unless the handler was told to stop; default: `console.warn`. */
   readonly onFailure?: (error: unknown, message: Delivery) => void;
 }

@@ -15,15 +15,15 @@ import type { Requests } from "./requests.js";
 import { ATTEMPT_MILLIS, LONGEST_PAUSE_MILLIS, pause, Retries } from "./retries.js";
 
 /**
- * Limits the unanswered messages. It also limits one message: every node refuses a message of this size, and a larger one may
- * break the stream instead.
+ * Limits the total size of in-flight messages. It also limits a single message: every node rejects a message of this
+ * size, and a larger message could break the stream instead.
  */
 const WINDOW_BYTES = 10 << 20;
 
-/** Limits the messages in one frame. A larger message gets its own frame. */
+/** Limits the total message size per frame. A larger message gets its own frame. */
 const FRAME_BYTES = 512 << 10;
 
-/** The size that smaller messages count as, which limits the window to 5,120 messages and a frame to 256. */
+/** The minimum size charged per message, which limits the window to 5,120 messages and a frame to 256. */
 const LEAST_BYTES = 2 << 10;
 
 interface Pending {
@@ -39,32 +39,32 @@ function isOverdue(message: Pending): boolean {
 }
 
 /**
- * A stream of publishes. Messages published while a frame is being written travel together in the next frame, so batches form
- * without a delay. If a node fails, all unanswered messages are sent to the next node, in order, and are still published
+ * A publish stream. Messages published while a frame is being written are sent together in the next frame, so batching
+ * adds no delay. If a node fails, all in-flight messages are resent to the next node, in order, and are still published
  * exactly once:
  *
  *     const { id } = await publisher.publish("orders", "hello");
  *     console.log(await id);
  *
- * Messages of one subject get their ids in the order of the calls. The exception is a message that a node refuses for the
- * moment (TOO_MANY_PENDING, ARCHIVE_BACKLOG_FULL): it is sent again after the accepted ones.
+ * Messages of one subject are assigned IDs in call order. The exception is a message that a node rejects temporarily
+ * (TOO_MANY_PENDING, ARCHIVE_BACKLOG_FULL): it is resent after the accepted messages.
  */
 export class Publisher {
-  /** In the order in which they are sent; answers arrive in the same order. */
+  /** In send order; responses arrive in the same order. */
   private unanswered: Pending[] = [];
-  /** How many of them were sent on the current stream. */
+  /** The number of in-flight messages sent on the current stream. */
   private sent = 0;
   private attempt: Attempt | undefined;
   private retries: Retries;
   /** The size of the largest frame of the current stream. */
   private largestBytes = 0;
   private onAdded = () => {};
-  /** Whether the stream ends when everything sent on it is answered, because another node leads. */
+  /** Whether the stream closes once all its responses have arrived, because another node is the leader. */
   private moving = false;
   private running = false;
   private closed = false;
 
-  /** The used part of the window. Callers wait for their part one after the other. */
+  /** The part of the window in use. Callers acquire capacity one at a time. */
   private takenBytes = 0;
   private turn = Promise.resolve();
   private onFreed = () => {};
@@ -76,7 +76,7 @@ export class Publisher {
     this.retries = new Retries(nodes);
   }
 
-  /** Waits until all messages are answered or have failed, then ends the stream. */
+  /** Waits until all messages have been acknowledged or have failed, then closes the stream. */
   async close(): Promise<void> {
     await this.take(WINDOW_BYTES);
     this.closed = true;
@@ -85,8 +85,8 @@ export class Publisher {
   }
 
   /**
-   * Publishes one message without waiting for the answer. It waits only while 10 MiB or 5,120 messages are unanswered. The id
-   * resolves or fails as in `Client.publish`. You may await it at any later time.
+   * Publishes one message without waiting for the response. It waits only while 10 MiB or 5,120 messages are in flight.
+   * The `id` promise resolves or rejects as in `Client.publish`. You may await it at any later time.
    */
   async publish(
     subject: string,
@@ -108,7 +108,7 @@ export class Publisher {
       const giveUpAt = performance.now() + this.nodes.timeoutMillis;
       this.add([{ request, bytes, giveUpAt, resolve, reject }]);
     });
-    // Without this, Node.js would end the program if the id fails before the caller awaits it.
+    // Prevents an unhandled rejection from terminating Node.js if `id` rejects before the caller awaits it.
     id.catch(() => {});
     return { id };
   }
@@ -137,7 +137,7 @@ export class Publisher {
     }
   }
 
-  /** Opens one stream after another, until a stream breaks and no message is unanswered. */
+  /** Keeps reopening the stream until it fails with no messages in flight. */
   private async run(): Promise<void> {
     this.running = true;
     this.retries = new Retries(this.nodes);
@@ -153,7 +153,7 @@ export class Publisher {
         performance.now() - began > LONGEST_PAUSE_MILLIS &&
         failure.code !== Code.DeadlineExceeded
       ) {
-        // The stream lasted longer than any pause, so the next attempt may follow at once.
+        // The stream outlasted the maximum backoff, so the next attempt can start immediately.
         this.retries = new Retries(this.nodes);
       }
       const millis = this.retries.pauseAfter(failure);
@@ -167,8 +167,8 @@ export class Publisher {
   }
 
   /**
-   * Sends the unanswered messages and all new ones to a node until the stream breaks, and resolves to the reason; to undefined
-   * if the next stream starts at the leader, or the publisher is closed.
+   * Sends all unacknowledged and new messages to a node until the stream breaks, and resolves to the reason; to
+   * undefined if the next stream starts at the leader, or the publisher is closed.
    */
   private async publishAt(node: Node): Promise<BrokerError | undefined> {
     const attempt = (this.attempt = new Attempt(this.nodes, node, Broker.method.publishStream));
@@ -184,7 +184,7 @@ export class Publisher {
           return attempt.failed(outage);
         }
         this.moving ||= leader !== node.address && this.nodes.follow(leader);
-        // The messages keep their order, because the leader gets none before this node has answered all.
+        // Order is preserved, because nothing is sent to the leader until this node has responded to every message.
         if (this.moving && this.sent === 0) {
           return undefined;
         }
@@ -198,7 +198,10 @@ export class Publisher {
     }
   }
 
-  /** Yields a frame whenever the stream has written the last one. Meanwhile, new messages collect for the next frame. */
+  /**
+   * Yields a frame each time the stream has written the previous frame. Meanwhile, new messages accumulate for the next
+   * frame.
+   */
   private async *frames(ended: AbortSignal): AsyncGenerator<{ messages: PublishRequest[] }> {
     while (!ended.aborted) {
       if (this.moving || this.sent === this.unanswered.length) {
@@ -229,12 +232,15 @@ export class Publisher {
     return messages;
   }
 
-  /** Restarts the timer that ends the stream if answers are missing for too long. */
+  /** Restarts the timer that cancels the stream when a response is overdue. */
   private watch(owesAnswer = this.sent > 0): void {
     this.attempt?.limit(owesAnswer ? this.allowanceMillis() : undefined);
   }
 
-  /** Returns how long the next answer may take. Beyond the usual time, it ends with the oldest message's timeout. */
+  /**
+   * Returns how long to wait for the next response. Any extension beyond the normal attempt timeout is capped by the
+   * oldest message's deadline.
+   */
   private allowanceMillis(): number {
     const usual = Math.min(ATTEMPT_MILLIS, this.nodes.timeoutMillis);
     const left = this.unanswered[0]!.giveUpAt - performance.now();
@@ -242,8 +248,8 @@ export class Publisher {
   }
 
   /**
-   * Passes the answers to the oldest messages, in order. If this node cannot publish some of them now, but another may, they
-   * keep their places for the next node, and the reason is returned.
+   * Completes the oldest messages with the responses, in order. Messages that this node cannot publish now, but another
+   * node might, keep their queue positions for the next node, and the reason is returned.
    */
   private settle(results: readonly PublishResult[], node: Node): BrokerError | undefined {
     this.retries.timeouts = 0;
@@ -279,10 +285,11 @@ export class Publisher {
     return outage;
   }
 
-  /** Prepares all unanswered messages to be sent again, except those that have failed. */
+  /** Requeues all in-flight messages, except those that have failed. */
   private takeBack(failure: BrokerError, hopeless: boolean): void {
     this.sent = 0;
-    // If a node refuses a whole frame, it has answered the earlier ones: the first unanswered message is in it.
+    // A node rejects a whole frame only after responding to the earlier frames, so the first in-flight message is in
+    // the rejected frame.
     const failed = failure.isTransient
       ? this.unanswered.filter((message) => hopeless || isOverdue(message))
       : this.unanswered.slice(0, 1);

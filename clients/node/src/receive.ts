@@ -9,7 +9,10 @@ import {
 import { ATTEMPT_MILLIS } from "./retries.js";
 import { Worker } from "./worker.js";
 
-/** A worker in a browser, which cannot send streams: batches arrive on a Receive stream, and settlements leave in Settle calls. */
+/**
+ * A worker in a browser, which cannot stream requests: batches arrive on a Receive stream, and settlements are sent in
+ * Settle calls.
+ */
 export class ReceiveWorker extends Worker {
   protected readonly method = Broker.method.receive;
 
@@ -41,13 +44,13 @@ export class ReceiveWorker extends Worker {
     }
   }
 
-  /** Sends one call at a time, which keeps the order. Meanwhile, settlements collect for the next call. */
+  /** Sends one call at a time, which keeps the order. Meanwhile, settlements accumulate for the next call. */
   private async settleAll(attempt: Attempt, stream: Attempt): Promise<void> {
     while (!attempt.signal.aborted && !this.batches.isDrained) {
       if (this.batches.draining) {
         stream.end();
       }
-      // A new leader knows the leases only once the stream has stated them.
+      // A new leader knows the leases only once the stream has declared them.
       const { connected, draining } = this.batches;
       const settlements = connected || draining ? this.batches.nextFrame().settlements : [];
       await (settlements.length > 0 ? this.settle(settlements, attempt) : this.nextChange());
@@ -64,7 +67,7 @@ export class ReceiveWorker extends Worker {
         node.transport.unary(method, attempt.signal, undefined, undefined, request),
       );
       attempt.report(settlements.length);
-      // The result of an extension has the same token and id as that of the settlement after it.
+      // An extension's result has the same token and ID as the result of the following settlement.
       const results = message.results.filter((_, i) => settlements[i]!.action !== Action.EXTEND);
       this.answer(results, node);
     } finally {

@@ -15,36 +15,36 @@ import type { Nodes } from "./nodes.js";
 import { ATTEMPT_MILLIS, Retries } from "./retries.js";
 import { newSession } from "./worker.js";
 
-/** A grant needs a commit, so a shorter wait could miss messages that are ready. */
+/** Granting a lease requires a commit, so a shorter wait could miss messages that are ready. */
 const SHORTEST_WAIT_MILLIS = 250;
 
-/** How long the first message waits for others. */
+/** How long to wait for more messages after the first arrives. */
 const LINGER_MILLIS = 50;
 
 /**
- * A message from `Client.receive`. Settle or extend it within the group's lease. Each method resolves when a majority has the
- * settlement on disk. It rejects with LEASE_LOST if the lease is over; after a node's failure, the call's own first attempt may
- * have ended it. Times are limited to 0 to 366 days.
+ * A message from `Client.receive`. Settle or extend it before its lease expires. Each method resolves once a majority
+ * of replicas have persisted the settlement. It rejects with LEASE_LOST if the lease has ended; after a node failure,
+ * the call's own first attempt may have ended it. Durations are limited to between 0 and 366 days.
  */
 export interface ReceivedMessage extends GroupMessage {
   /** Acknowledges the message. The group never delivers it again. */
   ack(): Promise<void>;
-  /** Counts the attempt as failed. The message returns after the delay, by default the group's backoff. */
+  /** Counts the attempt as failed. The message is redelivered after the delay, by default the group's backoff. */
   retry(reason: string, delayMillis?: number): Promise<void>;
   /** Returns the message to the group after the delay, without counting an attempt. */
   release(delayMillis?: number): Promise<void>;
-  /** Makes the message a dead letter, without further attempts. */
+  /** Dead-letters the message without further attempts. */
   deadLetter(reason: string): Promise<void>;
-  /** Begins the lease again, by default with the group's. */
+  /** Renews the lease, by default for the group's lease duration. */
   extend(millis?: number): Promise<void>;
 }
 
-/** One call of `receive`. It has a session of its own, so that it can release messages without touching those of other calls. */
+/** One call of `receive`. It has its own session, so that releasing its messages does not affect other calls. */
 export class Receive {
   private readonly self: Self;
   private messages: LeasedMessage[] = [];
   private retries: Retries;
-  /** The wait counts from the first frame. */
+  /** The wait time starts at the first frame. */
   private endAt: number | undefined;
 
   constructor(
@@ -99,7 +99,7 @@ export class Receive {
   private async receiveAt(attempt: Attempt): Promise<void> {
     attempt.limit(Math.min(this.retries.allowanceMillis(), this.retries.leftMillis));
     const next = await attempt.open(Broker.method.receive, only(this.self));
-    // Whether the attempt's time limit is the end of the wait.
+    // Whether the attempt's timeout marks the end of the wait time.
     let ending = false;
     try {
       while (this.messages.length < this.max) {
@@ -123,8 +123,8 @@ export class Receive {
   }
 
   /**
-   * Releases the messages that were on their way when the call ended. A new stream of the session does that. It must receive
-   * nothing itself: so it is full, or it drains and leaves.
+   * Releases the messages that were in flight when the call ended, by opening a new stream in the same session. That
+   * stream must not receive messages, so it either has no free capacity, or drains and closes.
    */
   private async releaseUnread(): Promise<void> {
     const held = this.messages.map(({ lease }) => lease!);
@@ -139,7 +139,7 @@ export class Receive {
         await next();
       } while (held.length === 0);
     } catch {
-      // The stream has ended. If it has failed, their leases expire.
+      // The stream has ended. If it failed, the leases of the unread messages will expire.
     } finally {
       attempt.end();
     }

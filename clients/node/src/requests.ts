@@ -21,7 +21,7 @@ function bytesOf(body: unknown): Uint8Array {
   return new Uint8Array(body.buffer, body.byteOffset, body.byteLength).slice();
 }
 
-/** Refuses what the encoder would silently change. */
+/** Rejects input that the encoder would silently alter. */
 function checked(what: string, text: unknown): string {
   if (typeof text !== "string") {
     throw new TypeError(`${what} is of type ${typeof text}; give a string`);
@@ -48,7 +48,9 @@ function checkedHeaders(headers: Readonly<Record<string, string>>): typeof heade
   return headers;
 }
 
-/** Builds requests. Generated keys start with # and count up: nodes store dozens of such keys in one row. */
+/**
+ * Builds requests. Generated keys start with # and are sequential, which lets nodes store dozens of them in one row.
+ */
 export class Requests {
   private readonly origin = newKey();
   private count = 0;

@@ -8,24 +8,24 @@ import {
 import type { Nodes } from "./nodes.js";
 import type { CallOptions } from "./options.js";
 
-/** What the subjects of a pattern keep, as docs/reference/api.md defines it. */
+/** The retention policy for the subjects that match a pattern; see docs/reference/api.md. */
 export type RetentionPolicy = MessageInitShape<typeof RetentionPolicySchema>;
 
-/** Administers retention policies. */
+/** Manages retention policies. */
 export class Retention {
   constructor(private readonly nodes: Nodes) {}
 
-  /** Sets the policy of a pattern, and replaces its previous one. */
+  /** Sets a pattern's policy, replacing any existing policy. */
   async set(policy: RetentionPolicy, options: CallOptions = {}): Promise<void> {
     await call(this.nodes, Admin.method.setRetention, { policy }, options);
   }
 
-  /** Resolves to what a policy would remove now, and changes nothing. */
+  /** Resolves to a report of what a policy would remove now, without applying it. */
   dryRun(policy: RetentionPolicy, options: CallOptions = {}): Promise<SetRetentionResponse> {
     return call(this.nodes, Admin.method.setRetention, { policy, dryRun: true }, options);
   }
 
-  /** Resolves to the policies. A subject follows the first one that matches it. */
+  /** Resolves to the policies. The first policy that matches a subject applies to it. */
   async list(options: CallOptions = {}): Promise<RetentionPolicy[]> {
     return (await call(this.nodes, Admin.method.listRetention, {}, options)).policies;
   }

@@ -5,22 +5,22 @@ import type { Nodes } from "./nodes.js";
 const FIRST_PAUSE_MILLIS = 100;
 export const LONGEST_PAUSE_MILLIS = 1_000;
 
-/** Limits one attempt at one node. A node that hangs must not use up the time of the others. */
+/** Limits the duration of a single attempt. An unresponsive node must not consume the whole call timeout. */
 export const ATTEMPT_MILLIS = 3_000;
 
 /** 2 Mbit/s. On a slower link, a large message needs several attempts. */
 const SLOW_BYTES_PER_MILLI = 262;
 
 /**
- * Decides when a failed call, or a subscription after a break, tries again. A round tries each node once, without a pause.
- * The pauses between rounds grow.
+ * Schedules the retries of a failed call or interrupted subscription. Each round tries every node once without delay,
+ * and the backoff between rounds increases.
  */
 export class Retries {
-  /** How many attempts got no answer in time. */
+  /** The number of attempts that timed out. */
   timeouts = 0;
   private failures = 0;
   private pauseMillis = FIRST_PAUSE_MILLIS;
-  /** How many attempts found no node. */
+  /** The number of attempts that could not reach a node. */
   private absences = 0;
   private readonly began = performance.now();
 
@@ -37,8 +37,8 @@ export class Retries {
   }
 
   /**
-   * Returns how long a node may take to answer a request of this size. A slow link looks like a silent node, so the time doubles
-   * with each attempt that was too short.
+   * Returns how long a node may take to respond to a request of this size. A slow link is indistinguishable from an
+   * unresponsive node, so the limit doubles after each attempt that times out.
    */
   allowanceMillis(requestBytes = 0): number {
     return (ATTEMPT_MILLIS + requestBytes / SLOW_BYTES_PER_MILLI) * 2 ** this.timeouts;
@@ -54,7 +54,7 @@ export class Retries {
     await pause(millis, signal);
   }
 
-  /** Returns how many milliseconds to wait. The random part prevents many clients from trying again at the same moment. */
+  /** Returns how many milliseconds to wait. Jitter prevents many clients from retrying simultaneously. */
   pauseAfter(failure: BrokerError): number {
     if (!failure.isOutage) {
       return failure.retryAfterMillis * (1 + Math.random() / 4);

@@ -1,12 +1,18 @@
-/** How long a program without its own listener has to end by itself, after its workers have drained. */
+/** How long a program without its own listener is given to exit after its workers have drained. */
 const GRACE_MILLIS = 3_000;
 
 const drains = new Set<() => void>();
 
-/** The workers for which a SIGTERM waits that would have ended the process. Any listener, also this one, turns that off. */
+/**
+ * The workers that must drain before a deferred SIGTERM terminates the process. Any listener, including ours, disables
+ * the default termination.
+ */
 let awaited: Set<() => void> | undefined;
 
-/** The package signal-exit listens too, but ends the process only if no other listener exists. Versions 3 and 4 count so. */
+/**
+ * The signal-exit package also listens, but terminates the process only if there is no other listener. This reads the
+ * listener counts of its versions 3 and 4.
+ */
 function passiveListeners(): number {
   const emitters = [
     Reflect.get(process, "__signal_exit_emitter__"),
@@ -28,7 +34,7 @@ function onSigterm(): void {
 /** Calls `drain` for each SIGTERM until the work has ended. Afterwards, the signal has its usual effect. */
 export async function drainingOnSigterm(work: Promise<void>, drain: () => void): Promise<void> {
   if (drains.add(drain).size === 1) {
-    // First, because a listener that was added with `once` is gone after its call.
+    // Prepend, because a listener added with `once` is removed when it is called.
     process.prependListener("SIGTERM", onSigterm);
   }
   try {
@@ -44,7 +50,7 @@ export async function drainingOnSigterm(work: Promise<void>, drain: () => void):
   }
 }
 
-/** Does not wait for workers that the program has started again meanwhile. */
+/** Does not wait for workers that the program has restarted in the meantime. */
 function end(): void {
   process.off("SIGTERM", onSigterm);
   process.kill(process.pid, "SIGTERM");

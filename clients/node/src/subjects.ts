@@ -3,7 +3,7 @@ import { Admin, type SubjectDescription } from "./contract/admin_pb.js";
 import type { Nodes } from "./nodes.js";
 import type { CallOptions } from "./options.js";
 
-/** The limits of a subject, as docs/reference/api.md defines them. An absent one keeps its value; 0 removes a limit. */
+/** A subject's limits; see docs/reference/api.md. An omitted limit is unchanged; 0 removes a limit. */
 export interface SubjectSettings {
   readonly defaultExpirationSeconds?: number;
   readonly maxAgeSeconds?: number;
@@ -12,11 +12,14 @@ export interface SubjectSettings {
   readonly maxMessages?: bigint;
 }
 
-/** Administers subjects. A subject that does not exist gives the reason SUBJECT_NOT_FOUND. */
+/** Manages subjects. Calls for a nonexistent subject fail with SUBJECT_NOT_FOUND. */
 export class Subjects {
   constructor(private readonly nodes: Nodes) {}
 
-  /** Creates a subject, or fails with SUBJECT_EXISTS. Without this, the first publish creates it. */
+  /**
+   * Creates a subject, or fails with SUBJECT_EXISTS. This call is optional, because the first publish creates a subject
+   * automatically.
+   */
   create(
     subject: string,
     settings: SubjectSettings = {},
@@ -30,7 +33,7 @@ export class Subjects {
     );
   }
 
-  /** Changes the given settings, and keeps the others. */
+  /** Updates the given settings and leaves the others unchanged. */
   update(
     subject: string,
     settings: SubjectSettings,
@@ -39,12 +42,12 @@ export class Subjects {
     return call(this.nodes, Admin.method.updateSubject, { subject, settings }, options);
   }
 
-  /** Describes a subject, including everything acknowledged before the call. */
+  /** Returns a subject's description, which reflects all changes acknowledged before the call. */
   describe(subject: string, options: CallOptions = {}): Promise<SubjectDescription> {
     return call(this.nodes, Admin.method.describeSubject, { subject }, options);
   }
 
-  /** Yields the subjects that begin with a prefix, sorted by name. It reads a page at a time. */
+  /** Yields the subjects that begin with a prefix, sorted by name. Results are fetched one page at a time. */
   list(prefix = "", options: CallOptions = {}): AsyncGenerator<SubjectDescription> {
     return pages(
       (pageToken) => call(this.nodes, Admin.method.listSubjects, { prefix, pageToken }, options),
@@ -52,15 +55,18 @@ export class Subjects {
     );
   }
 
-  /** Removes the messages up to an id, or all with 0. Resolves to the lowest id that may still have a message. */
+  /**
+   * Removes the messages up to the given ID, or all messages if the ID is 0. Resolves to the lowest ID that may still
+   * have a message.
+   */
   async purge(subject: string, upToId = 0, { signal }: CallOptions = {}): Promise<number> {
     const request = { subject, upToId: BigInt(upToId) };
-    // A second purge of all messages would remove those published in between.
+    // Retrying a full purge would remove messages published in the meantime.
     const options = { signal, once: upToId === 0 };
     return Number((await call(this.nodes, Admin.method.purgeSubject, request, options)).firstId);
   }
 
-  /** Deletes a subject with its messages and settings. Resolves to the id that a new message would get. */
+  /** Deletes a subject with its messages and settings. Resolves to the ID that the next message would be assigned. */
   async delete(subject: string, { signal }: CallOptions = {}): Promise<number> {
     const options = { signal, once: true };
     const { nextId } = await call(this.nodes, Admin.method.deleteSubject, { subject }, options);

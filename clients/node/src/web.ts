@@ -14,7 +14,10 @@ export type { Message, Reach, Start } from "./message.js";
 export type * from "./options.js";
 export { newKey } from "./requests.js";
 
-/** The client of a RaftBroker cluster in a browser. It uses gRPC-web, so its nodes are the Envoys in front of the cluster. */
+/**
+ * A client for a RaftBroker cluster in a browser. It uses gRPC-web, so its nodes are the Envoy proxies in front of the
+ * cluster.
+ */
 export class Client extends CommonClient {
   /** @param urls the URL of each Envoy, for example https://broker.example:8443 */
   constructor(urls: readonly string[], options: ClientOptions = {}) {
@@ -30,7 +33,7 @@ function envoy(baseUrl: string, interceptors: Interceptor[]): Node {
   if (!/^https?:\/\//.test(baseUrl) || !URL.canParse(baseUrl)) {
     throw new TypeError(`"${baseUrl}" is not the URL of an Envoy; write https://host:port`);
   }
-  // The browser owns the connections, and does not show their state.
+  // The browser owns the connections, and does not expose their state.
   return {
     address: baseUrl,
     transport: createGrpcWebTransport({ baseUrl, interceptors, fetch: explainedFetch }),

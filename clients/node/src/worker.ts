@@ -19,23 +19,23 @@ import { Warnings } from "./warnings.js";
 
 const FATAL = [Code.InvalidArgument, Code.NotFound, Code.PermissionDenied, Code.Unauthenticated];
 
-/** The longest pause between two streams while the worker has messages to lose. */
+/** The maximum reconnect delay while the worker has leases at risk. */
 const URGENT_PAUSE_MILLIS = 250;
 
 export function newSession(): bigint {
   return crypto.getRandomValues(new BigUint64Array(1))[0]! | 1n;
 }
 
-/** Passes the messages of a group to a handler, over a series of streams. Subclasses send the settlements. */
+/** Delivers a group's messages to a handler over a series of streams. Subclasses send the settlements. */
 export abstract class Worker {
   protected readonly batches: Batches;
-  /** The only timer for leases, so that a fast handler pays for none. */
+  /** The only lease timer, which avoids the cost of a timer per message. */
   private ticks: ReturnType<typeof setInterval> | undefined;
   private attempt: Attempt | undefined;
   private onChange = () => {};
   private readonly concurrency: number;
   private readonly drainMillis: number;
-  /** Why the handler cannot work. */
+  /** The error that makes the handler unusable. */
   private mistake: Error | undefined;
   private readonly session = newSession();
   private reconnects = 0;
@@ -44,7 +44,7 @@ export abstract class Worker {
   private deadline: ReturnType<typeof setTimeout> | undefined;
 
   /**
-   * @param name identifies the worker for people; empty: its address
+   * @param name a human-readable worker name; if empty, the worker's address is used
    * @param reports whether it can report starts and stuck handlers, which needs a request stream
    */
   constructor(
@@ -69,7 +69,7 @@ export abstract class Worker {
         `drainTimeoutMillis is ${this.drainMillis}; it must be 1 to ${2 ** 31 - 1}`,
       );
     }
-    // A promise passes its value on if what it should call is missing, which would acknowledge every message.
+    // Promise.then ignores an argument that is not a function, which would acknowledge every message.
     if (typeof handler !== "function") {
       throw new TypeError(`the handler is of type ${typeof handler}; give a function`);
     }
@@ -83,10 +83,10 @@ export abstract class Worker {
 
   protected abstract readonly method: DescMethod;
 
-  /** Works at one node. Resolves when the worker has drained, and rejects when the stream breaks. */
+  /** Consumes from one node. Resolves when the worker has drained, and rejects when the stream breaks. */
   protected abstract workAt(attempt: Attempt, self: Self, firstFrameMillis: number): Promise<void>;
 
-  /** Starts no further message. The worker ends when all settlements have results, or after the drain timeout. */
+  /** Stops starting new messages. The worker ends when all settlements have results, or after the drain timeout. */
   readonly drain = (): void => {
     this.batches.drain();
     this.deadline ??= setTimeout(() => {
@@ -128,7 +128,10 @@ export abstract class Worker {
     }, this.batches.tickMillis);
   }
 
-  /** Opens one stream after another. Once a node has accepted the worker, only a refusal ends the search. */
+  /**
+   * Reopens the stream whenever it fails. Once a node has accepted the worker, it retries until a node rejects the
+   * worker.
+   */
   private async search(): Promise<void> {
     let retries = new Retries(this.nodes);
     let accepted = false;
@@ -183,7 +186,7 @@ export abstract class Worker {
     }
     this.answer(results, attempt.node);
     if (status !== undefined) {
-      // An exception of the callback is the program's own, not a failure of the stream.
+      // An exception from the callback is an application error and must not fail the stream.
       queueMicrotask(() => this.options.onStatus?.(status));
     }
     this.changed();
@@ -211,7 +214,7 @@ export abstract class Worker {
     return new Promise((resolve) => (this.onChange = resolve));
   }
 
-  /** Starts and sends what has become possible. */
+  /** Starts any runnable handlers and triggers pending sends. */
   private changed(now = performance.now()): void {
     for (let run; (run = this.batches.start(now)) !== undefined;) {
       void this.handle(run);
@@ -230,7 +233,7 @@ export abstract class Worker {
       deadLetter: (reason) => void (chosen = settlementOf(lease, Action.DEAD_LETTER, 0, reason)),
     };
     try {
-      // Not on this stack, which would grow with each handler that throws at once.
+      // Call asynchronously, or the stack would grow with each handler that throws synchronously.
       if (isLazy(await Promise.resolve(message).then(this.handler))) {
         // A retry would fail again, until all messages of the group are dead letters.
         message.release();
@@ -251,7 +254,7 @@ export abstract class Worker {
   }
 }
 
-/** A handler may throw anything, also a value that has no text. */
+/** A handler may throw anything, including a value that cannot be converted to a string. */
 function textOf(error: unknown): string {
   try {
     return String(error);
@@ -260,7 +263,7 @@ function textOf(error: unknown): string {
   }
 }
 
-/** Returns whether a handler's result stands for work that begins only when it is iterated or subscribed to. */
+/** Returns whether a handler's result represents work that begins only when it is iterated or subscribed to. */
 function isLazy(result: unknown): boolean {
   const {
     [Symbol.toStringTag]: tag,

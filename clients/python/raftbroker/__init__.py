@@ -1,6 +1,5 @@
-"""A small client of RaftBroker: `Client` for asyncio, `BlockingClient` for threads. It publishes each message once,
-subscribes without gaps or duplicates, fetches messages, and works for groups. It needs only one node of the cluster
-that it can reach."""
+"""A lightweight RaftBroker client: `Client` for asyncio, `BlockingClient` for threads. It supports exactly-once
+publishing, subscriptions without gaps or duplicates, fetches and consumer groups. It needs only one reachable node."""
 
 from raftbroker import _environment as _environment
 from raftbroker.blocking import BlockingClient, BlockingPublisher, BlockingReceivedMessage

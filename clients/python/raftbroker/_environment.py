@@ -2,5 +2,5 @@
 
 import os
 
-# gRPC's own support for forks restarts its threads in the child, where they crash if the parent had a stream open.
+# gRPC's fork support restarts its threads in the child, where they crash if the parent had a stream open.
 os.environ.setdefault("GRPC_ENABLE_FORK_SUPPORT", "0")

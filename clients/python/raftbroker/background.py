@@ -1,4 +1,4 @@
-"""The thread that runs all blocking clients. gRPC would wake each of several loops for the events of all."""
+"""The thread that runs all blocking clients. With several event loops, gRPC would wake every loop for every event."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _FORK_SECONDS = 5.0
 
 
 class Background:
-    """An event loop on a thread that starts with its first use. A forked child gets its own."""
+    """An event loop on a lazily started thread. A forked child gets its own loop."""
 
     def __init__(self) -> None:
         self.clients: WeakSet[Nodes] = WeakSet()
@@ -61,7 +61,8 @@ class Background:
             future.cancel()  # after Ctrl-C, the work must not continue
 
     def _before_fork(self) -> None:
-        """Disconnects the clients if all are idle, and stops the loop until after the fork. They connect again."""
+        """Disconnects the clients if all are idle, and stops the loop until after the fork. The clients reconnect
+        later."""
         if self._loop is None or threading.current_thread() is self._thread:
             return
         self._forked = forked = threading.Event()
@@ -88,7 +89,7 @@ class Background:
 BACKGROUND = Background()
 
 if hasattr(os, "register_at_fork"):
-    # Python calls this "before" ahead of the one in `fork`, which was registered earlier and sees the result.
+    # Python runs this "before" hook ahead of the hook in `fork`, which was registered earlier and so sees the result.
     os.register_at_fork(
         before=BACKGROUND._before_fork, after_in_parent=BACKGROUND._after_fork, after_in_child=BACKGROUND._reset
     )

@@ -1,4 +1,4 @@
-"""The batches of a worker, from their arrival to the result of their last settlement."""
+"""A worker's batches from arrival until their last settlement is confirmed."""
 
 from __future__ import annotations
 
@@ -19,12 +19,12 @@ from raftbroker.contract.broker_pb2 import (
 from raftbroker.warnings import CUT_OFF, LOST, TIMED_OUT, Warnings
 
 _FRAME_SETTLEMENTS = 1000
-"""Fits the largest request of a node, even with the longest subjects and reasons."""
+"""Keeps a frame within a node's request size limit, even with the longest subjects and reasons."""
 
 _LONGEST_TICK = 0.25
 
 _MOVE_BEFORE, _MOVE_ATTEMPT = 3.0, 2.0
-"""How long before its deadline a worker tries other nodes, and for how long each."""
+"""How long before its deadline a worker starts trying other nodes, and the timeout per node."""
 
 
 @dataclass(slots=True, eq=False)
@@ -35,7 +35,7 @@ class _Unanswered:
 
 @dataclass(slots=True, eq=False)
 class Run:
-    """One call of the handler. It is stuck if it continues after its message was settled."""
+    """One handler invocation. It is stuck if it is still running after its message was settled."""
 
     message: LeasedMessage
     batch: _Held
@@ -60,15 +60,15 @@ class _Held:
 
     @property
     def current(self) -> Lease | None:
-        """The lease of the message that is in progress, or next."""
+        """The lease of the message in progress, or else of the next message."""
         if self.run:
             return self.run.message.lease
         return self.left[0].lease if self.left and not self.lost else None
 
     @property
     def is_at_risk(self) -> bool:
-        """Repeated settlements do not count: on a slow link, their results may wait behind a large message on every
-        new stream."""
+        """Repeated settlements do not count: on a slow link, their results may be queued behind a large message on
+        every new stream."""
         return self.current is not None or (not self.lost and any(u.sends <= 1 for u in self.unanswered.values()))
 
 
@@ -81,16 +81,16 @@ class Batches:
         self._handler_timeout = handler_timeout
         self._warnings = warnings
         self._by_token: dict[int, _Held] = {}
-        # The batches whose next message only needs a handler.
+        # The batches whose next message is waiting for a free handler.
         self.waiting: deque[_Held] = deque()
         self._unsent: list[_Unanswered] = []
         self.running = self._stuck = 0
         self.draining = False
-        # How often `tick` must be called. It only ever falls.
+        # How often `tick` must be called. It never increases.
         self.tick_seconds = _LONGEST_TICK
-        # After this time, another worker may get the batches.
+        # After this time, another worker may receive the batches.
         self._deadline = math.inf
-        # Of the current stream.
+        # State of the current stream.
         self.connected = self._sent_drain = False
         self._opened_at = 0.0
         self._sent_stuck = 0
@@ -116,7 +116,7 @@ class Batches:
     def _add(self, arrived: Batch, now: float) -> None:
         first = arrived.messages[0].lease
         batch = self._by_token[first.token] = _Held(deque(arrived.messages), arrived.lease_millis / 1000, now)
-        # A renewal is then sent between a third and half of the lease.
+        # This ensures that a renewal is sent between a third and half of the way through the lease.
         self.tick_seconds = min(self.tick_seconds, batch.lease_seconds / 6)
         if arrived.alone and not self.draining:
             self._settle(batch, Settlement(lease=first, action=Settlement.START))
@@ -124,7 +124,8 @@ class Batches:
             self._queue(batch, self.waiting.append)
 
     def _lose(self, batch: _Held, now: float) -> None:
-        """Starts no further message of a batch. One more settlement frees its slot at the node."""
+        """Marks a batch as lost, so that no more of its messages start. One more settlement frees its slot on the
+        node."""
         current, batch.lost = batch.current, True
         if current is None:
             return
@@ -144,7 +145,7 @@ class Batches:
                 self._lose(batch, now)
             self._queue(batch, self.waiting.append)
             return
-        # A repeated settlement is also refused if its first copy took effect.
+        # A resent settlement is also rejected if the original took effect.
         if refused and sent.sends == 1 and action != Settlement.RELEASE:
             self._warnings.add(LOST, sent.settlement.lease, now)
         if not (batch.unanswered or batch.run or batch.left):
@@ -160,14 +161,14 @@ class Batches:
         return batch.run
 
     def finish(self, run: Run, outcome: Settlement, now: float) -> None:
-        """Takes the outcome of a handler. That of a stuck handler is discarded."""
+        """Records a handler's outcome. The outcome of a stuck handler is discarded."""
         batch = run.batch
         if batch.run is not run:
             self._stuck -= 1
             return
         batch.run, batch.renewed_at = None, now
         self.running -= 1
-        # The deadline has stopped it, and a failure of the broker must not cost an attempt.
+        # The deadline stopped the handler, and a broker failure must not consume an attempt.
         if run.stopped and outcome.action in (Settlement.RETRY, Settlement.DEAD_LETTER):
             outcome = Settlement(lease=outcome.lease, action=Settlement.RELEASE)
         self._settle(batch, outcome)
@@ -175,7 +176,7 @@ class Batches:
             self._queue(batch, self.waiting.appendleft)
 
     def tick(self, now: float) -> None:
-        """Renews leases, and stops the handlers whose time is over."""
+        """Renews leases and stops handlers that have passed their deadline."""
         for batch in self._by_token.values():
             current, run = batch.current, batch.run
             if current is None:
@@ -189,25 +190,25 @@ class Batches:
                 run.stop()
             elif self.connected and now - batch.renewed_at >= batch.lease_seconds / 3:
                 self._renew(batch, now)
-        # They were on their way before the node knew of the stuck handlers.
+        # These batches were already in flight when the node learned of the stuck handlers.
         if self._stuck and self.running + self._stuck >= self._concurrency:
             self._release_waiting()
 
     def is_urgent(self, now: float) -> bool:
-        """Returns whether the worker has messages to lose, and can still keep them."""
+        """Returns whether the worker has leases at risk that it can still retain."""
         return now < self._deadline < math.inf and any(batch.is_at_risk for batch in self._by_token.values())
 
     def must_move(self, now: float) -> bool:
-        """Returns whether the worker must try another node, because this one gives it no more time."""
+        """Returns whether the worker must try another node, because the current node is not extending its deadline."""
         return now + _MOVE_BEFORE >= self._deadline and now - self._opened_at >= _MOVE_ATTEMPT and self.is_urgent(now)
 
     def drain(self) -> None:
-        """Releases all messages that have not started, now and later."""
+        """Releases all messages that have not started, including any that arrive later."""
         self.draining = True
         self._release_waiting()
 
     def stop(self) -> None:
-        """Stops all handlers, because the worker ends."""
+        """Stops all handlers when the worker shuts down."""
         for batch in self._by_token.values():
             if batch.run:
                 batch.run.stop()
@@ -217,7 +218,7 @@ class Batches:
         return bool(self._unsent) or self._stuck != self._sent_stuck or self.draining != self._sent_drain
 
     def next_frame(self) -> ConsumeRequest:
-        """Returns what the current stream has not received yet."""
+        """Returns a frame with the updates not yet sent on the current stream."""
         taken = self._unsent[:_FRAME_SETTLEMENTS]
         del self._unsent[:_FRAME_SETTLEMENTS]
         for sent in taken:
@@ -227,7 +228,7 @@ class Batches:
         return ConsumeRequest(settlements=[u.settlement for u in taken], drain=self.draining, stuck_handlers=stuck)
 
     def resume(self, now: float) -> list[Lease]:
-        """Returns the leases that a new stream must state, and makes all that is unanswered unsent."""
+        """Returns the leases that a new stream must declare, and marks all unconfirmed settlements for resending."""
         self._unsent, self._opened_at, self._sent_stuck, self._sent_drain = [], now, 0, False
         held: list[Lease] = []
         for batch in self._by_token.values():

@@ -46,7 +46,8 @@ def _create(constructor: Callable[[], _Result]) -> _Result:
 
 
 def _iterate(items: AsyncGenerator[_Result, None]) -> Generator[_Result, None, None]:
-    """Yields the items. If the caller stops early, asyncio closes their generator with its last reference."""
+    """Yields the items. If the caller stops early, asyncio closes their generator when the last reference is
+    dropped."""
     while (item := _wait(lambda: anext(items, None))) is not None:
         yield item
 
@@ -79,10 +80,11 @@ def _iterating(
 
 
 class BlockingClient(_Wrapper[Client]):
-    """A `Client` whose methods wait for their results. Any thread may use it.
+    """A `Client` whose methods block. Thread-safe.
 
-    A forked child may use it, or a new one, if the parent had no call, subscription, publisher or worker open at the
-    fork. Otherwise, calls in the child raise RuntimeError. A pickled copy is a new client with the same settings."""
+    A forked child may use it, or a new client, if the parent had no call, subscription, publisher or worker open at the
+    fork. Otherwise, calls in the child raise RuntimeError. A pickled copy is a new client with the same settings.
+    """
 
     def __init__(self, addresses: Sequence[str], **options: Unpack[ClientOptions]) -> None:
         super().__init__(Client(addresses, **options))
@@ -108,7 +110,7 @@ class BlockingClient(_Wrapper[Client]):
         self.close()
 
     def publisher(self) -> BlockingPublisher:
-        """Returns a stream for many publishes, more than some hundred a second. Close it before the client."""
+        """Returns a publish stream, for rates above a few hundred messages per second. Close it before the client."""
         return BlockingPublisher(_create(self._inner.publisher))
 
     def subscribe(
@@ -135,11 +137,12 @@ class BlockingClient(_Wrapper[Client]):
     def consume(
         self, group: str, handler: _Handler | None = None, *, concurrency: int = 1, **options: Unpack[ConsumeOptions]
     ) -> Generator[Delivery, None, None] | None:
-        """Works for a group like `Client.consume`. Handlers run on `concurrency` threads, and Ctrl-C drains them. To
-        drain from another thread, close the client. `on_status` must not call the client.
+        """Consumes from a group like `Client.consume`. Handlers run on `concurrency` threads, and Ctrl-C drains them.
+        To drain from another thread, close the client. `on_status` must not call the client.
 
         Python cannot interrupt a thread, so a long handler should check `is_lost`. An `async def` handler gets a new
-        event loop for each message."""
+        event loop for each message.
+        """
         require_handler(handler, concurrency)
 
         def start() -> Worker:
@@ -158,7 +161,7 @@ class BlockingClient(_Wrapper[Client]):
 
 @dataclass(frozen=True, slots=True)
 class BlockingReceivedMessage(Attempt):
-    """A `ReceivedMessage` for threads."""
+    """A `ReceivedMessage` with a blocking API."""
 
     _settle: Settler = field(repr=False)
 
@@ -210,7 +213,7 @@ def _handle(worker: Worker, handler: _Handler) -> None:
     with worker.draining_on_sigterm():
         try:
             for _ in range(worker.concurrency):
-                # Daemons, so that a handler that hangs does not keep the process alive.
+                # Use daemon threads, so that a hung handler does not keep the process alive.
                 threading.Thread(target=work, name="raftbroker-handler", daemon=True).start()
             _wait(lambda: asyncio.wait([worker.task]))
         finally:
@@ -218,7 +221,7 @@ def _handle(worker: Worker, handler: _Handler) -> None:
 
 
 class _Answer(Future[int]):
-    """A future whose callbacks run on another thread than the loop, so that they may block and call the client."""
+    """A future whose callbacks run outside the event loop thread, so that they may block and call the client."""
 
     def __init__(self, callbacks: ThreadPoolExecutor) -> None:
         super().__init__()
@@ -242,14 +245,15 @@ class _Answer(Future[int]):
 
 
 class BlockingPublisher:
-    """A `Publisher` for threads. It passes messages to the loop in groups, because each hand-over may take 1 ms."""
+    """A `Publisher` with a blocking API. It passes messages to the loop in batches, because each handoff may take 1
+    ms."""
 
     def __init__(self, inner: Publisher) -> None:
         self._inner = inner
         self._loop = BACKGROUND.loop
         self._callbacks = ThreadPoolExecutor(1, _CALLBACKS)
-        self._turn = asyncio.Lock()  # keeps the order of the groups
-        self._room = threading.Condition()  # guards the next group
+        self._turn = asyncio.Lock()  # preserves batch order
+        self._room = threading.Condition()  # guards the next batch
         self._group: list[tuple[PublishRequest, Future[int]]] = []
         self._bytes = 0
 
@@ -260,7 +264,7 @@ class BlockingPublisher:
         self.close()
 
     def publish(self, subject: str, body: bytes | str, **options: Unpack[PublishOptions]) -> Future[int]:
-        """Publishes like `Publisher.publish`. Callbacks of the futures run in order, on a thread of the publisher."""
+        """Publishes like `Publisher.publish`. Future callbacks run in order on a publisher thread."""
         self._require_usable()
         request = self._inner._requests.build(subject, body, options)
         answer = _Answer(self._callbacks)
@@ -273,7 +277,8 @@ class BlockingPublisher:
         return answer
 
     def close(self) -> None:
-        """Waits until all messages are answered or have failed, and for their callbacks. Ends the stream."""
+        """Waits until all messages have been acknowledged or have failed, and their callbacks have run. Closes the
+        stream."""
         self._require_usable()
         _wait(self._hand_over)
         _wait(self._inner.close)
@@ -297,7 +302,7 @@ class BlockingPublisher:
 
 
 class BlockingSubjects(_Wrapper[Subjects]):
-    """`Subjects` for threads."""
+    """`Subjects` with a blocking API."""
 
     create = _blocking(Subjects.create)
     update = _blocking(Subjects.update)
@@ -308,7 +313,7 @@ class BlockingSubjects(_Wrapper[Subjects]):
 
 
 class BlockingGroups(_Wrapper[Groups]):
-    """`Groups` for threads."""
+    """`Groups` with a blocking API."""
 
     create = _blocking(Groups.create)
     list = _iterating(Groups.list)
@@ -329,7 +334,7 @@ class BlockingGroups(_Wrapper[Groups]):
 
 
 class BlockingRetention(_Wrapper[Retention]):
-    """`Retention` for threads."""
+    """`Retention` with a blocking API."""
 
     set = _blocking(Retention.set)
     dry_run = _blocking(Retention.dry_run)

@@ -1,4 +1,4 @@
-"""Calls that continue at the next node if theirs fails."""
+"""Calls with failover to the next node."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ _Page = TypeVar(
 
 
 async def call(nodes: Nodes, path: str, request: Message, kind: type[_Answer], *, once: bool = False) -> _Answer:
-    """Sends a request to one node after another until a node answers or refuses, or the time is over. With `once`, it
+    """Sends a request to each node in turn until a node responds or rejects it, or the timeout expires. With `once`, it
     is not sent again after a node may have received it."""
     method = path.rpartition("/")[2]
     encoded = request.SerializeToString()
@@ -67,7 +67,7 @@ async def pages(nodes: Nodes, path: str, request: _PageRequest, kind: type[_Page
 
 
 async def batches(nodes: Nodes, subject: str, start: Start) -> AsyncGenerator[Sequence[MessageResponse], None]:
-    """Yields the frames of a subscription. After a break, it resumes after the last frame yielded."""
+    """Yields the frames of a subscription. After a stream failure, it resumes after the last frame yielded."""
     retries = Retries(nodes)
     while True:
         node = nodes.current

@@ -1,4 +1,4 @@
-"""The client of a RaftBroker cluster."""
+"""A client for a RaftBroker cluster."""
 
 from __future__ import annotations
 
@@ -29,12 +29,13 @@ _Handler = Callable[[Delivery], Awaitable[object]]
 
 
 class Client:
-    """The client of a RaftBroker cluster. It uses one node until that fails, then the next one. Only publishes go to
-    the leader if a node names it.
+    """A client for a RaftBroker cluster. It uses one node at a time and fails over to the next. Publishes are the
+    exception: they go to the leader once a node identifies it.
 
     It connects on first use and tries the addresses (host:port) in the given order. If you run many clients, shuffle
-    the addresses to spread the load. Until a node has answered once, a call fails as soon as no address accepts a
-    connection. Later, calls wait for the nodes to return. Use it only in the event loop in which it was first used:
+    the addresses to spread the load. Before the first response from any node, a call fails fast if no address accepts a
+    connection. After that, calls wait for the nodes to become available again. Use it only in the event loop in which
+    it was first used:
 
         async with Client(["127.0.0.1:9091", "127.0.0.1:9092", "127.0.0.1:9093"]) as client:
             id = await client.publish("orders", b"hello")
@@ -59,9 +60,9 @@ class Client:
         await self.close()
 
     async def close(self) -> None:
-        """Drains the workers, then ends all calls and connections."""
+        """Drains the workers, then cancels all calls and closes all connections."""
         try:
-            # Those of another loop were inherited in a fork.
+            # Workers on a different loop were inherited through a fork.
             workers = [worker for worker in self._workers if worker.loop is asyncio.get_running_loop()]
             for worker in workers:
                 worker.drain()
@@ -71,31 +72,31 @@ class Client:
             await self._nodes.close()
 
     async def publish(self, subject: str, body: bytes | str, **options: Unpack[PublishOptions]) -> int:
-        """Publishes one message and returns its id, once a majority of the replicas have it on disk. It repeats the
-        call, also at other nodes, until the timeout. If `may_have_happened` is true for the error, the message may or
-        may not have been published; publish it again with the same key to be certain."""
+        """Publishes one message and returns its ID once a majority of replicas have persisted it. Retries, failing over
+        between nodes, until the timeout expires. If `may_have_happened` is true for the error, the message may or may
+        not have been published; it is safe to retry with the same idempotency key."""
         request = self._requests.build(subject, body, options)
         response = await call(self._nodes, _BROKER + "Publish", request, broker.PublishResponse)
         self._nodes.follow(response.leader)
         return response.id
 
     def publisher(self) -> Publisher:
-        """Returns a stream for many publishes, more than some hundred a second. Close it before the client."""
+        """Returns a publish stream, for rates above a few hundred messages per second. Close it before the client."""
         return Publisher(self._nodes, self._requests)
 
     async def fetch(self, subject: str, id: int) -> Message:
-        """Returns one message. It finds every message whose publish has returned, at any node."""
+        """Returns one message. A message is visible on every node once its publish has completed."""
         request = broker.FetchRequest(subject=subject, id=id)
         return Message.of(await call(self._nodes, _BROKER + "Fetch", request, broker.MessageResponse))
 
     async def broadcast(self, subject: str, body: bytes | str, *, headers: Mapping[str, str] | None = None) -> Reach:
-        """Delivers a message at most once to the current subscribers on all nodes. It stores nothing."""
+        """Delivers a message at most once to the current subscribers on all nodes. The message is not stored."""
         request = self._requests.build(subject, body, {"headers": headers or {}})
         response = await call(self._nodes, _BROKER + "Broadcast", request, broker.BroadcastResponse, once=True)
         return Reach(response.reached, response.unreachable_nodes)
 
     async def reserve(self, subject: str, count: int) -> int:
-        """Reserves 1 to 1,000,000 ids that will never have a message, and returns the last of them."""
+        """Reserves 1 to 1,000,000 IDs that will never have a message, and returns the last reserved ID."""
         request = broker.IncIdxRequest(subject=subject, count=count)
         return (await call(self._nodes, _BROKER + "IncIdx", request, broker.IncIdxResponse, once=True)).newIdx
 
@@ -107,20 +108,21 @@ class Client:
         on_progress: Callable[[int], None] | None = None,
         on_rollback: Callable[[datetime], None] | None = None,
     ) -> AsyncGenerator[Message, None]:
-        """Yields the messages of a subject in id order, without gaps or duplicates. Without a start, it yields new
-        messages only. If its node fails, it resumes at the next node after the last message yielded. It ends only with
-        an error, if a node refuses the subscription or no node accepts it within the timeout:
+        """Yields the messages of a subject in ID order, without gaps or duplicates. Without a start, it yields new
+        messages only. If its node fails, it resumes on the next node after the last message yielded. It ends only with
+        an error, if a node rejects the subscription or no node accepts it within the timeout:
 
             async for message in client.subscribe("orders", Start.earliest()):
                 ...  # A slow loop slows the subscription down, and uses no memory here or at the node.
 
-        `on_progress` gets the subject's highest id when everything up to it was yielded, and then at least every 10 s.
-        Its first call shows that the subscription is in place.
+        `on_progress` is called with the subject's highest ID once all messages up to that ID have been yielded, and
+        then at least every 10 s. Its first call shows that the subscription is established.
 
-        `on_rollback` gets the recovery point when a disaster recovery has lost later messages that this subscriber had
-        received. The subscription continues. The default logs a warning.
+        `on_rollback` is called with the recovery point when a disaster recovery has lost later messages that this
+        subscriber had received. The subscription continues. The default logs a warning.
 
-        With a pattern such as "orders.>", it yields all matching subjects, each in id order, and `on_progress` gets 0.
+        With a pattern such as "orders.>", it yields the messages of all matching subjects, in ID order per subject, and
+        `on_progress` receives 0.
         """
         async with aclosing(batches(self._nodes, subject, start or Start.now())) as received:
             async for frames in received:
@@ -138,34 +140,36 @@ class Client:
     def consume(
         self, group: str, handler: _Handler | None = None, *, concurrency: int = 1, **options: Unpack[ConsumeOptions]
     ) -> AsyncGenerator[Delivery, None] | Coroutine[None, None, None]:
-        """Works for a group, as a loop or with a handler:
+        """Consumes from a group, as a loop or with a handler:
 
             async for message in client.consume("billing"):
                 ...  # Asking for the next message acknowledges this one.
 
             await client.consume("billing", handler, concurrency=8)
 
-        Leaving the loop retries its message, because an exception and a `break` look the same from here. To acknowledge
-        with a `break`, put it inside `with message:`. A handler acknowledges by returning. If it raises an exception,
-        that is logged, the message is retried, and the worker continues. If it returns an awaitable or a future, the
-        worker waits for that too. A generator would never run: its message is released, and TypeError is raised.
+        Leaving the loop retries its message, because an exception and a `break` are indistinguishable to the generator.
+        To acknowledge with a `break`, put it inside `with message:`. A handler acknowledges by returning. If it raises
+        an exception, that is logged, the message is retried, and the worker continues. If it returns an awaitable or a
+        future, the worker waits for that too. A generator would never run: its message is released, and TypeError is
+        raised.
 
-        The worker renews the lease of a message until the handler returns or reaches `handler_timeout`. That needs the
-        event loop, so a handler must not block it. See `Delivery.is_lost` for when a handler must stop.
+        The worker renews each message's lease until the handler returns or reaches `handler_timeout`. Renewal runs on
+        the event loop, so a handler must not block it. See `Delivery.is_lost` for when a handler must stop.
 
-        SIGTERM, cancelling the handler form and closing the client drain the worker: it starts no further message, and
-        ends when the others are settled. If its node fails, it keeps its messages and searches for another node without
-        a time limit. It raises BrokerError if a node refuses it (GROUP_NOT_FOUND), if no node accepts it at first, or
-        if draining exceeds `drain_timeout`; running handlers are then cancelled.
+        SIGTERM, cancelling the handler form and closing the client drain the worker: it starts no new messages and ends
+        once the messages in progress are settled. If its node fails, the worker keeps its messages and tries other
+        nodes indefinitely. It raises BrokerError if a node rejects the worker (GROUP_NOT_FOUND), if no node accepts its
+        initial connection, or if draining exceeds `drain_timeout`; running handlers are then cancelled.
         """
         require_handler(handler, concurrency)
         start = partial(self._worker, group, concurrency, options)
         return messages(start) if handler is None else handle(start, handler)
 
     async def receive(self, group: str, max_messages: int, wait_seconds: float) -> list[ReceivedMessage]:
-        """Returns 1 to 10,000 messages of a group, which the caller settles later. It returns soon after the first one
-        has arrived, or with none after the wait; at least 0.25 s. An ordered group gives one message of each subject.
-        Unlike `consume`, it does not renew their leases."""
+        """Returns messages from a group for the caller to settle later; the limit may be 1 to 10,000. It returns
+        shortly after the first message arrives. The result is empty if none arrives within the wait time, which is at
+        least 0.25 s. An ordered group returns at most one message per subject. Unlike `consume`, this method does not
+        renew leases."""
         received = await Receive(self._nodes, group, max_messages, wait_seconds).run()
         return [ReceivedMessage._leased(leased, _settle=settle) for leased, settle in received]
 

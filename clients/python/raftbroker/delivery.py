@@ -1,4 +1,4 @@
-"""A message of a group."""
+"""A message from a consumer group."""
 
 from __future__ import annotations
 
@@ -17,12 +17,12 @@ _REASON_CHARACTERS = 256
 
 @dataclass(frozen=True, slots=True)
 class Attempt(Message):
-    """A message as a group hands it out."""
+    """A message as delivered by a group."""
 
     attempt: int
-    """1 in the first attempt. Each failed attempt adds 1."""
+    """The attempt number. It starts at 1 and increases with each failed attempt."""
     last_failure: str
-    """Why the previous attempt failed; empty in the first attempt."""
+    """The reason the previous attempt failed; empty on the first attempt."""
 
     @classmethod
     def _leased(cls, leased: LeasedMessage, **more: Any) -> Self:  # noqa: ANN401 (the fields of a subclass)
@@ -31,26 +31,27 @@ class Attempt(Message):
 
 @dataclass(frozen=True, slots=True)
 class Delivery(Attempt):
-    """One attempt to process a message of a group. `retry`, `release` and `dead_letter` choose the outcome. The last
-    choice is sent when the handler or the turn of the loop ends, even after an exception. Times are limited to 0 to 366
-    days.
+    """One attempt to process a message from a consumer group. `retry`, `release` and `dead_letter` choose the outcome.
+    The last choice is sent when the handler or loop iteration ends, even after an exception. Durations are limited to
+    between 0 and 366 days.
 
     Without such a choice, `with message:` acknowledges if its block ends without an exception, also with `break` or
-    `return`. Otherwise it retries with the exception's text, and raises the exception again."""
+    `return`. Otherwise it retries with the exception's text, and re-raises the exception.
+    """
 
     _run: Run = field(repr=False)
     _choices: list[Settlement] = field(repr=False, default_factory=list)
 
     @property
     def is_lost(self) -> bool:
-        """Whether the handler must stop, because another worker may get the message: the lease is lost, no node has
-        confirmed it in time, or the handler has reached its timeout. `Client` also cancels the handler's task. Stop
-        with an exception, because returning may acknowledge."""
+        """Whether the handler must stop, because another worker may receive the message: the lease is lost, no node has
+        confirmed it in time, or the handler has timed out. `Client` also cancels the handler's task. Stop with an
+        exception, because returning normally may acknowledge the message."""
         return self._run.stopped
 
     def retry(self, reason: str, delay_seconds: float = 0) -> None:
-        """Counts the attempt as failed. The message returns after the delay; 0: after the group's backoff. After its
-        last attempt, it becomes a dead letter."""
+        """Counts the attempt as failed. The message is redelivered after the delay, or after the group's backoff if the
+        delay is 0. After its last attempt, it becomes a dead letter."""
         self._choices.append(self._settlement(Settlement.RETRY, delay_seconds, reason))
 
     def release(self, delay_seconds: float = 0) -> None:
@@ -58,7 +59,7 @@ class Delivery(Attempt):
         self._choices.append(self._settlement(Settlement.RELEASE, delay_seconds))
 
     def dead_letter(self, reason: str) -> None:
-        """Makes the message a dead letter, without further attempts."""
+        """Dead-letters the message without further attempts."""
         self._choices.append(self._settlement(Settlement.DEAD_LETTER, 0, reason))
 
     def __enter__(self) -> Self:
@@ -73,7 +74,7 @@ class Delivery(Attempt):
         self._choices.append(self._outcome(failure))
 
     def _outcome(self, failure: str | None = None) -> Settlement:
-        """Returns the last choice, or else what follows from success or failure."""
+        """Returns the last chosen outcome, or else the default outcome for success or failure."""
         if self._choices:
             return self._choices[-1]
         return self._settlement(Settlement.RETRY, 0, failure) if failure else self._settlement(Settlement.ACK, 0)
@@ -84,7 +85,7 @@ class Delivery(Attempt):
 
 def settlement_of(lease: Lease, action: Settlement.Action, seconds: float, reason: str) -> Settlement:
     millis = math.ceil(1000 * min(max(seconds, 0), _LONGEST_SECONDS))
-    text = reason[:_REASON_CHARACTERS].encode(errors="replace").decode()  # protobuf refuses lone surrogates
+    text = reason[:_REASON_CHARACTERS].encode(errors="replace").decode()  # protobuf rejects lone surrogates
     if action == Settlement.EXTEND:
         return Settlement(lease=lease, action=action, lease_millis=millis)
     return Settlement(lease=lease, action=action, delay_millis=millis, reason=text)

@@ -1,4 +1,4 @@
-"""Failed calls."""
+"""Client errors."""
 
 from __future__ import annotations
 
@@ -20,21 +20,22 @@ _CODES = {code.value[0]: code for code in grpc.StatusCode}
 
 
 class BrokerError(Exception):
-    """A failed call: a node refused it, or no node answered in time."""
+    """A failed call: a node rejected it, or no node responded in time."""
 
     node: str
     """The address of the node that was called last."""
     code: grpc.StatusCode
     """The gRPC status code."""
     reason: str
-    """One of the reasons in docs/reference/errors.md, for example SUBJECT_INVALID; empty if no node gave one."""
+    """One of the reasons in docs/reference/errors.md, for example SUBJECT_INVALID; empty if no node returned a
+    reason."""
     message: str
-    """For people; it may change between versions."""
+    """A human-readable description that may change between versions."""
     metadata: Mapping[str, str]
-    """Details of the reason. For IDEMPOTENCY_KEY_REUSED, "id" is the id of the message that was published with the key.
-    For UNEXPECTED_LAST_ID, see `last_id`."""
+    """Additional error details. For IDEMPOTENCY_KEY_REUSED, "id" is the ID of the message that was published with the
+    key. For UNEXPECTED_LAST_ID, see `last_id`."""
     retry_after: float
-    """How many seconds the node wants the client to wait before it repeats the call; 0 if it gave no time."""
+    """The retry delay requested by the node, in seconds, or 0 if there is none."""
 
     def __init__(self, node: str, code: grpc.StatusCode, message: str, details: bytes = b"") -> None:
         self.node = node
@@ -48,7 +49,7 @@ class BrokerError(Exception):
         super().__init__(f"{node}: {kind}: {message}")
 
     def __reduce__(self) -> tuple[object, ...]:
-        """Lets the error travel between processes. By default, pickle would pass only the text to the constructor."""
+        """Makes the error picklable. By default, pickle would pass only the text to the constructor."""
         return type(self), (self.node, self.code, self.message), {**vars(self), "args": self.args}
 
     @classmethod
@@ -61,7 +62,7 @@ class BrokerError(Exception):
 
     @classmethod
     def refusal(cls, status: Status, node: str) -> BrokerError:
-        """Converts the refusal of a single message on a stream."""
+        """Converts the error for a single rejected message on a stream."""
         return cls(node, _CODES[status.code], status.message, status.SerializeToString())
 
     def _read(self, status: Status) -> None:
@@ -75,7 +76,7 @@ class BrokerError(Exception):
 
     @property
     def last_id(self) -> int | None:
-        """The subject's highest id after UNEXPECTED_LAST_ID; otherwise None."""
+        """The subject's highest ID after UNEXPECTED_LAST_ID; otherwise None."""
         return int(self.metadata["lastId"]) if "lastId" in self.metadata else None
 
     @property
@@ -85,7 +86,7 @@ class BrokerError(Exception):
 
     @property
     def is_outage(self) -> bool:
-        """Whether the node went away, cannot serve or did not answer, so that another may succeed."""
+        """Whether the node is unreachable, unavailable or unresponsive, in which case another node may succeed."""
         return self.code in _OUTAGES
 
     @property

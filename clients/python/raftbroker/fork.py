@@ -1,5 +1,6 @@
-"""gRPC's asyncio API has a thread for all channels of a process. A fork loses the thread, and nothing restarts it. So a
-child can use gRPC only if the parent had no channel at the fork; `background` arranges that for idle clients."""
+"""gRPC's asyncio API uses one thread for all channels of a process. The thread does not survive a fork, and nothing
+restarts it. So a child can use gRPC only if the parent had no channel at the fork; `background` arranges that for idle
+clients."""
 
 from __future__ import annotations
 
@@ -13,7 +14,8 @@ from weakref import WeakSet
 import grpc
 
 _SHUTDOWN_SECONDS = 2.0
-"""How long a fork waits for gRPC's native threads. They stay if another library of the program uses gRPC."""
+"""How long a fork waits for gRPC's native threads to exit. They keep running if another library in the program uses
+gRPC."""
 
 _channels: WeakSet[grpc.aio.Channel] = WeakSet()
 _inherited: list[grpc.aio.Channel] = []
@@ -27,12 +29,12 @@ def track(channel: grpc.aio.Channel) -> None:
 
 
 def is_grpc_running() -> bool:
-    # gRPC does not offer this. Its thread ends when the last channel and call have been freed.
+    # gRPC has no API for this. Its thread exits once the last channel and call have been freed.
     return any("_poll_wrapper" in thread.name for thread in threading.enumerate())
 
 
 def require_grpc() -> None:
-    """Raises RuntimeError if a call in this process would never end."""
+    """Raises RuntimeError if a call in this process would hang forever."""
     if _lost:
         raise RuntimeError(
             "this process was forked while its parent used gRPC, which does not survive that; fork while no call, "

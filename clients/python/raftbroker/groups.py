@@ -1,4 +1,4 @@
-"""The administration of groups."""
+"""The consumer group administration API."""
 
 from __future__ import annotations
 
@@ -21,57 +21,58 @@ _ADMIN = "/broker.admin.Admin/"
 
 
 class Groups:
-    """Administers groups and their dead letters. One that does not exist gives the reason GROUP_NOT_FOUND or
-    DEAD_LETTER_NOT_FOUND."""
+    """Manages consumer groups and their dead letters. Calls for a nonexistent group or dead letter fail with
+    GROUP_NOT_FOUND or DEAD_LETTER_NOT_FOUND."""
 
     def __init__(self, nodes: Nodes) -> None:
         self._nodes = nodes
 
     async def create(self, group: str, settings: GroupSettings, start: GroupStart | None = None) -> GroupDescription:
-        """Creates a group; without a start, at the earliest messages of its subjects. Keeps an existing group as it
-        is, and fails with GROUP_EXISTS if that has other subjects, another order or another fairness depth."""
+        """Creates a group, which by default starts at the earliest messages of its subjects. An existing group is left
+        unchanged; the call fails with GROUP_EXISTS if the existing group has different subjects, ordering or fairness
+        depth."""
         request = admin.CreateGroupRequest(name=group, settings=settings, start=start)
         return await call(self._nodes, _ADMIN + "CreateGroup", request, GroupDescription)
 
     async def list(self) -> AsyncGenerator[GroupDescription, None]:
-        """Yields the groups, sorted by name. It reads a page at a time."""
+        """Yields the groups, sorted by name. Results are fetched one page at a time."""
         request = admin.ListGroupsRequest()
         async for page in pages(self._nodes, _ADMIN + "ListGroups", request, admin.ListGroupsResponse):
             for group in page.groups:
                 yield group
 
     async def describe(self, group: str) -> GroupDescription:
-        """Describes a group, with its backlog."""
+        """Returns a group's description, including its backlog."""
         request = admin.DescribeGroupRequest(name=group)
         return await call(self._nodes, _ADMIN + "DescribeGroup", request, GroupDescription)
 
     async def update(self, group: str, settings: GroupSettings) -> GroupDescription:
-        """Changes the settings that are set."""
+        """Updates the given settings and leaves the others unchanged."""
         request = admin.UpdateGroupRequest(name=group, settings=settings)
         return await call(self._nodes, _ADMIN + "UpdateGroup", request, GroupDescription)
 
     async def pause(self, group: str) -> GroupDescription:
-        """Stops deliveries. Workers can still settle what they hold."""
+        """Stops deliveries. Workers can still settle the messages they hold."""
         return await self.update(group, GroupSettings(paused=True))
 
     async def resume(self, group: str) -> GroupDescription:
-        """Ends a pause."""
+        """Resumes deliveries to a paused group."""
         return await self.update(group, GroupSettings(paused=False))
 
     async def seek(self, group: str, start: GroupStart) -> GroupDescription:
-        """Moves all subjects of a group. Workers lose their leases."""
+        """Moves the group's cursor in all of its subjects. Workers lose their leases."""
         return await self._seek(admin.SeekGroupRequest(name=group, start=start))
 
     async def seek_subject(self, group: str, subject: str, id: int) -> GroupDescription:
-        """Moves one subject of a group, so that `id` is delivered next."""
+        """Moves the group's cursor in one subject so that `id` is delivered next."""
         return await self._seek(admin.SeekGroupRequest(name=group, message=admin.SubjectId(subject=subject, id=id)))
 
     async def _seek(self, request: admin.SeekGroupRequest) -> GroupDescription:
-        # A second seek would deliver messages again that were settled in between.
+        # Retrying the seek would redeliver messages that were settled in the meantime.
         return await call(self._nodes, _ADMIN + "SeekGroup", request, GroupDescription, once=True)
 
     async def delete(self, group: str) -> None:
-        """Deletes a group with its dead letters, and ends its workers. The subjects keep their messages."""
+        """Deletes a group and its dead letters, and stops its workers. The subjects keep their messages."""
         request = admin.DeleteGroupRequest(name=group)
         await call(self._nodes, _ADMIN + "DeleteGroup", request, admin.DeleteGroupResponse, once=True)
 
@@ -81,19 +82,20 @@ class Groups:
         return (await call(self._nodes, _ADMIN + "ListWorkers", request, admin.ListWorkersResponse)).workers
 
     async def retries(self, group: str) -> AsyncGenerator[Retry, None]:
-        """Yields the messages that will be tried again, by subject and id. It reads a page at a time."""
+        """Yields the messages awaiting a retry, sorted by subject and ID. Results are fetched one page at a time."""
         request = admin.ListRetriesRequest(group=group)
         async for page in pages(self._nodes, _ADMIN + "ListRetries", request, admin.ListRetriesResponse):
             for retry in page.retries:
                 yield retry
 
     async def positions(self, subject: str) -> Sequence[Position]:
-        """Returns how far each group has come in a subject, sorted by group."""
+        """Returns each group's position in a subject, sorted by group."""
         request = admin.ListPositionsRequest(subject=subject)
         return (await call(self._nodes, _ADMIN + "ListPositions", request, admin.ListPositionsResponse)).positions
 
     async def dead_letters(self, group: str) -> AsyncGenerator[DeadLetter, None]:
-        """Yields the dead letters without bodies, by subject and id. It reads a page at a time."""
+        """Yields the dead letters without their bodies, sorted by subject and ID. Results are fetched one page at a
+        time."""
         request = admin.ListDeadLettersRequest(group=group)
         async for page in pages(self._nodes, _ADMIN + "ListDeadLetters", request, admin.ListDeadLettersResponse):
             for letter in page.dead_letters:
@@ -105,7 +107,7 @@ class Groups:
         return await call(self._nodes, _ADMIN + "ReadDeadLetter", request, DeadLetter)
 
     async def resend_dead_letter(self, group: str, subject: str, id: int) -> int:
-        """Delivers a dead letter to its group again, and removes it. Returns the id that the message gets."""
+        """Redelivers a dead letter to its group and removes the dead letter. Returns the ID assigned to the message."""
         request = admin.DeadLetterRequest(group=group, subject=subject, id=id)
         kind = admin.ResendDeadLetterResponse
         return (await call(self._nodes, _ADMIN + "ResendDeadLetter", request, kind, once=True)).id

@@ -1,4 +1,4 @@
-"""Messages, and where a subscription starts."""
+"""Messages and subscription start positions."""
 
 from __future__ import annotations
 
@@ -16,21 +16,21 @@ _ROLLED_BACK = "history was rolled back, so messages that this subscriber receiv
 
 @dataclass(frozen=True, slots=True)
 class Message:
-    """One message of a subject."""
+    """A message in a subject."""
 
     id: int
-    """The message's number in its subject, from 1. Broadcasts are not stored and have 0."""
+    """The message's sequence number in its subject, starting at 1. Broadcasts are not stored and have ID 0."""
     subject: str
     body: bytes
     headers: Mapping[str, str]
     published_at: datetime
     """When the broker accepted the message."""
     expires_at: datetime | None
-    """When the message becomes unreadable; None: never."""
+    """When the message expires, or None if it never expires."""
     deliver_at: datetime | None
-    """When groups may deliver the message; None: at once."""
+    """The earliest time at which groups may deliver the message; None means immediately."""
     position: bytes
-    """Where a subscription of a pattern resumes after this message; see `Start.position`. Otherwise empty."""
+    """Where a pattern subscription resumes after this message; see `Start.position`. Otherwise empty."""
 
     @classmethod
     def of(cls, response: MessageResponse, **more: Any) -> Self:  # noqa: ANN401 (the fields of a subclass)
@@ -71,7 +71,7 @@ def messages_of(
 
 @dataclass(frozen=True, slots=True)
 class Reach:
-    """How many subscriptions got a broadcast, and how many nodes could not pass it to theirs."""
+    """The number of subscriptions that received a broadcast, and the number of nodes that could not deliver it."""
 
     subscriptions: int
     unreachable_nodes: int
@@ -89,7 +89,7 @@ class Start:
 
     @classmethod
     def now(cls) -> Start:
-        """Starts with the first message published after the subscription is in place."""
+        """Starts with the first message published after the subscription is established."""
         return cls()
 
     @classmethod
@@ -99,13 +99,13 @@ class Start:
 
     @classmethod
     def id(cls, id: int) -> Start:
-        """Starts with the first message whose id is at least this one. To resume in another process, use the last
-        id + 1. Not for a pattern."""
+        """Starts with the first message whose ID is at least the given ID. To resume in another process, use the last
+        ID + 1. Not supported for patterns."""
         return cls(_from_id=id)
 
     @classmethod
     def position(cls, position: bytes) -> Start:
-        """Resumes a pattern after the message that had this position."""
+        """Resumes a pattern subscription after the message with the given position."""
         return cls(_from_position=position)
 
     @classmethod
@@ -124,7 +124,7 @@ class Start:
             if frame.progress.HasField("rollback"):
                 return replace(self, _last_received_millis=frame.progress.rollback.recovery_point_millis)
             if frame.HasField("progress") and start == Start.now():
-                # "Now" would be later after a break. All other starts keep their meaning.
+                # After a reconnect, "now" would mean a later position. All other start positions are stable.
                 start = Start(_from_id=frame.progress.head_id + 1, _last_received_millis=0)
         return start
 

@@ -18,38 +18,39 @@ from raftbroker.message import Start
 from raftbroker.options import ClientOptions
 
 SILENCE = 25.0
-"""For how many seconds a stream may have no frame, unless the timeout is longer. A progress frame comes at least every
-10 s, but a large message on a slow link takes longer. Keepalive, which sees single bytes, ends a dead connection
+"""How many seconds a stream may be idle, unless the client timeout is longer. A progress frame arrives at least every
+10 s, but a large message on a slow link takes longer. Keepalive works at the byte level and detects a dead connection
 sooner."""
 
 _CHANNEL_OPTIONS = [
-    # A connection that was silent for 10 s is pinged, and closed if nothing comes within 3 s.
+    # A connection that is idle for 10 s is pinged, and closed if nothing arrives within 3 s.
     ("grpc.keepalive_time_ms", 10_000),
     ("grpc.keepalive_timeout_ms", 3_000),
-    # gRPC in fact applies this limit, and to all pings. Those that measure the bandwidth wait behind large messages on
-    # a slow link, so a fixed window replaces them.
+    # This is the timeout that gRPC actually applies, to all pings. Bandwidth probe pings queue behind large messages on
+    # a slow link, so a fixed window is used instead.
     ("grpc.http2.ping_timeout_ms", 3_000),
     ("grpc.http2.bdp_probe", 0),
     ("grpc.http2.lookahead_bytes", 4 << 20),
-    # No limit for the pings on a quiet subscription. By default, gRPC stops after two.
+    # Allow unlimited pings on an idle subscription. By default, gRPC stops after two.
     ("grpc.http2.max_pings_without_data", 0),
-    # gRPC's own pause between connection attempts. By default it grows to two minutes, during which the client would
-    # not use a node that is back.
+    # gRPC's backoff between connection attempts. By default it grows to two minutes, during which the client would not
+    # use a node that has recovered.
     ("grpc.initial_reconnect_backoff_ms", 100),
     ("grpc.min_reconnect_backoff_ms", 2_000),
     ("grpc.max_reconnect_backoff_ms", 2_000),
-    # Above the highest limit for a body that a node can have (8 MiB). gRPC's default, 4 MiB, is not.
+    # Larger than the highest configurable body size limit (8 MiB), unlike gRPC's default of 4 MiB.
     ("grpc.max_receive_message_length", 16 << 20),
     # By default, a new channel would share the connection of the one that it replaces.
     ("grpc.use_local_subchannel_pool", 1),
 ]
 
-# A new connection must not always choose the same address of a name. gRPC itself skips one that does not answer.
+# A new connection must not always choose the same address of a DNS name. gRPC skips unresponsive addresses
+# automatically.
 _ANY_ADDRESS = ("grpc.service_config", '{"loadBalancingConfig": [{"pick_first": {"shuffleAddressList": true}}]}')
 
 
 class Node:
-    """One address and one connection to it, which begins with its first use."""
+    """A node address and its connection, which is opened on first use."""
 
     def __init__(self, address: str, options: ClientOptions, *, any_address: bool = False) -> None:
         if not re.fullmatch(r"(\[\S+]|[^:\s/,]+):\d{1,5}", address):
@@ -83,7 +84,7 @@ class Node:
         return BrokerStub(self.channel)
 
     async def disconnect(self) -> None:
-        """Ends the connection and its calls. The next call connects again."""
+        """Closes the connection and cancels its calls. The next call reconnects."""
         channel, self._channel = self._channel, None
         if channel:
             await channel.close()
@@ -93,7 +94,7 @@ class Node:
         await self.disconnect()
 
     def retire(self) -> None:
-        """Ends the connection after its last call."""
+        """Closes the connection once its last call completes."""
         self._retired = True
         if self.calls == 0 and self._channel and not self._loop.is_closed():
             self._disconnecting = self._loop.create_task(self.disconnect())
@@ -106,7 +107,7 @@ class Node:
 
     @contextmanager
     def attempt(self) -> Iterator[None]:
-        """Converts the ways in which a call to this node fails to a BrokerError."""
+        """Converts any failure of a call to this node to a BrokerError."""
         self.calls += 1
         try:
             yield
@@ -144,11 +145,11 @@ class Node:
         with self.attempt():
             stream = self.broker.SubscribeBatches(start.request(subject), metadata=self.metadata())
             try:
-                # The headers arrive when the subscription is in place.
+                # The headers arrive when the subscription is established.
                 async with asyncio.timeout(seconds):
                     await stream.initial_metadata()
                 while True:
-                    # Limits only the wait for the node, not the time that the caller needs for a frame.
+                    # Limits only the wait for the node, not the caller's processing time.
                     async with asyncio.timeout(silence):
                         batch = await stream.read()
                     if batch is grpc.aio.EOF:

@@ -13,12 +13,12 @@ from raftbroker.node import SILENCE, Node
 from raftbroker.options import ClientOptions, Event
 
 _SHORTEST_LIFE = 1.0
-"""How many seconds a connection gets before it is replaced. Many calls may fail at the same time."""
+"""The minimum age in seconds at which a connection is replaced, because many calls may fail at the same time."""
 
 
 class Nodes:
-    """The nodes that a client knows. All calls use one node until it fails, then the next one. Only publishes go to the
-    leader if a node names it."""
+    """The nodes that a client knows. All calls use the current node and fail over to the next. Publishes are the
+    exception: they go to the leader once a node identifies it."""
 
     def __init__(self, addresses: Sequence[str], options: ClientOptions) -> None:
         if isinstance(addresses, str) or not addresses:
@@ -29,13 +29,13 @@ class Nodes:
         self.silence = max(SILENCE, self.timeout)
         self.options = options
         self._observe = options.get("observe")
-        # Whether any node has ever answered, which shows that the addresses are right.
+        # Whether any node has ever responded, which shows that the addresses are correct.
         self.answered = False
         self.closed = False
-        # In the order in which to try them: a node that fails becomes the last one.
+        # In failover order: a failed node moves to the end.
         self._nodes = [Node(address, options) for address in addresses]
         self._leader: Node | None = None
-        # Also has the nodes that were replaced, while calls use them.
+        # Also includes replaced nodes while calls use them.
         self.all = WeakSet(self._nodes)
 
     def __len__(self) -> int:
@@ -55,11 +55,11 @@ class Nodes:
         return self._leader or self.current
 
     def follow(self, address: str) -> bool:
-        """Publishes at the leader from now on, because other nodes only forward to it, and returns whether it does. A
-        node whose address the client was not given, or to which it is not connected, may be out of reach."""
+        """Routes future publishes directly to the leader to avoid forwarding, and returns whether it did so. It ignores
+        a leader that is not configured or not connected, because that node may be unreachable."""
         for node in self._nodes:
             if node.address == address and not self.closed:
-                # If it is not connected yet, this connects it, and a later answer names it again.
+                # Start connecting if necessary. A later response will identify the leader again.
                 if node.channel.get_state(try_to_connect=True) is not grpc.ChannelConnectivity.READY:
                     return False
                 self._leader = node
@@ -67,7 +67,7 @@ class Nodes:
         return False
 
     def report(self, node: Node, event: Event) -> None:
-        """Learns from an event at a node, and passes it to the observer."""
+        """Updates the node's state from an event and passes the event to the observer."""
         if self.closed:
             return
         self.answered |= event.error is None or event.error.reason != ""
@@ -80,8 +80,8 @@ class Nodes:
             logging.getLogger("raftbroker").exception("the observer failed")
 
     def leave(self, node: Node) -> None:
-        """Tries all other nodes before this one, and then this one on a new connection. Its address may be a name for
-        several nodes, or a proxy, so another connection may reach a node that works."""
+        """Moves the node to the end of the failover order and replaces its connection. The address may be a proxy or
+        resolve to several nodes, so a new connection may reach a healthy node."""
         if node not in self._nodes:
             return  # Another call has replaced it.
         if node is self._leader:

@@ -15,7 +15,7 @@ class Tls:
     """The contents of PEM files."""
 
     ca: bytes | None = None
-    """The authorities to trust; None: those that gRPC trusts."""
+    """The CA certificates to trust. None uses gRPC's default roots."""
     certificate: bytes | None = None
     """The client's certificate with its chain, if it has one."""
     key: bytes | None = None
@@ -24,15 +24,15 @@ class Tls:
 
 @dataclass(frozen=True, slots=True)
 class Event:
-    """An attempt of a call, a frame received on a stream, or the break of a stream. A settlement that a node refuses
-    is a failed Settle."""
+    """A call attempt, a received stream frame, or a stream failure. A rejected settlement is reported as a failed
+    Settle."""
 
     method: str
-    """The name in the contract, such as Publish."""
+    """The RPC method name, such as Publish."""
     node: str
     """The address that was called."""
     count: int = 0
-    """How many answers or messages arrived."""
+    """The number of responses or messages received."""
     seconds: float = 0.0
     """How long the attempt took; 0 for streams."""
     error: BrokerError | None = None
@@ -40,7 +40,7 @@ class Event:
 
 class ClientOptions(TypedDict, total=False):
     timeout: float
-    """Seconds for a call with all its attempts, and for a subscription's search for a node; default 30."""
+    """Timeout in seconds for a call, including retries, and for a subscription to find a node; default 30."""
     tls: Tls
     """Encrypts the connections; default: no TLS."""
     token: Callable[[], str]
@@ -53,35 +53,36 @@ class ClientOptions(TypedDict, total=False):
 
 class PublishOptions(TypedDict, total=False):
     idempotency_key: str
-    """All publishes with the same key happen once, even from different processes, so use something that identifies the
-    message in your own data. Without a key, the client generates one, which covers only its own attempts."""
+    """Publishes with the same key are deduplicated, even across processes, so derive the key from your own data. By
+    default, the client generates a key, which deduplicates only its own retries."""
     headers: Mapping[str, str]
     """Delivered with the message unchanged."""
     expiration_seconds: float
-    """When the message becomes unreadable, rounded up to whole seconds; 0: never."""
+    """When the message expires, rounded up to whole seconds; 0 means never."""
     expected_last_id: int
-    """Publishes only if this is the subject's highest id; 0: only as its first message. Otherwise, the publish fails
-    with UNEXPECTED_LAST_ID, and the error's `last_id` is the highest id."""
+    """Makes the publish conditional on the subject's highest ID being this value; 0 requires the message to be the
+    subject's first. On a mismatch, the publish fails with UNEXPECTED_LAST_ID, and the error's `last_id` is the highest
+    ID."""
     deliver_after_seconds: float
-    """Groups deliver the message no earlier; at most 366 days. Subscriptions and fetches get it at once."""
+    """Delays delivery to groups, by up to 366 days. Subscriptions and fetches see the message immediately."""
 
 
 class ConsumeOptions(TypedDict, total=False):
     on_status: Callable[[GroupStatus], None]
-    """Receives the group's backlog, and why the worker is idle, at least every 2 s. It must not block."""
+    """Receives the group's backlog and the reason the worker is idle. Called at least every 2 s. It must not block."""
     handler_timeout: float
-    """Seconds that a handler, or a turn of the loop, may take; default 3,600. After that, it is asked to stop, and the
-    attempt has failed."""
+    """Timeout in seconds for a handler call or loop iteration; default 3,600. On timeout, the handler is asked to stop
+    and the attempt fails."""
     drain_timeout: float
-    """Seconds that running handlers may take after the worker has begun to drain; default 30."""
+    """Seconds that running handlers have to finish once draining starts; default 30."""
     drain_on_sigterm: bool
     """Whether SIGTERM drains the worker; default True. The program's own handler is called too. Without one, SIGTERM
-    ends the process if it still runs 3 s after the last worker has drained. Python allows all this only for a worker
-    that is started in the main thread."""
+    terminates the process if it is still running 3 s after the last worker has drained. Python allows all this only for
+    a worker that is started in the main thread."""
 
 
 def require_known(given: Mapping[str, object], known: frozenset[str]) -> None:
-    """Refuses a misspelt option, which only a type checker would notice otherwise."""
+    """Rejects a misspelt option, which only a type checker would notice otherwise."""
     if unknown := given.keys() - known:
         raise TypeError(f"unknown option {min(unknown)}; the options are {', '.join(sorted(known))}")
 

@@ -1,4 +1,4 @@
-"""A stream of publishes; the fastest way to publish."""
+"""A publish stream, which is the fastest way to publish."""
 
 from __future__ import annotations
 
@@ -21,47 +21,47 @@ from raftbroker.requests import Requests
 from raftbroker.retries import ATTEMPT_TIMEOUT, LONGEST_PAUSE, Retries
 
 _WINDOW_BYTES = 10 << 20
-"""Limits the unanswered messages. It also limits one message: every node refuses a message of this size, and a larger
-one may break the stream instead."""
+"""Limits the total size of in-flight messages. It also limits a single message: every node rejects a message of this
+size, and a larger message could break the stream instead."""
 
 _FRAME_BYTES = 512 << 10
-"""Limits the messages in one frame. A larger message gets its own frame."""
+"""Limits the total message size per frame. A larger message gets its own frame."""
 
 _LEAST_BYTES = 2 << 10
-"""The size that smaller messages count as, which limits the window to 5,120 messages and a frame to 256."""
+"""The minimum size charged per message, which limits the window to 5,120 messages and a frame to 256."""
 
 _Stream = grpc.aio.StreamStreamCall[PublishStreamRequest, PublishStreamResponse]
 
 
 class Publisher:
-    """A stream of publishes. Messages published while a frame is being written travel together in the next frame, so
-    batches form without a delay. If a node fails, all unanswered messages are sent to the next node, in order, and are
-    still published exactly once:
+    """A publish stream. Messages published while a frame is being written are sent together in the next frame, so
+    batching adds no delay. If a node fails, all in-flight messages are resent to the next node, in order, and are still
+    published exactly once:
 
         async with client.publisher() as publisher:
             answer = await publisher.publish("orders", b"hello")
             id = await answer
 
-    Messages of one subject get their ids in the order of the calls. The exception is a message that a node refuses for
-    the moment (TOO_MANY_PENDING, ARCHIVE_BACKLOG_FULL): it is sent again after the accepted ones.
+    Messages of one subject are assigned IDs in call order. The exception is a message that a node rejects temporarily
+    (TOO_MANY_PENDING, ARCHIVE_BACKLOG_FULL): it is resent after the accepted messages.
     """
 
     def __init__(self, nodes: Nodes, requests: Requests) -> None:
         self._nodes = nodes
         self._requests = requests
-        # In the order in which they are sent; answers arrive in the same order.
+        # In send order; responses arrive in the same order.
         self._unanswered: list[_Pending] = []
-        # How many of them were sent on the current stream.
+        # The number of in-flight messages sent on the current stream.
         self._sent = 0
-        # Whether the stream ends when everything sent on it is answered, because another node leads.
+        # Whether the stream closes once all its responses have arrived, because another node is the leader.
         self._moving = False
         self._added = asyncio.Event()
-        # Ends the current stream if the node does not answer in time.
+        # Cancels the current stream if the node does not respond in time.
         self._silence: asyncio.Timeout
         # The size of the largest frame of the current stream.
         self._largest = 0
         self._retries = Retries(nodes)
-        # The used part of the window. Callers wait for their part one after the other.
+        # The part of the window in use. Callers acquire capacity one at a time.
         self._taken = 0
         self._turn = asyncio.Lock()
         self._freed = asyncio.Event()
@@ -74,15 +74,15 @@ class Publisher:
         await self.close()
 
     async def close(self) -> None:
-        """Waits until all messages are answered or have failed, then ends the stream."""
+        """Waits until all messages have been acknowledged or have failed, then closes the stream."""
         await self._take(_WINDOW_BYTES)
         self._task.cancel()
         await asyncio.wait([self._task])
         self._free(_WINDOW_BYTES)
 
     async def publish(self, subject: str, body: bytes | str, **options: Unpack[PublishOptions]) -> asyncio.Future[int]:
-        """Publishes one message without waiting for the answer. It waits only while 10 MiB or 5,120 messages are
-        unanswered. The returned future has the id, or the error, as `Client.publish` would return or raise it."""
+        """Publishes one message without waiting for the response. It waits only while 10 MiB or 5,120 messages are in
+        flight. The returned future has the ID, or the error, as `Client.publish` would return or raise it."""
         answer = asyncio.get_running_loop().create_future()
         await self._send(self._requests.build(subject, body, options), answer)
         return answer
@@ -114,7 +114,7 @@ class Publisher:
         self._added.set()
 
     async def _run(self) -> None:
-        """Opens one stream after another while there are messages to send."""
+        """Keeps reopening the stream while there are messages to send."""
         while True:
             await self._await_unsent()
             node = self._nodes.to_publish_at
@@ -126,7 +126,7 @@ class Publisher:
                 self._nodes.report(node, Event("PublishStream", node.address, error=failure))
                 silent = failure.code is grpc.StatusCode.DEADLINE_EXCEEDED
                 if self._nodes.answered and time.monotonic() - began > LONGEST_PAUSE and not silent:
-                    # The stream lasted longer than any pause, so the next attempt may follow at once.
+                    # The stream outlasted the maximum backoff, so the next attempt can start immediately.
                     self._retries = Retries(self._nodes)
                 pause = self._retries.pause_after(failure)
                 self._take_back(failure, self._retries.is_hopeless)
@@ -135,7 +135,7 @@ class Publisher:
                 await asyncio.sleep(pause)
 
     async def _publish_at(self, node: Node) -> None:
-        """Sends the unanswered messages and all new ones to a node. Returns if the next stream starts at the leader."""
+        """Sends all unacknowledged and new messages to a node. Returns if the next stream starts at the leader."""
         stream = node.broker.PublishStream(metadata=node.metadata())
         self._largest = 0
         writer = asyncio.create_task(self._write(stream))
@@ -146,7 +146,8 @@ class Publisher:
                     if outage := self._settle(response.results, node):
                         raise outage
                     self._moving |= response.leader != node.address and self._nodes.follow(response.leader)
-                    # The messages keep their order, because the leader gets none before this node has answered all.
+                    # Order is preserved, because nothing is sent to the leader until this node has responded to every
+                    # message.
                     if self._moving and self._sent == 0:
                         return
             raise BrokerError(node.address, grpc.StatusCode.UNAVAILABLE, "the node ended the stream")
@@ -183,19 +184,19 @@ class Publisher:
         return frame
 
     def _watch(self) -> None:
-        """Restarts the timer that ends the stream if answers are missing for too long."""
+        """Restarts the timer that cancels the stream when a response is overdue."""
         if not self._silence.expired():
             self._silence.reschedule(asyncio.get_running_loop().time() + self._allowance() if self._sent else None)
 
     def _allowance(self) -> float:
-        """Returns how many seconds the next answer may take. Beyond the usual time, it ends with the oldest message's
-        timeout."""
+        """Returns how many seconds to wait for the next response. Any extension beyond the normal attempt timeout is
+        capped by the oldest message's deadline."""
         left = self._unanswered[0].give_up_at - time.monotonic()
         return max(min(ATTEMPT_TIMEOUT, self._nodes.timeout), min(self._retries.allowance(self._largest), left))
 
     def _settle(self, results: Sequence[PublishResult], node: Node) -> BrokerError | None:
-        """Passes the answers to the oldest messages, in order. If this node cannot publish some of them now, but
-        another may, they keep their places for the next node, and the reason is returned."""
+        """Completes the oldest messages with the responses, in order. Messages that this node cannot publish now, but
+        another node might, keep their queue positions for the next node, and the reason is returned."""
         self._retries.timeouts = 0
         outage: BrokerError | None = None
         elsewhere: list[_Pending] = []
@@ -222,13 +223,13 @@ class Publisher:
         return outage
 
     def _take_back(self, failure: BrokerError, hopeless: bool) -> None:
-        """Prepares all unanswered messages to be sent again, except those that have failed."""
+        """Requeues all in-flight messages, except those that have failed."""
         self._sent = 0
         if failure.is_transient:
             failed = [message for message in self._unanswered if hopeless or message.is_overdue]
         else:
-            # The node refused a whole frame, after it had answered the earlier ones: the first unanswered message is
-            # in it.
+            # The node rejected a whole frame after responding to the earlier frames, so the first in-flight message is
+            # in the rejected frame.
             failed = self._unanswered[:1]
         for message in failed:
             self._unanswered.remove(message)

@@ -1,4 +1,4 @@
-"""Gives tests with pytest a real node. pytest finds this module by itself."""
+"""A pytest plugin that provides a real node. pytest discovers it automatically."""
 
 import os
 import subprocess
@@ -9,7 +9,7 @@ import pytest
 
 _READY = "RaftBroker is ready at "
 _START_SECONDS = 120
-# Stops the program when its input ends, so that it also ends if pytest is killed.
+# Stops the program when stdin closes, so that it also exits if pytest is killed.
 _UNTIL_END_OF_INPUT = 'exec 3<&0; (read -r _ <&3; kill $$) >/dev/null 2>&1 & exec "$@"'
 
 
@@ -22,7 +22,8 @@ def raftbroker_address(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str
     home = os.environ.get("RAFTBROKER_HOME")
     program = os.path.join(home, "bin", "broker-server") if home else "broker-server"
     command = ["sh", "-c", _UNTIL_END_OF_INPUT, "sh", program, "--dev", "--port=0", "--http-port=0"]
-    # These variables are meant for the program under test, and the node would refuse them as settings.
+    # These variables are meant for the program under test, and the node would reject them as
+    # settings.
     environment = {name: value for name, value in os.environ.items() if not name.startswith("BROKER_")}
     log = tmp_path_factory.mktemp("raftbroker") / "broker.log"
     with (

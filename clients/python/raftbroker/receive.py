@@ -1,4 +1,4 @@
-"""Receiving messages of a group now, to settle them later."""
+"""Pull-style consumption: receive messages from a group and settle them later."""
 
 from __future__ import annotations
 
@@ -22,10 +22,10 @@ from raftbroker.retries import ATTEMPT_TIMEOUT, Retries
 from raftbroker.worker import identity
 
 _SHORTEST_WAIT = 0.25
-"""A grant needs a commit, so a shorter wait could miss messages that are ready."""
+"""Granting a lease requires a commit, so a shorter wait could miss messages that are ready."""
 
 _LINGER = 0.05
-"""How long the first message waits for others."""
+"""How long to wait for more messages after the first arrives."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,9 +46,9 @@ class Settler:
 
 @dataclass(frozen=True, slots=True)
 class ReceivedMessage(Attempt):
-    """A message from `Client.receive`. Settle or extend it within the group's lease. Each method returns when a
-    majority has the settlement on disk. It fails with LEASE_LOST if the lease is over; after a node's failure, the
-    call's own first attempt may have ended it. Times are limited to 0 to 366 days."""
+    """A message from `Client.receive`. Settle or extend it before its lease expires. Each method returns once a
+    majority of replicas have persisted the settlement. It fails with LEASE_LOST if the lease has ended; after a node
+    failure, the call's own first attempt may have ended it. Durations are limited to between 0 and 366 days."""
 
     _settle: Settler = field(repr=False)
 
@@ -57,7 +57,8 @@ class ReceivedMessage(Attempt):
         await self._settle(Settlement.ACK)
 
     async def retry(self, reason: str, delay_seconds: float = 0) -> None:
-        """Counts the attempt as failed. The message returns after the delay; 0: after the group's backoff."""
+        """Counts the attempt as failed. The message is redelivered after the delay, or after the group's backoff if the
+        delay is 0."""
         await self._settle(Settlement.RETRY, delay_seconds, reason)
 
     async def release(self, delay_seconds: float = 0) -> None:
@@ -65,17 +66,16 @@ class ReceivedMessage(Attempt):
         await self._settle(Settlement.RELEASE, delay_seconds)
 
     async def dead_letter(self, reason: str) -> None:
-        """Makes the message a dead letter, without further attempts."""
+        """Dead-letters the message without further attempts."""
         await self._settle(Settlement.DEAD_LETTER, 0, reason)
 
     async def extend(self, seconds: float = 0) -> None:
-        """Begins the lease again, for this long; 0: for the group's lease."""
+        """Renews the lease for the given duration, or for the group's lease duration if it is 0."""
         await self._settle(Settlement.EXTEND, seconds)
 
 
 class Receive:
-    """One call of `receive`. It has a session of its own, so that it can release messages without touching those of
-    other calls."""
+    """One call of `receive`. It has its own session, so that releasing its messages does not affect other calls."""
 
     def __init__(self, nodes: Nodes, group: str, max_messages: int, wait_seconds: float) -> None:
         if max_messages < 1:
@@ -85,7 +85,7 @@ class Receive:
         self._wait = max(wait_seconds, _SHORTEST_WAIT)
         self._messages: list[broker.LeasedMessage] = []
         self._retries = Retries(nodes)
-        # The wait counts from the first frame.
+        # The wait time starts at the first frame.
         self._accepted = False
         self._end_at = math.inf
 
@@ -145,8 +145,8 @@ class Receive:
         self._messages += [leased for batch in frame.batches for leased in batch.messages]
 
     async def _release_unread(self, node: Node) -> None:
-        """Releases the messages that were on their way when the call ended. A new stream of the session does that. It
-        must receive nothing itself: so it is full, or it drains and leaves."""
+        """Releases the messages that were in flight when the call ended, by opening a new stream in the same session.
+        That stream must not receive messages, so it either has no free capacity, or drains and closes."""
         self._self.held.extend(leased.lease for leased in self._messages)
         self._self.concurrency = len(self._messages)
         with node.attempt():

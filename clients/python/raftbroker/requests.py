@@ -1,4 +1,4 @@
-"""The requests that publish messages."""
+"""Publish request construction."""
 
 from __future__ import annotations
 
@@ -15,7 +15,8 @@ _process = secrets.token_hex(6)
 
 
 def _after_fork() -> None:
-    """Keeps a child from repeating the keys of its parent and siblings. Nodes would drop its messages as duplicates."""
+    """Prevents a forked child from reusing the keys of its parent and siblings. Nodes would drop its messages as
+    duplicates."""
     global _process
     _process = secrets.token_hex(6)
 
@@ -25,7 +26,8 @@ if hasattr(os, "register_at_fork"):
 
 
 class Requests:
-    """Builds requests. Generated keys start with # and count up: nodes store dozens of such keys in one row."""
+    """Builds requests. Generated keys start with # and are sequential, which lets nodes store dozens of them in one
+    row."""
 
     def __init__(self, inject: Callable[[dict[str, str]], None] | None) -> None:
         self._inject = inject
@@ -37,7 +39,7 @@ class Requests:
         seconds = options.get("expiration_seconds", 0)
         if not 0 <= seconds < 2**31:
             raise ValueError(f"expiration_seconds is {seconds}; it must be 0 to {2**31 - 1}")
-        # Protobuf would take None for an empty body, and a buffer may change before a coroutine reads it.
+        # Protobuf would treat None as an empty body, and a buffer may change before a coroutine reads it.
         if not isinstance(body, bytes | str):
             raise TypeError(f"the body is of type {type(body).__name__}; give bytes or str")
         if not isinstance(key := options.get("idempotency_key", ""), str | None):

@@ -1,4 +1,4 @@
-"""The administration of retention policies."""
+"""The retention policy administration API."""
 
 from __future__ import annotations
 
@@ -13,22 +13,22 @@ _ADMIN = "/broker.admin.Admin/"
 
 
 class Retention:
-    """Administers retention policies, which say what the subjects of a pattern keep."""
+    """Manages retention policies, which apply to the subjects that match a pattern."""
 
     def __init__(self, nodes: Nodes) -> None:
         self._nodes = nodes
 
     async def set(self, policy: RetentionPolicy) -> None:
-        """Sets the policy of a pattern, and replaces its previous one."""
+        """Sets a pattern's policy, replacing any existing policy."""
         await call(self._nodes, _ADMIN + "SetRetention", admin.SetRetentionRequest(policy=policy), SetRetentionResponse)
 
     async def dry_run(self, policy: RetentionPolicy) -> SetRetentionResponse:
-        """Returns what a policy would remove now, and changes nothing."""
+        """Returns a report of what a policy would remove now, without applying it."""
         request = admin.SetRetentionRequest(policy=policy, dry_run=True)
         return await call(self._nodes, _ADMIN + "SetRetention", request, SetRetentionResponse)
 
     async def list(self) -> Sequence[RetentionPolicy]:
-        """Returns the policies. A subject follows the first one that matches it."""
+        """Returns the policies. The first policy that matches a subject applies to it."""
         request = admin.ListRetentionRequest()
         return (await call(self._nodes, _ADMIN + "ListRetention", request, admin.ListRetentionResponse)).policies
 

@@ -1,4 +1,4 @@
-"""When a failed call is repeated, and for how long."""
+"""Retry backoff and timeouts."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _FIRST_PAUSE = 0.1
 LONGEST_PAUSE = 1.0
 
 ATTEMPT_TIMEOUT = 3.0
-"""Limits one attempt at one node, in seconds. A node that hangs must not use up the time of the others."""
+"""Limits the duration of a single attempt, in seconds. An unresponsive node must not consume the whole call timeout."""
 
 _SLOW_BYTES_PER_SECOND = 256 << 10
 """2 Mbit/s. On a slower link, a large message needs several attempts."""
@@ -24,20 +24,20 @@ _MAX_DOUBLINGS = 10
 
 
 class Retries:
-    """Decides when a failed call, or a subscription after a break, tries again. A round tries each node once, without a
-    pause. The pauses between rounds grow."""
+    """Schedules the retries of a failed call or interrupted subscription. Each round tries every node once without
+    delay, and the backoff between rounds increases."""
 
     def __init__(self, nodes: Nodes) -> None:
         self._nodes = nodes
         self._failures = 0
-        self._absences = 0  # attempts that found no node
-        self.timeouts = 0  # attempts that got no answer in time
+        self._absences = 0  # attempts that could not reach a node
+        self.timeouts = 0  # attempts that timed out
         self._pause = _FIRST_PAUSE
         self._give_up_at = time.monotonic() + nodes.timeout
 
     @property
     def left(self) -> float:
-        """The rest of the timeout, in seconds."""
+        """The remaining timeout, in seconds."""
         return self._give_up_at - time.monotonic()
 
     @property
@@ -46,8 +46,8 @@ class Retries:
         return self._nodes.closed or (not self._nodes.answered and self._failures == self._absences >= len(self._nodes))
 
     def allowance(self, request_bytes: int = 0) -> float:
-        """Returns how many seconds a node may take to answer a request of this size. A slow link looks like a silent
-        node, so the time doubles with each attempt that was too short."""
+        """Returns how many seconds a node may take to respond to a request of this size. A slow link is
+        indistinguishable from an unresponsive node, so the limit doubles after each attempt that times out."""
         return (ATTEMPT_TIMEOUT + request_bytes / _SLOW_BYTES_PER_SECOND) * (1 << min(self.timeouts, _MAX_DOUBLINGS))
 
     async def wait(self, failure: BrokerError) -> None:
@@ -58,7 +58,7 @@ class Retries:
         await asyncio.sleep(pause)
 
     def pause_after(self, failure: BrokerError) -> float:
-        """Returns how many seconds to wait after a failure that may pass."""
+        """Returns how many seconds to wait after a transient failure."""
         if not failure.is_outage:
             return failure.retry_after
         self._failures += 1
@@ -66,7 +66,7 @@ class Retries:
         self.timeouts += failure.code is grpc.StatusCode.DEADLINE_EXCEEDED
         if self._failures % len(self._nodes):
             return 0.0
-        # The random part prevents all clients of a failed node from trying again at the same moment.
+        # Jitter prevents all clients of a failed node from retrying simultaneously.
         pause = random.uniform(self._pause / 2, self._pause)
         self._pause = min(2 * self._pause, LONGEST_PAUSE)
         return pause

@@ -1,4 +1,5 @@
-"""SIGTERM drains the workers of the main thread, and keeps its usual effect. Python allows handlers only there."""
+"""Drains the main thread's workers on SIGTERM, preserving the signal's usual effect. Python allows signal handlers only
+in the main thread."""
 
 from __future__ import annotations
 
@@ -10,10 +11,10 @@ from contextlib import contextmanager
 from types import FrameType
 
 _GRACE_SECONDS = 3.0
-"""How long a program without its own handler has to end by itself, after its workers have drained."""
+"""How long a program without its own handler is given to exit after its workers have drained."""
 
 _ending = threading.Event()
-"""Set once a SIGTERM is about to end the program. Workers that the program starts again must not postpone that."""
+"""Set once SIGTERM is about to terminate the program. Restarted workers must not postpone termination."""
 
 
 class _Handler:
@@ -23,7 +24,7 @@ class _Handler:
         self.earlier = signal.getsignal(signal.SIGTERM) or signal.SIG_DFL
         self.drains: list[Callable[[], object]] = []
         self.awaited: list[Callable[[], object]] | None = None
-        """The workers for which a SIGTERM waits that would have ended the program."""
+        """The workers that must drain before a deferred SIGTERM terminates the program."""
 
     def __call__(self, number: int, frame: FrameType | None) -> None:
         if self.earlier == signal.SIG_DFL and self.awaited is None:
@@ -51,7 +52,7 @@ class _Handler:
 
 @contextmanager
 def on_sigterm(drain: Callable[[], object], wanted: bool) -> Iterator[None]:
-    """Calls `drain` for each SIGTERM. The last block that ends restores the earlier handler."""
+    """Calls `drain` for each SIGTERM. The last block to exit restores the previous handler."""
     if not wanted or _ending.is_set() or threading.current_thread() is not threading.main_thread():
         yield
         return
@@ -66,7 +67,7 @@ def on_sigterm(drain: Callable[[], object], wanted: bool) -> Iterator[None]:
 
 
 def _after_fork() -> None:
-    """Lets SIGTERM end a child, such as one of a pool. It has none of its parent's workers."""
+    """Lets SIGTERM terminate a forked child, such as a pool process, which has none of its parent's workers."""
     _ending.clear()
     if isinstance(handler := signal.getsignal(signal.SIGTERM), _Handler):
         signal.signal(signal.SIGTERM, handler.earlier)

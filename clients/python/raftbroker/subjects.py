@@ -1,4 +1,4 @@
-"""The administration of subjects."""
+"""The subject administration API."""
 
 from __future__ import annotations
 
@@ -13,43 +13,45 @@ _ADMIN = "/broker.admin.Admin/"
 
 
 class Subjects:
-    """Administers subjects. A subject that does not exist gives the reason SUBJECT_NOT_FOUND."""
+    """Manages subjects. Calls for a nonexistent subject fail with SUBJECT_NOT_FOUND."""
 
     def __init__(self, nodes: Nodes) -> None:
         self._nodes = nodes
 
     async def create(self, subject: str, settings: SubjectSettings | None = None) -> SubjectDescription:
-        """Creates a subject, or fails with SUBJECT_EXISTS. Without this, the first publish creates it."""
+        """Creates a subject, or fails with SUBJECT_EXISTS. This call is optional, because the first publish creates a
+        subject automatically."""
         request = admin.CreateSubjectRequest(subject=subject, settings=settings)
         return await call(self._nodes, _ADMIN + "CreateSubject", request, SubjectDescription, once=True)
 
     async def update(self, subject: str, settings: SubjectSettings) -> SubjectDescription:
-        """Changes the settings that are set. 0 removes a limit."""
+        """Updates the given settings and leaves the others unchanged. 0 removes a limit."""
         request = admin.UpdateSubjectRequest(subject=subject, settings=settings)
         return await call(self._nodes, _ADMIN + "UpdateSubject", request, SubjectDescription)
 
     async def describe(self, subject: str) -> SubjectDescription:
-        """Describes a subject, including everything acknowledged before the call."""
+        """Returns a subject's description, which reflects all changes acknowledged before the call."""
         request = admin.DescribeSubjectRequest(subject=subject)
         return await call(self._nodes, _ADMIN + "DescribeSubject", request, SubjectDescription)
 
     async def list(self, prefix: str = "") -> AsyncGenerator[SubjectDescription, None]:
-        """Yields the subjects that begin with a prefix, sorted by name. It reads a page at a time."""
+        """Yields the subjects that begin with a prefix, sorted by name. Results are fetched one page at a time."""
         request = admin.ListSubjectsRequest(prefix=prefix)
         async for page in pages(self._nodes, _ADMIN + "ListSubjects", request, admin.ListSubjectsResponse):
             for subject in page.subjects:
                 yield subject
 
     async def purge(self, subject: str, up_to_id: int = 0) -> int:
-        """Removes the messages up to an id, or all with 0. Returns the lowest id that may still have a message."""
+        """Removes the messages up to the given ID, or all messages if the ID is 0. Returns the lowest ID that may still
+        have a message."""
         request = admin.PurgeSubjectRequest(subject=subject, up_to_id=up_to_id)
-        # A second purge of all messages would remove those published in between.
+        # Retrying a full purge would remove messages published in the meantime.
         once = up_to_id == 0
         answer = await call(self._nodes, _ADMIN + "PurgeSubject", request, admin.PurgeSubjectResponse, once=once)
         return answer.first_id
 
     async def delete(self, subject: str) -> int:
-        """Deletes a subject with its messages and settings. Returns the id that a new message would get."""
+        """Deletes a subject with its messages and settings. Returns the ID that the next message would be assigned."""
         request = admin.DeleteSubjectRequest(subject=subject)
         answer = await call(self._nodes, _ADMIN + "DeleteSubject", request, admin.DeleteSubjectResponse, once=True)
         return answer.next_id

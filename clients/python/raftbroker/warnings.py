@@ -1,4 +1,4 @@
-"""Warnings about the messages that a worker had to give up."""
+"""Warnings about the messages that a worker had to abandon."""
 
 from __future__ import annotations
 
@@ -19,7 +19,8 @@ _WINDOW_SECONDS = 10.0
 
 
 class Warnings:
-    """Thousands may be lost at once, so it limits its lines; the next line counts those that were left out."""
+    """Thousands of messages may be lost at once, so logging is rate-limited; the next line reports the number of
+    suppressed warnings."""
 
     def __init__(self, group: str) -> None:
         self._group = group

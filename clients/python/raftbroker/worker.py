@@ -1,4 +1,4 @@
-"""A worker of a group."""
+"""A consumer group worker."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from raftbroker.sigterm import on_sigterm
 from raftbroker.warnings import Warnings
 
 LEFT_EARLY = "the loop was left with an exception or a break"
-"""A generator cannot tell the two apart, and an exception must never acknowledge."""
+"""A generator cannot distinguish a `break` from an exception, and an exception must never acknowledge."""
 
 _FATAL = {
     grpc.StatusCode.INVALID_ARGUMENT,
@@ -37,19 +37,19 @@ _FATAL = {
 }
 
 _URGENT_PAUSE = 0.25
-"""The longest pause between two streams while the worker has messages to lose."""
+"""The maximum reconnect delay while the worker has leases at risk."""
 
 _Stream = grpc.aio.StreamStreamCall[broker.ConsumeRequest, broker.ConsumeResponse]
 
 
 def identity(group: str, concurrency: int) -> broker.Worker:
-    """Returns how this process introduces itself to a group, with a new session."""
+    """Returns the worker identity that this process presents to a group, with a new session."""
     name = f"{socket.gethostname()[:100]}:{os.getpid()}"
     return broker.Worker(group=group, name=name, concurrency=concurrency, session=secrets.randbits(64) | 1)
 
 
 class Worker:
-    """Receives batches and sends settlements, over a series of Consume calls. Each handler or loop takes a message with
+    """Receives batches and sends settlements over successive Consume calls. Each handler or loop takes a message with
     `next` and returns it with `finish`. Other threads go through `loop`."""
 
     def __init__(self, nodes: Nodes, group: str, concurrency: int, options: ConsumeOptions) -> None:
@@ -68,20 +68,20 @@ class Worker:
         self._self = identity(group, concurrency)
         self._self.reports_start = True
         self._batches = Batches(concurrency, handler_timeout, Warnings(group))
-        # Whether any stream has had a frame.
+        # Whether any stream has received a frame.
         self._accepted = False
         # Limits the wait for the next frame.
         self._silence: asyncio.Timeout | None = None
         # Whether the current stream is half-closed.
         self._left = False
-        # The callers of `next` that wait.
+        # The callers blocked in `next`.
         self._idle: list[asyncio.Future[None]] = []
         self._to_write = asyncio.Event()
         self._deadline: asyncio.Timeout | None = None
         self._mistake: Exception | None = None
         self.task = asyncio.create_task(self._run())
         self.task.add_done_callback(self._ended)
-        # The only timer for leases, so that a fast handler pays for none.
+        # The only lease timer, which avoids the cost of a timer per message.
         self._timer = self.loop.call_soon(self._tick)
 
     def draining_on_sigterm(self) -> AbstractContextManager[None]:
@@ -103,7 +103,8 @@ class Worker:
         self._to_write.set()
 
     def drain(self) -> None:
-        """Starts no further message. The worker ends when all settlements have results, or after the drain timeout."""
+        """Stops starting new messages. The worker ends when all settlements have results, or after the drain
+        timeout."""
         if self._batches.draining or self.task.done():
             return
         self._batches.drain()
@@ -113,12 +114,13 @@ class Worker:
             self._deadline.reschedule(self.loop.time() + self._drain_timeout)
 
     def refuse(self, mistake: Exception) -> None:
-        """Drains because the handler cannot work. `close` raises the mistake."""
+        """Drains the worker because the handler is invalid. `close` raises the error."""
         self._mistake = mistake
         self.drain()
 
     async def close(self) -> None:
-        """Drains, and raises the error that has ended the worker, if any. Cancelling this ends the worker at once."""
+        """Drains, and raises the error that stopped the worker, if any. Cancelling this stops the worker
+        immediately."""
         self.drain()
         await self.task
         if self._mistake:
@@ -151,7 +153,8 @@ class Worker:
             raise BrokerError(self._nodes.current.address, grpc.StatusCode.DEADLINE_EXCEEDED, text) from None
 
     async def _consume(self) -> None:
-        """Opens one stream after another. Once a node has accepted the worker, only a refusal ends the search."""
+        """Reopens the stream whenever it fails. Once a node has accepted the worker, it retries until a node rejects
+        the worker."""
         retries = Retries(self._nodes)
         while not (self._batches.draining and self._batches.is_empty):
             node = self._nodes.current
@@ -171,7 +174,8 @@ class Worker:
                 await asyncio.sleep(min(pause, _URGENT_PAUSE) if self._batches.is_urgent(self.loop.time()) else pause)
 
     async def _consume_at(self, node: Node, seconds: float) -> None:
-        """Works at one node, whose first frame must arrive within `seconds`. Returns when the worker has drained."""
+        """Consumes from one node, whose first frame must arrive within `seconds`. Returns when the worker has
+        drained."""
         held = self._batches.resume(self.loop.time())
         first = self._batches.next_frame()
         first.worker.CopyFrom(self._self)
@@ -230,7 +234,7 @@ class Worker:
 
 
 async def messages(start: Callable[[], Worker]) -> AsyncGenerator[Delivery, None]:
-    """Starts a worker, and yields one message after the other until it has drained."""
+    """Starts a worker and yields messages one at a time until it has drained."""
     worker = start()
     with worker.draining_on_sigterm():
         try:
@@ -272,7 +276,7 @@ async def handle(start: Callable[[], Worker], handler: Callable[[Delivery], Awai
 
 
 def is_unfinished(result: object) -> bool:
-    """Returns whether a handler's result stands for work that is not done yet."""
+    """Returns whether a handler's result represents work that is not done yet."""
     return isinstance(result, Awaitable | Future | Generator | AsyncGenerator)
 
 

@@ -1,5 +1,6 @@
-// Command application is the user of the cluster in testing/kubernetes. With the token of its service account, it publishes, subscribes
-// and works a queue, on three clients with default settings. GET :8080 answers with a report of the time since the last request.
+// Command application is the client workload for testing/kubernetes. With the token of its service account, it
+// publishes, subscribes and consumes from a group, using three clients with default settings. GET :8080 returns a
+// report for the time since the last request.
 //
 //	application HOST:PORT
 package main
@@ -35,7 +36,7 @@ type message struct {
 
 type report struct {
 	Published int `json:"published"`
-	// The longest times in seconds from the start of a publish to its answer, to the subscriber, and to the first handler.
+	// Maximum latency in seconds from the start of a publish to its response, to the subscriber, and to the first handler.
 	Publish  float64 `json:"publish"`
 	Delivery float64 `json:"delivery"`
 	Work     float64 `json:"work"`
@@ -43,7 +44,7 @@ type report struct {
 	Problems []string `json:"problems"`
 }
 
-// history has the bodies of all messages so far. A body is the time at which its publish began.
+// history holds the bodies of all messages so far. A body is the time at which its publish began.
 type history struct {
 	sync.Mutex
 	acknowledged, delivered, worked map[message]string
@@ -135,7 +136,8 @@ func (h *history) work(client *raftbroker.Client) {
 	h.fail("a worker ended: %v", err)
 }
 
-// record notes a message and raises longest to its age, unless the message is known. It returns whether it was new.
+// record stores a message that has not been seen before, and updates longest with its age. It returns whether the
+// message was new.
 func (h *history) record(seen map[message]string, m message, body string, longest *float64) bool {
 	began, err := time.Parse(time.RFC3339Nano, body)
 	if err != nil {

@@ -1,4 +1,4 @@
-// Driver lets the tests use the client. Their class ClientDriver defines the commands.
+// Driver exposes the client to the tests. The ClientDriver test class defines the commands.
 package main
 
 import (
