@@ -14,7 +14,7 @@ from pathlib import Path
 import kubernetes_validate
 import yaml
 
-# Cache the schemas: they have megabytes, and would be read again for each object.
+# Cache the schemas: they are megabytes in size, and would be read again for each object.
 kubernetes_validate.utils.schema_contents = functools.cache(kubernetes_validate.utils.schema_contents)
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -32,7 +32,7 @@ SETTINGS = "raftbroker.org/broker.yaml"
 # The number of nodes in cluster.members.
 FOUNDERS = 3
 
-# A node ends itself this long after shutdown.timeout (docs/operations/cluster.md).
+# A node forces its own exit this long after shutdown.timeout (docs/operations/cluster.md).
 LAST_SECONDS = 10
 
 # Calls that a node allows on a connection in addition to the streams (LimitsConfig).
@@ -118,14 +118,14 @@ class Manifests:
 
 
 class Server:
-    """Reads settings with the broker itself, and remembers the results."""
+    """Reads settings with the broker itself, and caches the results."""
 
     def __init__(self, program):
         self.program = program
         self.answers = {}
 
     def settings(self, manifests, pod):
-        """Returns the values by key, or the error text if the broker refuses the settings."""
+        """Returns the values by key, or the error text if the broker rejects the settings."""
         environment = manifests.environment(pod)
         question = (manifests.settings_file, tuple(sorted(environment.items())))
         if question not in self.answers:
@@ -301,7 +301,7 @@ def permissions(manifests):
 
 
 def settings(manifests, server):
-    """The node accepts its settings, in the first pods and in later ones, and they match the manifests."""
+    """The node accepts its settings, in the initial pods and in pods added later, and they match the manifests."""
     stateful_set = manifests.stateful_set
     name, service = stateful_set["metadata"]["name"], stateful_set["spec"]["serviceName"]
     for ordinal in (0, FOUNDERS):
@@ -349,7 +349,7 @@ def seconds(text):
 
 
 def limits_of_envoy(manifests, found):
-    """Envoy's limits match those of the nodes, both beside a node and in front of all nodes."""
+    """Envoy's limits match the node limits, both as a sidecar and as a front proxy."""
     listener = yaml.safe_load(envoy_files(manifests)["clients.yaml"])["resources"][0]
     port = listener["address"]["socket_address"]["port_value"]
     if port != manifests.ports["grpc-tls"]:
@@ -438,12 +438,12 @@ def envoy_files(manifests):
 
 
 def bootstraps(manifests):
-    """Returns the files with which Envoy starts, by name: beside a node, and in front of all nodes."""
+    """Returns Envoy's sidecar and front proxy bootstrap files, by name."""
     return {"sidecar.yaml": envoy_files(manifests)["sidecar.yaml"], **manifests.front}
 
 
 def envoy(manifests, program):
-    """Envoy accepts its configuration, beside a node and in front of all nodes, and the files that it loads later."""
+    """Envoy accepts the sidecar and front proxy configurations, and the files that it loads dynamically."""
     mounts = {m["name"]: m["mountPath"] for m in manifests.envoy["volumeMounts"]}
     if f"{mounts['envoy']}/sidecar.yaml" not in manifests.envoy["args"]:
         yield f"Envoy is started with {manifests.envoy['args']}, but its files are in {mounts['envoy']}"
@@ -530,7 +530,7 @@ def chart(values):
 
 
 def overlay(kustomization):
-    """Renders a user's overlay, which lies beside deploy."""
+    """Renders a user's overlay, located next to deploy."""
     with tempfile.TemporaryDirectory() as directory:
         shutil.copytree(ROOT / "deploy", Path(directory, "deploy"), ignore=shutil.ignore_patterns("target"))
         Path(directory, "mine").mkdir()
@@ -578,7 +578,7 @@ def versions():
 
 
 def wrong_values():
-    """The chart refuses values that it does not know, or with which the cluster would not start."""
+    """The chart rejects unknown values, and values that would prevent the cluster from starting."""
     for values in (
         "replica: 5",
         "replicas: 2",
@@ -608,7 +608,8 @@ def least_privilege():
 
 
 def breakages():
-    """Returns mistakes: a name, the check that must find it, a part of its message, and a function that puts it into manifests."""
+    """Returns deliberate errors. Each has a name, the check that must detect it, part of the expected message, and a
+    function that injects it into manifests."""
 
     def config_map(name):
         return lambda m: m.one("ConfigMap", name)["data"]
@@ -743,7 +744,7 @@ def main():
                 problems.append(str(e))
             report(f"{name} is valid and consistent", problems)
 
-    # Put the mistakes into the overlay with all features.
+    # Inject the errors into the overlay that enables all features.
     whole = overlay(example("kustomize production file"))
     broken = [breakage for breakage in breakages() if breakage[1] in checks]
     let_through = []

@@ -1,5 +1,5 @@
-# You apply this file separately. If it were part of the chart or an overlay, uninstalling would delete the namespace too, and with it
-# the volumes that contain the messages.
+# Apply this file separately. If it were part of the chart or an overlay, uninstalling would delete the namespace too,
+# and with it the volumes that contain the messages.
 apiVersion: v1
 kind: Namespace
 metadata:

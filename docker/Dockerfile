@@ -1,4 +1,4 @@
-# The image of one RaftBroker node. docker/compose.yaml uses it, and you can use it elsewhere. From the root of the repository:
+# The image of one RaftBroker node. docker/compose.yaml uses it, and you can use it elsewhere. From the repository root:
 #
 #   docker build -f docker/Dockerfile -t raftbroker .
 #   docker run --rm -p 127.0.0.1:9091:9091 -p 127.0.0.1:9391:9391 raftbroker --dev
@@ -28,15 +28,15 @@ COPY testing/servers/pom.xml testing/servers/
 COPY testing/servers/cassandra/pom.xml testing/servers/cassandra/
 COPY testing/simulation/pom.xml testing/simulation/
 COPY testing/system/pom.xml testing/system/
-# Only a build: ./test runs the tests.
+# Build only: ./test runs the tests.
 RUN --mount=type=cache,target=/maven \
     mvn -B -ntp -Dmaven.repo.local=/maven -Dmaven.test.skip=true -pl deploy/distribution -am package
 RUN docker/assemble /image
 # docker/compose.yaml uses openssl in this stage to create a certificate. The final image does not need it.
 RUN openssl version
 
-# Not a distroless image, because bin/broker-server, which sets the options of the JVM, needs bash. It replaces itself with Java,
-# which then is process 1 and receives SIGTERM.
+# Not a distroless image, because bin/broker-server, which sets the JVM options, needs bash. The script execs Java,
+# which becomes PID 1 and receives SIGTERM.
 FROM docker.io/library/debian:bookworm-slim
 COPY --from=build /image/java/ /opt/java/
 COPY --from=build /image/raftbroker/ /opt/raftbroker/
@@ -47,13 +47,13 @@ ENV RAFTBROKER_DEV_HOST=0.0.0.0
 # Fail the build if the base image or this Java lacks something that the programs need.
 RUN broker-server --version && brokerctl --version && archive-classes \
     && install --directory --owner=10001 --group=10001 --mode=0700 /var/lib/raftbroker
-# A number, because Kubernetes cannot check that a user given by name is not root.
+# A numeric UID, because Kubernetes cannot check that a user given by name is not root.
 USER 10001:10001
 VOLUME /var/lib/raftbroker
 # gRPC, Raft, HTTP
 EXPOSE 9091 9191 9291 9391
-# Checks readiness, not only that the process runs, because others wait for it. Do not restart a node that fails this check: without
-# a majority no node is ready, and a restart does not help. A node with another HTTP port needs another check.
+# Checks readiness rather than liveness, because other services wait on this check. Do not restart a node that fails it:
+# without quorum no node is ready, and a restart does not help. Override the check if you change the HTTP port.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=2m --retries=3 \
     CMD ["bash", "-c", "exec 3<>/dev/tcp/127.0.0.1/9391 && printf 'GET /readyz HTTP/1.0\\r\\n\\r\\n' >&3 && cat <&3 | tee /dev/stderr | grep -q '^HTTP/1.1 200'"]
 ENTRYPOINT ["broker-server"]

@@ -1,9 +1,9 @@
-# The configuration of all three nodes of docker/compose.yaml. The environment there sets what differs or is secret: node.id,
-# archive.enabled and postgres.password.
+# The configuration of all three nodes of docker/compose.yaml. That file sets the variable and secret values through the
+# environment: node.id, archive.enabled and postgres.password.
 cluster:
   name: compose
   members:
-    # Host names in the network of Docker Compose. The nodes and brokerctl cluster use these addresses.
+    # Host names on the Docker Compose network. The nodes and brokerctl cluster use these addresses.
     - {id: n1, grpc: "n1:9091", raft: "n1:9191", http: "n1:9391", gossip: "n1:9291"}
     - {id: n2, grpc: "n2:9091", raft: "n2:9191", http: "n2:9391", gossip: "n2:9291"}
     - {id: n3, grpc: "n3:9091", raft: "n3:9191", http: "n3:9391", gossip: "n3:9291"}

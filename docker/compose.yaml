@@ -1,9 +1,9 @@
-# Three RaftBroker nodes on one machine. From the root of the repository:
+# Three RaftBroker nodes on one machine. From the repository root:
 #
 #   docker compose -f docker/compose.yaml up --build --wait   builds, starts, and returns when all services are ready
 #   docker compose -f docker/compose.yaml --profile '*' down  stops and keeps the data; --volumes deletes the data
 #
-# Profiles add services; give each one before "up":
+# Profiles add services; specify each one before "up":
 #
 #   --profile envoy        Envoy in front of the nodes
 #   --profile monitoring   Prometheus and Grafana
@@ -15,15 +15,15 @@
 #
 #   docker compose -f docker/compose.yaml exec n1 brokerctl --server n1:9091 cluster
 #
-# Through Envoy, with TLS and limits, clients reach all nodes at 127.0.0.1:8443 (docs/operations/envoy.md). The first start creates a self-signed
-# certificate for Envoy. Clients must trust it; this command copies it to ca.crt:
+# Through Envoy, with TLS and rate limits, clients reach all nodes at 127.0.0.1:8443 (docs/operations/envoy.md). The
+# first start creates a self-signed certificate for Envoy. Clients must trust it; this command copies it to ca.crt:
 #
 #   docker compose -f docker/compose.yaml cp envoy-files:/etc/envoy-tls/tls.crt ca.crt
 #
 # Prometheus is at 127.0.0.1:9090; Grafana, with the dashboards, at 127.0.0.1:3000 (docs/operations/monitoring.md).
 #
-# The nodes are not secured: every user of this machine may do everything (docs/operations/security.md).
-# Only the containers can reach the databases. Cassandra requires no login.
+# The nodes are not secured: every user of this machine has full access (docs/operations/security.md). Only the
+# containers can reach the databases. Cassandra requires no login.
 #
 # The nodes may use 2.3 GiB of memory, and all containers together 6.5 GiB. If this machine fails, everything fails: in production, run
 # each node and each database on its own machine.
@@ -42,12 +42,12 @@ x-broker: &broker
     postgres: {condition: service_healthy, required: false}
   # A node that is out of memory exits and must be restarted.
   restart: unless-stopped
-  # Longer than shutdown.timeout plus the 10 s after which a node ends itself.
+  # Longer than shutdown.timeout plus the 10 s after which a node forces its own exit.
   stop_grace_period: 45s
   mem_limit: 768m
   read_only: true
   tmpfs:
-    # Netty unpacks its native code here.
+    # Netty unpacks its native library here.
     - /tmp:exec,size=64m
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
@@ -89,7 +89,8 @@ services:
     profiles: [databases]
     image: docker.io/library/cassandra:5.0
     environment:
-      # By default Cassandra takes half of the machine's memory, up to 8 GiB. Its start script needs both variables or none.
+      # By default Cassandra takes half of the machine's memory, up to 8 GiB. Its start script needs both variables or
+      # neither.
       MAX_HEAP_SIZE: 512M
       HEAP_NEWSIZE: 128M
     volumes: ["cassandra:/var/lib/cassandra"]
@@ -123,8 +124,8 @@ services:
     stop_grace_period: 1m
     mem_limit: 512m
 
-  # Creates the files that Envoy needs but the repository does not contain: a certificate (once) and the compiled contract. Then it
-  # sleeps, because "up --wait" would treat a service that ends as failed.
+  # Creates the files that Envoy needs but the repository does not contain: a certificate (once) and the protobuf
+  # descriptor set. Then it sleeps, because "up --wait" would treat a service that exits as failed.
   envoy-files:
     profiles: [envoy]
     build:

@@ -1,5 +1,5 @@
-# Limits that all Envoys count together. For each call, Envoy asks a rate limit service. Replaces the file of the same name in
-# deploy/envoy. The service has the numbers; service.yaml is an example.
+# Global rate limits shared by all Envoy instances. For each call, Envoy queries a rate limit service. Replaces the file
+# of the same name in deploy/envoy. The limits are configured in the service; service.yaml is an example.
 resources:
   - "@type": type.googleapis.com/envoy.config.core.v3.TypedExtensionConfig
     name: global-limits
@@ -7,10 +7,10 @@ resources:
       "@type": type.googleapis.com/envoy.extensions.filters.http.ratelimit.v3.RateLimit
       domain: raftbroker
       rate_limited_as_resource_exhausted: true
-      # If the service does not answer in time, calls are allowed, and only the limits of each single Envoy apply (limits.yaml). With
-      # true, calls fail while the service is down.
+      # If the service does not respond in time, calls are allowed, and only the local rate limits apply (limits.yaml).
+      # If set to true, calls fail while the service is down.
       failure_mode_deny: false
-      # How long a call waits for the service's answer.
+      # Timeout for the rate limit service's response.
       timeout: 0.1s
       rate_limit_service:
         transport_api_version: V3

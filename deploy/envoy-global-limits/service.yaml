@@ -1,5 +1,5 @@
-# The limits for all Envoys together: an example configuration of the service github.com/envoyproxy/ratelimit. Put this file into
-# config/ in the directory that the service's variables RUNTIME_ROOT and RUNTIME_SUBDIRECTORY name.
+# Example global rate limit configuration for github.com/envoyproxy/ratelimit. Put this file in config/ under the
+# directory given by the service's RUNTIME_ROOT and RUNTIME_SUBDIRECTORY variables.
 domain: raftbroker
 descriptors:
   # Publishes: first for clients without a certificate, counted by address; then for clients with a certificate.

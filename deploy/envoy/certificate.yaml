@@ -1,4 +1,5 @@
-# Envoy's certificate. Envoy watches the directory, because Kubernetes updates a Secret by replacing a link in it, not the files.
+# Envoy's certificate. Envoy watches the directory, because Kubernetes updates a Secret by replacing a symlink in it,
+# not the files.
 resources:
   - "@type": type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.Secret
     name: server

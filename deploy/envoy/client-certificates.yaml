@@ -1,5 +1,6 @@
-# Which client certificates Envoy trusts. By default none, and Envoy does not ask clients for a certificate. To identify clients by their
-# certificates, put the certificates of your authorities into ca.crt, beside Envoy's own certificate, and replace the last line with
+# Which client certificates Envoy trusts. By default none, and Envoy does not ask clients for a certificate. To identify
+# clients by their certificates, put your CA certificates in ca.crt, next to Envoy's own certificate, and replace the
+# last line with
 #   validation_context: {trusted_ca: {filename: /etc/envoy-tls/ca.crt}, watched_directory: {path: /etc/envoy-tls}}
 # Envoy still identifies clients without a certificate by their address. It closes the connection if a certificate is not valid.
 resources:

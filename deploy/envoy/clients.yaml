@@ -1,11 +1,11 @@
-# The port for clients, the same whether Envoy runs beside each node (sidecar.yaml) or in front of all nodes (front.yaml). Envoy watches
-# this file. docs/operations/envoy.md explains it.
+# The client listener, shared by the sidecar (sidecar.yaml) and front proxy (front.yaml) deployments. Envoy watches this
+# file. See docs/operations/envoy.md.
 resources:
   - "@type": type.googleapis.com/envoy.config.listener.v3.Listener
     name: clients
     address:
       socket_address: {address: 0.0.0.0, port_value: 8443}
-    # Limits the data kept in memory for a slow connection, and for a call that Envoy may have to repeat.
+    # Limits the data buffered for a slow connection, and for a call that Envoy may have to retry.
     per_connection_buffer_limit_bytes: 1048576
     filter_chains:
       - transport_socket_connect_timeout: 10s
@@ -13,7 +13,7 @@ resources:
           name: envoy.transport_sockets.tls
           typed_config:
             "@type": type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.DownstreamTlsContext
-            # Clients need no certificate. Envoy asks for one only if client-certificates.yaml trusts an authority.
+            # Client certificates are optional. Envoy requests one only if client-certificates.yaml trusts a CA.
             require_client_certificate: false
             common_tls_context:
               # gRPC needs HTTP/2. gRPC-web and JSON also work over HTTP/1.1.
@@ -41,27 +41,27 @@ resources:
               codec_type: AUTO
               # Take a client's address from its connection, and ignore its x-forwarded-for header.
               use_remote_address: true
-              # Drop the x-forwarded-client-cert header of clients, and set it from the verified certificate, if there is one. Nodes and the
-              # limits can therefore trust it.
+              # Drop any client-supplied x-forwarded-client-cert header, and set it from the verified certificate, if
+              # there is one. Nodes and rate limits can therefore trust it.
               forward_client_cert_details: SANITIZE_SET
               set_current_client_cert_details: {subject: true, uri: true}
               normalize_path: true
               path_with_escaped_slashes_action: REJECT_REQUEST
-              # No limit, because a subscription may be quiet for any time. The pings below detect clients that have disappeared, and the
-              # routes limit calls that are not streams.
+              # No timeout, because a subscription may be idle indefinitely. The pings below detect dead clients, and
+              # the routes limit non-streaming calls.
               stream_idle_timeout: 0s
               request_headers_timeout: 10s
               # Half of the node's limit, which leaves room for the client certificate. Larger headers would make the node close the
               # connection that clients share.
               max_request_headers_kb: 8
               common_http_protocol_options:
-                # For a connection without calls.
+                # Applies to connections with no active calls.
                 idle_timeout: 3600s
-                # Then the client opens a new connection for further calls, so that clients spread over nodes that were added or
-                # restarted. Running calls and streams continue.
+                # After this time, the client opens a new connection for further calls, so that clients rebalance across
+                # nodes that were added or restarted. In-flight calls and streams continue.
                 max_connection_duration: 1800s
               http2_protocol_options:
-                # As many as the node allows: limits.maxStreamsPerConnection and 4,000 other calls.
+                # Matches the node's limit: limits.maxStreamsPerConnection plus 4,000 other calls.
                 max_concurrent_streams: 5000
                 initial_stream_window_size: 262144
                 initial_connection_window_size: 1048576
@@ -70,7 +70,7 @@ resources:
                   timeout: 10s
               access_log:
                 - name: envoy.access_loggers.stdout
-                  # Every call that failed, and this percentage of the others.
+                  # Log every failed call, and this percentage of the others.
                   filter:
                     or_filter:
                       filters:
@@ -95,10 +95,10 @@ resources:
                         bytes_sent: "%BYTES_SENT%"
                         node: "%UPSTREAM_HOST%"
                         attempts: "%UPSTREAM_REQUEST_ATTEMPT_COUNT%"
-              # The answer to calls over a limit, in addition to 429 in HTTP and RESOURCE_EXHAUSTED in gRPC.
+              # Additions to the response for rate-limited calls, which is 429 in HTTP and RESOURCE_EXHAUSTED in gRPC.
               local_reply_config:
                 mappers:
-                  # JSON clients: when to try again, in seconds.
+                  # JSON clients: the retry delay, in seconds.
                   - filter:
                       and_filter:
                         filters:
@@ -131,7 +131,7 @@ resources:
                   - filter: {status_code_filter: *limited}
                     body: *advice
                     headers_to_add:
-                      # In milliseconds, for the retries of gRPC's own clients.
+                      # The delay in milliseconds for gRPC's built-in retries.
                       - header: {key: grpc-retry-pushback-ms, value: "1000"}
                       - *details
               http_filters:
@@ -145,16 +145,16 @@ resources:
                 - name: envoy.filters.http.grpc_json_transcoder
                   typed_config:
                     "@type": type.googleapis.com/envoy.extensions.filters.http.grpc_json_transcoder.v3.GrpcJsonTranscoder
-                    # The compiled contract; the build of proto/ creates it.
+                    # The protobuf descriptor set, generated by the proto/ build.
                     proto_descriptor: /etc/envoy-contract/raftbroker.protoset
                     services: [broker.Broker]
                     auto_mapping: true
                     convert_grpc_status: true
                     print_options:
-                      # Messages of a subscription: one per line, as they arrive.
+                      # Stream subscription messages as they arrive, one per line.
                       stream_newline_delimited: true
-                # Here, each call has been converted to gRPC, and its path is its method. When the two files change, Envoy reads them again,
-                # without a restart and without closing connections.
+                # At this point, each call has been converted to gRPC, and its path is its method. When the two files
+                # change, Envoy reloads them without a restart and without closing connections.
                 - name: limits
                   config_discovery:
                     config_source:
@@ -179,7 +179,8 @@ resources:
                     "@type": type.googleapis.com/envoy.extensions.filters.http.router.v3.Router
               route_config:
                 name: clients
-                # Tell the node the client's verified certificate. A client must not be able to set this header itself.
+                # Forward the client's verified certificate to the node. A client must not be able to set this header
+                # itself.
                 request_headers_to_remove: [raftbroker-client-certificate]
                 request_headers_to_add:
                   - header: {key: raftbroker-client-certificate, value: "%DOWNSTREAM_PEER_CERT%"}
@@ -190,16 +191,16 @@ resources:
                     typed_per_filter_config:
                       envoy.filters.http.cors:
                         "@type": type.googleapis.com/envoy.extensions.filters.http.cors.v3.CorsPolicy
-                        # The origins of the web pages that may call. By default none. For example:
+                        # Allowed CORS origins. None by default. For example:
                         #   - exact: https://console.example
                         allow_origin_string_match: []
                         allow_methods: POST
                         allow_headers: content-type,x-grpc-web,x-user-agent,grpc-timeout,authorization
                         expose_headers: grpc-status,grpc-message,grpc-status-details-bin,retry-after
                         max_age: "600"
-                    # Only services for clients. No route leads to the calls between nodes.
+                    # Only client-facing services are routed. Peer RPCs are not exposed.
                     routes:
-                      # A read is safe to repeat, so retry after any failure, at another node if possible.
+                      # Reads are idempotent, so retry after any failure, on another node if possible.
                       - name: fetch
                         match:
                           path: /broker.Broker/Fetch
@@ -208,7 +209,7 @@ resources:
                               string_match: {prefix: application/grpc}
                         route:
                           cluster: nodes
-                          # No timeout here: the node itself applies the deadlines of calls.
+                          # No timeout here: the node enforces call deadlines.
                           timeout: 0s
                           idle_timeout: 60s
                           retry_policy:
@@ -219,14 +220,14 @@ resources:
                               - name: envoy.retry_host_predicates.previous_hosts
                                 typed_config:
                                   "@type": type.googleapis.com/envoy.extensions.retry.host.previous_hosts.v3.PreviousHostsPredicate
-                            # Beside a node, the other nodes have a lower priority.
+                            # In a sidecar, remote nodes have a lower priority than the local node.
                             retry_priority: &other-priority
                               name: envoy.retry_priorities.previous_priorities
                               typed_config:
                                 "@type": type.googleapis.com/envoy.extensions.retry.priority.previous_priorities.v3.PreviousPrioritiesConfig
                                 update_frequency: 1
                             host_selection_retry_max_attempts: 3
-                      # Streams may run for any time.
+                      # Streams may run indefinitely.
                       - name: streams
                         match:
                           safe_regex: {regex: /broker\.Broker/(Subscribe|SubscribeBatches|PublishStream|Consume|Receive)}
@@ -236,8 +237,9 @@ resources:
                           timeout: 0s
                           idle_timeout: 0s
                           retry_policy: &if-unsent
-                            # Retry only calls that cannot have reached a node: no connection, or a refused stream. A publish that was
-                            # sent may have happened. Envoy cannot see whether it has an idempotency_key, so the client must retry it.
+                            # Retry only calls that cannot have reached a node: no connection, or a refused stream. A
+                            # publish that was sent may have been committed. Envoy cannot see whether it has an
+                            # idempotency_key, so the client must retry it.
                             retry_on: connect-failure,refused-stream
                             num_retries: 2
                             retry_back_off: *pause
@@ -264,7 +266,8 @@ resources:
                       - name: reflection
                         match: {prefix: /grpc.reflection., headers: *grpc}
                         route: *without-end
-                      # CORS preflight requests of browsers. Envoy answers if the page's origin is listed above; otherwise the node refuses.
+                      # CORS preflight requests. Envoy responds if the origin is listed above; otherwise the node
+                      # rejects the request.
                       - name: may-i
                         match:
                           prefix: /broker.Broker/
@@ -272,7 +275,8 @@ resources:
                             - name: ":method"
                               string_match: {exact: OPTIONS}
                         route: {cluster: nodes, timeout: 5s}
-                      # JSON for an existing method was converted to gRPC before, and matched a route above.
+                      # A JSON request for an existing method has already been transcoded to gRPC and matched a route
+                      # above.
                       - name: no-such-method
                         match:
                           prefix: /broker.Broker/

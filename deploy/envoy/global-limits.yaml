@@ -1,5 +1,5 @@
-# Limits that all Envoys count together, with the help of a service. By default there are none: this filter allows all calls. The
-# component deploy/envoy-global-limits replaces this file.
+# Global rate limits shared by all Envoy instances, enforced by a rate limit service. By default there are none: this
+# filter allows all calls. The component deploy/envoy-global-limits replaces this file.
 resources:
   - "@type": type.googleapis.com/envoy.config.core.v3.TypedExtensionConfig
     name: global-limits

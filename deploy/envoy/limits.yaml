@@ -1,11 +1,12 @@
-# How often one client may call each method. Change the numbers here; Envoy loads the file when it changes.
+# Per-client rate limits for each method. Envoy reloads this file when it changes.
 #
-# A client is identified by its certificate, if Envoy has verified one (client-certificates.yaml), or else by its address. For IPv6, the
-# first 64 bits count, because a client usually has all addresses behind them. Tokens in headers do not identify clients: they are not
-# verified at this point, so a client could invent a new one for each call.
+# A client is identified by its certificate, if Envoy has verified one (client-certificates.yaml), or else by its
+# address. For IPv6, the /64 prefix is used, because a client usually owns the whole prefix. Tokens in headers do not
+# identify clients: they are not verified at this point, so a client could invent a new one for each call.
 #
-# tokens_per_fill: calls per second. max_tokens: calls at once after a pause. Each Envoy counts separately: with an Envoy beside each of
-# three nodes, a client that uses all of them has three times the limit. global-limits.yaml can count for all Envoys together.
+# tokens_per_fill is the rate in calls per second, and max_tokens is the burst size. Each Envoy counts separately: with
+# three sidecars, a client that uses all of them gets three times the limit. See global-limits.yaml for limits shared by
+# all instances.
 resources:
   - "@type": type.googleapis.com/envoy.config.core.v3.TypedExtensionConfig
     name: limits
@@ -14,12 +15,12 @@ resources:
       stat_prefix: clients
       filter_enabled: &always {default_value: {numerator: 100, denominator: HUNDRED}}
       filter_enforced: *always
-      # The gRPC code of the refusal. clients.yaml defines the rest of the answer.
+      # Sets the gRPC status of rejected calls. clients.yaml defines the rest of the response.
       rate_limited_as_resource_exhausted: true
-      # How many clients each limit below remembers: the most recent ones, about 300 bytes each. A forgotten client starts again with
-      # max_tokens.
+      # The number of recent clients that each limit below tracks, at about 300 bytes each. An evicted client starts
+      # again with max_tokens.
       max_dynamic_descriptors: 5000
-      # No limit for all clients together.
+      # No aggregate limit across clients.
       always_consume_default_token_bucket: false
       token_bucket: {max_tokens: 4294967295, tokens_per_fill: 4294967295, fill_interval: 1s}
       # Each limit appears twice, with the same numbers: for clients with a certificate, and for clients without.
@@ -51,7 +52,7 @@ resources:
           token_bucket: &fetch {tokens_per_fill: 5000, fill_interval: 1s, max_tokens: 10000}
         - entries: [{key: method, value: /broker.Broker/Fetch}, *no-certificate, *address]
           token_bucket: *fetch
-        # Workers in browsers. Each has one call at a time, with up to 1,000 settlements.
+        # Used by browser workers. Each worker has one call in flight, with up to 1,000 settlements.
         - entries: [{key: method, value: /broker.Broker/Settle}, *certificate]
           token_bucket: &settle {tokens_per_fill: 1000, fill_interval: 1s, max_tokens: 2000}
         - entries: [{key: method, value: /broker.Broker/Settle}, *no-certificate, *address]

@@ -1,4 +1,5 @@
-# The certificate with which Envoy connects to nodes. It has no permissions, but nodes believe which certificates Envoy's clients have.
+# Envoy's client certificate for connections to nodes. It has no permissions, but nodes trust the client certificates
+# that Envoy forwards.
 resources:
   - "@type": type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.Secret
     name: proxy

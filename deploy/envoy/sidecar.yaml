@@ -1,7 +1,8 @@
-# Envoy beside a node. It accepts clients as defined in clients.yaml, and sends their calls to the node's port on 127.0.0.1.
-# While that node is not ready, it sends them to the other nodes, because a client keeps its connection to this Envoy.
+# Envoy as a node's sidecar. It accepts clients as defined in clients.yaml, and sends their calls to the node's port on
+# 127.0.0.1. While that node is not ready, it sends them to the other nodes, because a client keeps its connection to
+# this Envoy.
 node:
-  # Envoy requires both to read other files; they have no other use.
+  # Envoy requires both fields in order to load other files; they have no other use.
   id: sidecar
   cluster: raftbroker
 
@@ -17,13 +18,13 @@ layered_runtime:
       static_layer: {raftbroker.secured: 100}
 # End
 
-# Only for this machine or pod, because this port can also change Envoy's state. Port 9902 offers only the metrics for Prometheus.
+# Local access only, because the admin port can change Envoy's state. Port 9902 exposes only the Prometheus metrics.
 admin:
   address:
     socket_address: {address: 127.0.0.1, port_value: 9901}
 
-# Keeps Envoy within a memory limit of 256 MiB, at the expense of the clients that hold memory without using it. With another limit,
-# scale max_heap_size_bytes.
+# Keeps Envoy within a memory limit of 256 MiB, at the expense of the clients that hold memory without using it. For a
+# different limit, scale max_heap_size_bytes.
 overload_manager:
   refresh_interval: 0.05s
   # Tracks the streams that buffer at least 16 KiB.
@@ -54,7 +55,7 @@ overload_manager:
     - name: envoy.overload_actions.shrink_heap
       triggers:
         - {name: *heap, threshold: {value: 0.6}}
-    # As a last resort, keep the running calls alive.
+    # As a last resort, stop accepting new work to protect in-flight calls.
     - name: envoy.overload_actions.stop_accepting_requests
       triggers:
         - {name: *heap, threshold: {value: 1.0}}
@@ -90,7 +91,7 @@ static_resources:
           - lb_endpoints:
               - endpoint: {address: {socket_address: {address: 127.0.0.1, port_value: 9901}}}
     - name: nodes
-      # Looks up the name repeatedly, because a restarted node may have another address.
+      # Re-resolves the name periodically, because a restarted node may have a new address.
       cluster_type:
         name: envoy.clusters.dns
         typed_config:
@@ -98,18 +99,18 @@ static_resources:
           dns_refresh_rate: 5s
           # Each address is a separate node.
           all_addresses_in_single_endpoint: false
-      # Includes the TLS handshake, which takes longer at a busy node. The health checks below detect dead nodes.
+      # Includes the TLS handshake, which takes longer on a busy node. The health checks below detect dead nodes.
       connect_timeout: 5s
       lb_policy: LEAST_REQUEST
       common_lb_config:
         # While at least one node is healthy, unhealthy nodes get no calls. If none is healthy, all get calls: the checks may be wrong.
         healthy_panic_threshold: {value: 1}
-      # Each node reports whether it is ready (SERVING), as at /readyz. One missing or negative answer is enough, because a mistake only
-      # sends new calls to another node. Running calls continue.
+      # Each node reports whether it is ready (SERVING), as at /readyz. One failed check is enough, because a false
+      # positive only sends new calls to another node. In-flight calls continue.
       health_checks:
         - timeout: 1s
           interval: 1s
-          # The interval for a node without calls.
+          # The check interval for a node with no traffic.
           no_traffic_interval: 1s
           interval_jitter: 0.1s
           unhealthy_threshold: 1
@@ -137,25 +138,27 @@ static_resources:
       per_connection_buffer_limit_bytes: 1048576
       circuit_breakers:
         thresholds:
-          # Envoy's default is 1024 calls at the same time, and each subscription is a call. The node has its own limits (limits.…), and
-          # its refusals name the limit.
+          # Envoy's default is 1024 concurrent calls, and each subscription is a call. The node has its own limits
+          # (limits.…), and its errors name the limit.
           - max_connections: 1024
             max_pending_requests: 10000
             max_requests: 100000
-            # At most this percentage of the running calls may be retries, so that retries do not make an outage worse.
+            # At most this percentage of the in-flight calls may be retries, so that retries do not make an outage
+            # worse.
             retry_budget: {budget_percent: {value: 20}, min_retry_concurrency: 10}
       typed_extension_protocol_options:
         envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
           "@type": type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
           explicit_http_config:
             http2_protocol_options:
-              # A frozen node or a machine without power answers no ping. Then its running calls end, and clients can retry.
+              # A frozen or powered-off node does not respond to pings. Its in-flight calls then fail, and clients can
+              # retry.
               connection_keepalive: {interval: 3s, timeout: 4s}
-              # Clients share these connections. At this number of streams, Envoy opens another connection, before the node would refuse
-              # streams (limits.maxStreamsPerConnection).
+              # Clients share these connections. At this number of streams, Envoy opens another connection, before the
+              # node would reject streams (limits.maxStreamsPerConnection).
               max_concurrent_streams: 1000
-              # Data that a subscriber has not read yet uses up both windows. The connection's window is as large as the windows of all its
-              # streams together, so slow subscribers never block the others.
+              # Data that a subscriber has not read yet consumes both flow control windows. The connection's window is
+              # as large as the windows of all its streams together, so slow subscribers never block the others.
               initial_stream_window_size: 65536
               initial_connection_window_size: 67108864
       load_assignment:

@@ -1,4 +1,4 @@
-# Configuration of a Prometheus for the cluster of ./quickstart, on the same machine. From the root of the repository:
+# Prometheus configuration for a ./quickstart cluster on the same machine. From the repository root:
 #
 #   prometheus --config.file=deploy/prometheus/prometheus.yaml --storage.tsdb.path=target/prometheus
 #

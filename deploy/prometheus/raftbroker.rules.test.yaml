@@ -229,7 +229,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page}
             exp_annotations:
-              summary: Prometheus scrapes no RaftBroker node
+              summary: "Prometheus is not scraping any RaftBroker node"
               description: "No target has a job whose name begins with \"raftbroker\". None of the other alerts can fire."
               runbook: "docs/operations/runbooks/nodes.md#missing-scrape-targets"
   - name: "RaftBrokerNotScraped: does not fire for a target that does not answer"
@@ -253,7 +253,7 @@ tests:
           - exp_labels: {severity: page, job: raftbroker, instance: "n2:1"}
             exp_annotations:
               summary: "RaftBroker node n2:1 is down"
-              description: "n2:1 of raftbroker does not answer at /metrics. If its process has ended, its shards cannot lose another replica."
+              description: "n2:1 of raftbroker is not responding at /metrics. If its process has exited, its shards cannot tolerate another replica failure."
               runbook: "docs/operations/runbooks/nodes.md#node-down"
   - name: "RaftBrokerNodeDown: restarted"
     interval: 1m
@@ -274,8 +274,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: raftbroker, instance: "n1:1"}
             exp_annotations:
-              summary: "RaftBroker node n1:1 restarts repeatedly"
-              description: It was started 3 times within an hour.
+              summary: "RaftBroker node n1:1 is crash looping"
+              description: "The node has started 3 times in the last hour."
               runbook: "docs/operations/runbooks/nodes.md#crash-loop"
   - name: "RaftBrokerNodeRestarts: a rolling restart"
     interval: 1m
@@ -323,7 +323,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: raftbroker}
             exp_annotations:
-              summary: Members of raftbroker are not scraped
+              summary: "Members of raftbroker are not being scraped"
               description: "A node reports 3 members that are up, but Prometheus has fewer targets."
               runbook: "docs/operations/runbooks/nodes.md#missing-scrape-targets"
   - name: "RaftBrokerTargetsMissing: as many targets as members, one of them down"
@@ -348,8 +348,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: raftbroker, instance: "n1:1"}
             exp_annotations:
-              summary: "The clock of n1:1 is wrong"
-              description: "It differs by -1h 0m 0s from the cluster time, which the node uses instead."
+              summary: "Clock skew detected on n1:1"
+              description: "The clock differs by -1h 0m 0s from the cluster time, which the node uses instead."
               runbook: "docs/operations/runbooks/nodes.md#clock-skew"
       - {alertname: RaftBrokerClockWrong, eval_time: 20m, exp_alerts: []}
   - name: "RaftBrokerTaskFailing: fires while the condition lasts"
@@ -378,7 +378,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, job: raftbroker, instance: "n1:1"}
             exp_annotations:
-              summary: "Nodes with another cluster ID are contacting n1:1"
+              summary: "Nodes with a different cluster ID are contacting n1:1"
               description: "Two clusters share one name, and may assign the same message IDs."
               runbook: "docs/operations/runbooks/nodes.md#cluster-id-mismatch"
       - {alertname: RaftBrokerClusterIdsDiffer, eval_time: 20m, exp_alerts: []}
@@ -393,8 +393,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, job: raftbroker}
             exp_annotations:
-              summary: "Cassandra does not return archived messages of raftbroker"
-              description: "Reads of these messages fail, and groups wait. Run brokerctl storage check to list them."
+              summary: "Cassandra is not returning archived messages of raftbroker"
+              description: "Reads of these messages fail, and groups are blocked. Run brokerctl storage check to list the messages."
               runbook: "docs/operations/databases.md#lost-messages"
       - {alertname: RaftBrokerArchiveLostMessages, eval_time: 20m, exp_alerts: []}
   - name: "RaftBrokerArchiveUnderReplicated: fires while the condition lasts"
@@ -408,8 +408,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: raftbroker}
             exp_annotations:
-              summary: "The keyspace of raftbroker keeps too few copies"
-              description: "The nodes evict nothing, so their disks will fill."
+              summary: "The keyspace of raftbroker is under-replicated"
+              description: "The nodes are not evicting messages, so their disks will fill up."
               runbook: "docs/operations/databases.md#replication"
       - {alertname: RaftBrokerArchiveUnderReplicated, eval_time: 25m, exp_alerts: []}
   - name: "RaftBrokerClocksJumped: fires while the condition lasts"
@@ -440,7 +440,7 @@ tests:
           - exp_labels: {severity: ticket, job: raftbroker, instance: "n1:1"}
             exp_annotations:
               summary: "The certificate of n1:1 expires within a week"
-              description: "Afterwards, neither clients nor other nodes can connect to it."
+              description: "Once the certificate expires, neither clients nor peers can connect to the node."
               runbook: "docs/operations/runbooks/nodes.md#certificate-expiring"
       - {alertname: RaftBrokerCertificateExpiring, eval_time: 15m, exp_alerts: []}
   - name: "RaftBrokerNoBackup: after a day without a first backup"
@@ -455,7 +455,7 @@ tests:
           - exp_labels: {severity: ticket, job: raftbroker}
             exp_annotations:
               summary: No backup of raftbroker has ever succeeded
-              description: A mistaken purge cannot be undone.
+              description: "An accidental purge cannot be undone."
               runbook: docs/operations/runbooks/storage.md#backup-missing-or-stale
       - {alertname: RaftBrokerNoBackup, eval_time: 27h, exp_alerts: []}
   - name: "RaftBrokerInt32IdsRunningOut: after the first warning"
@@ -484,7 +484,7 @@ tests:
           - exp_labels: {severity: ticket, job: raftbroker}
             exp_annotations:
               summary: Retention of raftbroker is still paused after a recovery
-              description: No messages are removed, so the disks fill up.
+              description: "No messages are being removed, so the disks will fill up."
               runbook: docs/operations/runbooks/storage.md#retention-paused
   - name: "RaftBrokerBackupOld: until the next backup, and not without any"
     interval: 1m
@@ -499,7 +499,7 @@ tests:
           - exp_labels: {severity: ticket, job: raftbroker}
             exp_annotations:
               summary: "The latest backup of raftbroker is older than a day"
-              description: "The loss of all disks would lose everything since then."
+              description: "If all disks fail, all data written since that backup will be lost."
               runbook: "docs/operations/runbooks/storage.md#backup-missing-or-stale"
       - {alertname: RaftBrokerBackupOld, eval_time: 27h, exp_alerts: []}
   - name: "RaftBrokerVersionSkew: two versions for hours"
@@ -514,7 +514,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: raftbroker}
             exp_annotations:
-              summary: Nodes of raftbroker run different versions
+              summary: "Nodes of raftbroker are running different versions"
               description: "The nodes run 2 versions. This is normal only during an upgrade."
               runbook: "docs/operations/runbooks/nodes.md#version-skew"
   - name: "RaftBrokerVersionSkew: an upgrade, one node after the other, and nodes with another Java"
@@ -543,7 +543,7 @@ tests:
           - exp_labels: {severity: page, job: raftbroker, shard: "0"}
             exp_annotations:
               summary: Shard 0 of raftbroker has no leader
-              description: "No replica knows a leader. Publishes to the shard wait, then fail with NO_QUORUM."
+              description: "No replica reports a leader. Publishes to the shard block, then fail with NO_QUORUM."
               runbook: "docs/operations/runbooks/replication.md#shard-has-no-leader"
   - name: "RaftBrokerShardWithoutLeader: one replica knows the leader; an election"
     interval: 1m
@@ -569,7 +569,7 @@ tests:
           - exp_labels: {severity: ticket, job: raftbroker, instance: "n1:1", shard: "0"}
             exp_annotations:
               summary: "Node n1:1 does not know the leader of shard 0"
-              description: "Other nodes know it. This node cannot reach the leader or was not informed. Its publishes to the shard wait."
+              description: "Other nodes know the leader. This node cannot reach it or was not notified, so its publishes to the shard are blocked."
               runbook: "docs/operations/runbooks/replication.md#shard-has-no-leader"
   - name: "RaftBrokerLeaderUnknown: no node knows the leader, or the replica is out of service; other alerts fire then"
     interval: 1m
@@ -595,7 +595,7 @@ tests:
           - exp_labels: {severity: page, job: raftbroker, instance: "n1:1", shard: "0"}
             exp_annotations:
               summary: "The replica of shard 0 on n1:1 is out of service"
-              description: "/readyz of the node shows the reason. Until the replica is back, the shard cannot lose another one."
+              description: "The node's /readyz endpoint shows the reason. Until the replica recovers, the shard cannot tolerate another replica failure."
               runbook: "docs/operations/runbooks/replication.md#replica-out-of-service"
   - name: "RaftBrokerReplicaOutOfService: recovers automatically"
     interval: 1m
@@ -617,8 +617,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: raftbroker, instance: "n2:1", shard: "0"}
             exp_annotations:
-              summary: "The replica of shard 0 on n2:1 lags"
-              description: "It is more than a minute behind and lacks 840 log entries."
+              summary: "The replica of shard 0 on n2:1 is lagging"
+              description: "The replica is more than a minute behind and is missing 840 log entries."
               runbook: "docs/operations/runbooks/replication.md#replica-lag"
   - name: "RaftBrokerReplicaLags: half a minute behind; a new replica that catches up in five minutes; out of service"
     interval: 1m
@@ -644,8 +644,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: raftbroker, shard: "0"}
             exp_annotations:
-              summary: Shard 0 of raftbroker elects leaders too often
-              description: Its term has risen by 15 within 15 minutes. Publishes wait during each election.
+              summary: "Shard 0 of raftbroker has frequent leader elections"
+              description: "The Raft term has increased by 15 in 15 minutes. Publishes block during each election."
               runbook: "docs/operations/runbooks/replication.md#frequent-leader-elections"
   - name: "RaftBrokerElectionsTooOften: a rolling restart; a new replica"
     interval: 1m
@@ -670,8 +670,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: raftbroker}
             exp_annotations:
-              summary: One node of raftbroker leads more shards than another
-              description: "It leads 2 more. The nodes should spread leaders automatically, but have not done so for half an hour."
+              summary: "Shard leadership in raftbroker is unbalanced"
+              description: "One node leads 2 more shards than another. Automatic leader balancing has not corrected this for 30 minutes."
               runbook: "docs/operations/runbooks/replication.md#leader-imbalance"
   - name: "RaftBrokerLeadersUnbalanced: spread again after a restart; three shards on two nodes"
     interval: 1m
@@ -698,8 +698,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: raftbroker, shard: "1"}
             exp_annotations:
-              summary: "The leader of shard 1 of raftbroker is near its limit"
-              description: "Its log entries have grown to half of their largest size or more. With more load, publishes will queue."
+              summary: "The leader of shard 1 of raftbroker is near capacity"
+              description: "Its log entries have reached at least half of the maximum size. Under more load, publishes will queue."
               runbook: "docs/operations/runbooks/performance.md#leader-overloaded"
   - name: "RaftBrokerLeaderBusy: two shards that are busy for 40 % of the time; a burst of five minutes"
     interval: 1m
@@ -727,8 +727,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: raftbroker}
             exp_annotations:
-              summary: Publishing to raftbroker is slow
-              description: One of a hundred publishes takes longer than 995ms.
+              summary: "Publish latency in raftbroker is high"
+              description: "The p99 publish latency is 995ms."
               runbook: "docs/operations/runbooks/performance.md#high-publish-latency"
   - name: "RaftBrokerPublishSlow: fast publishes; a single slow one in a cluster with few publishes"
     interval: 1m
@@ -760,8 +760,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, job: raftbroker}
             exp_annotations:
-              summary: Publishing to raftbroker is very slow
-              description: One of a hundred publishes takes longer than 4.96s, and clients time out.
+              summary: "Publish latency in raftbroker is very high"
+              description: "The p99 publish latency is 4.96s, and clients are timing out."
               runbook: "docs/operations/runbooks/performance.md#high-publish-latency"
   - name: "RaftBrokerPublishVerySlow: all publishes take less than a second"
     interval: 1m
@@ -786,8 +786,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, job: raftbroker, reason: NO_QUORUM}
             exp_annotations:
-              summary: "raftbroker refuses requests: NO_QUORUM"
-              description: 1 per second. docs/reference/errors.md explains the reason.
+              summary: "raftbroker is rejecting requests: NO_QUORUM"
+              description: "1 requests per second are rejected. See docs/reference/errors.md for the reason."
               runbook: "docs/operations/runbooks/requests.md#requests-rejected"
   - name: "RaftBrokerRequestsRefused: a few during an election; clients of a node that stops"
     interval: 1m
@@ -809,8 +809,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: raftbroker}
             exp_annotations:
-              summary: Publishers send faster than raftbroker accepts
-              description: 2 messages per second are refused with TOO_MANY_PENDING.
+              summary: "Publishers are sending faster than raftbroker can accept"
+              description: "2 messages per second are rejected with TOO_MANY_PENDING."
               runbook: "docs/operations/runbooks/performance.md#too-many-pending-publishes"
   - name: "RaftBrokerTooManyPending: a burst"
     interval: 1m
@@ -832,16 +832,16 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: raftbroker, instance: "n1:1", method: Fetch}
             exp_annotations:
-              summary: "Node n1:1 answers Fetch with INTERNAL"
-              description: This is a defect of the broker. The node's log has the cause.
+              summary: "Node n1:1 is failing Fetch calls with INTERNAL"
+              description: "This is a broker bug. See the node's log for the cause."
               runbook: "docs/operations/runbooks/requests.md#internal-errors"
       - alertname: RaftBrokerInternalErrors
         eval_time: 43m
         exp_alerts:
           - exp_labels: {severity: ticket, job: raftbroker, instance: "n2:1", method: Publish}
             exp_annotations:
-              summary: "Node n2:1 answers Publish with INTERNAL"
-              description: This is a defect of the broker. The node's log has the cause.
+              summary: "Node n2:1 is failing Publish calls with INTERNAL"
+              description: "This is a broker bug. See the node's log for the cause."
               runbook: "docs/operations/runbooks/requests.md#internal-errors"
   - name: "RaftBrokerInternalErrors: an old error; errors with other codes"
     interval: 1m
@@ -864,8 +864,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: raftbroker, reason: SUBJECT_INVALID}
             exp_annotations:
-              summary: "Clients of raftbroker send requests that are refused: SUBJECT_INVALID"
-              description: "1 per second, more than 5% of the published and fetched messages."
+              summary: "Client requests to raftbroker are being rejected: SUBJECT_INVALID"
+              description: "1 requests per second are rejected, more than 5% of the published and fetched messages."
               runbook: "docs/operations/runbooks/requests.md#invalid-client-requests"
   - name: "RaftBrokerClientsRefused: a hundredth of the publishes; very few; fetches of missing messages"
     interval: 1m
@@ -889,8 +889,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: raftbroker}
             exp_annotations:
-              summary: Nodes of raftbroker repeat submissions often
-              description: 2 submissions per second are not acknowledged in time and are sent again.
+              summary: "Nodes of raftbroker are retrying submissions frequently"
+              description: "2 submissions per second are not acknowledged in time and are retried."
               runbook: "docs/operations/runbooks/performance.md#high-publish-latency"
   - name: "RaftBrokerCommitsRetried: an election"
     interval: 1m
@@ -911,8 +911,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: raftbroker, instance: "n1:1"}
             exp_annotations:
-              summary: "A subscription at n1:1 does not keep up"
-              description: "It is 35k messages behind the head of its subject, and does not catch up."
+              summary: "A subscription on n1:1 is lagging"
+              description: "The subscription is 35k messages behind the head of its subject and is not catching up."
               runbook: "docs/operations/runbooks/consumers.md#subscriber-lag"
   - name: "RaftBrokerSubscriptionsLag: a subscription that reads from the beginning; one that is slightly behind"
     interval: 1m
@@ -938,7 +938,7 @@ tests:
           - exp_labels: {severity: ticket, job: raftbroker, instance: "n1:1"}
             exp_annotations:
               summary: "The disk of n1:1 will be full within a day"
-              description: "35% are free. At the rate of the last six hours, it will be full within a day."
+              description: "35% of the disk is free. At the rate of the last six hours, it will be full within a day."
               runbook: "docs/operations/runbooks/storage.md#disk-full"
   - name: "RaftBrokerDiskFills: fills more slowly; fills as fast but is mostly free; has 20 % free but does not fill"
     interval: 1m
@@ -970,7 +970,7 @@ tests:
           - exp_labels: {severity: ticket, job: raftbroker, instance: "n1:1"}
             exp_annotations:
               summary: "The shards on n1:1 are getting too large for its disk"
-              description: "Their stores have 40GiB. A split needs as much free space, and little or none would be left."
+              description: "Their stores occupy 40GiB. A split needs the same amount of free space, and little or none would be left."
               runbook: "docs/operations/runbooks/storage.md#low-disk-headroom"
   - name: "RaftBrokerStoresOutgrowDisk: 38 GiB on each node, and 60 GiB are free above the reserve"
     interval: 1m
@@ -998,7 +998,7 @@ tests:
           - exp_labels: {severity: page, job: raftbroker, instance: "n1:1"}
             exp_annotations:
               summary: "The disk of n1:1 is almost full"
-              description: "5% are free above the reserve. At the reserve, publishes are refused."
+              description: "5% of the disk is free above the reserve. Publishes are rejected once the reserve is reached."
               runbook: "docs/operations/runbooks/storage.md#disk-full"
   - name: "RaftBrokerDiskAlmostFull: 20 % are free"
     interval: 1m
@@ -1021,8 +1021,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: raftbroker}
             exp_annotations:
-              summary: The archive backlog of raftbroker grows
-              description: 2.031GiB on a node are not archived yet. Above archive.maxBacklogBytes, publishes are refused.
+              summary: "The archive backlog of raftbroker is growing"
+              description: "A node has 2.031GiB of unarchived messages. Above archive.maxBacklogBytes, publishes are rejected."
               runbook: "docs/operations/runbooks/storage.md#archive-backlog-growing"
   - name: "RaftBrokerArchiveBacklogGrows: draining; small and growing"
     interval: 1m
@@ -1043,8 +1043,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: raftbroker, instance: "n1:1"}
             exp_annotations:
-              summary: "Node n1:1 cannot archive"
-              description: 10 steps of its archivers failed within ten minutes; /readyz shows the reason.
+              summary: "Archiving is failing on node n1:1"
+              description: "10 archiver steps failed in the last ten minutes; /readyz shows the reason."
               runbook: "docs/operations/runbooks/storage.md#archive-backlog-growing"
   - name: "RaftBrokerArchiveFails: once, while a database was restarted"
     interval: 1m
@@ -1072,7 +1072,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: raftbroker, group: billing}
             exp_annotations:
-              summary: "Group billing of raftbroker stands still"
+              summary: "Group billing of raftbroker is stalled"
               description: "Its oldest message has been due for 22m 0s, and the group is not paused."
               runbook: "docs/operations/runbooks/consumers.md#consumer-group-stalled"
   - name: "RaftBrokerGroupStandsStill: a paused group; a group that is ten minutes behind"
@@ -1099,7 +1099,7 @@ tests:
           - exp_labels: {severity: ticket, job: raftbroker, group: billing}
             exp_annotations:
               summary: "Group billing of raftbroker has dead letters"
-              description: "Dead letters that wait to be resent or dropped: 1."
+              description: "Dead letters waiting to be resent or dropped: 1."
               runbook: "docs/operations/runbooks/consumers.md#dead-letters"
       - alertname: RaftBrokerGroupHasDeadLetters
         eval_time: 10m
@@ -1107,7 +1107,7 @@ tests:
           - exp_labels: {severity: ticket, job: raftbroker, group: billing}
             exp_annotations:
               summary: "Group billing of raftbroker has dead letters"
-              description: "Dead letters that wait to be resent or dropped: 1."
+              description: "Dead letters waiting to be resent or dropped: 1."
               runbook: "docs/operations/runbooks/consumers.md#dead-letters"
       - alertname: RaftBrokerGroupHasDeadLetters
         eval_time: 11m
@@ -1115,7 +1115,7 @@ tests:
           - exp_labels: {severity: ticket, job: raftbroker, group: billing}
             exp_annotations:
               summary: "Group billing of raftbroker has dead letters"
-              description: "Dead letters that wait to be resent or dropped: 1."
+              description: "Dead letters waiting to be resent or dropped: 1."
               runbook: "docs/operations/runbooks/consumers.md#dead-letters"
       - {alertname: RaftBrokerGroupHasDeadLetters, eval_time: 20m, exp_alerts: []}
 
@@ -1132,7 +1132,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: raftbroker, group: billing}
             exp_annotations:
-              summary: "Group billing of raftbroker loses messages"
+              summary: "Group billing of raftbroker is losing messages"
               description: "Messages that were removed in the last hour before the group had settled them: 7."
               runbook: "docs/operations/runbooks/consumers.md#messages-removed-before-processing"
       - {alertname: RaftBrokerGroupLosesMessages, eval_time: 75m, exp_alerts: []}
@@ -1152,7 +1152,7 @@ tests:
           - exp_labels: {severity: ticket, job: raftbroker, instance: "n1:1"}
             exp_annotations:
               summary: "The heap of n1:1 is full"
-              description: "95% of it are in use after a full collection. If memory runs out, the node stops."
+              description: "95% of the heap is in use after a full GC. If memory runs out, the node exits."
               runbook: "docs/operations/runbooks/nodes.md#memory-pressure"
   - name: "RaftBrokerHeapFull: half remains; another program"
     interval: 1m
@@ -1175,8 +1175,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: raftbroker, instance: "n1:1"}
             exp_annotations:
-              summary: "Node n1:1 pauses too long for garbage collection"
-              description: "Pauses take 20% of its time."
+              summary: "Node n1:1 is spending too much time in garbage collection"
+              description: "GC pauses take 20% of the node's time."
               runbook: "docs/operations/runbooks/nodes.md#memory-pressure"
   - name: "RaftBrokerGcTakesLong: 5 % of the time"
     interval: 1m
@@ -1197,8 +1197,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: raftbroker, instance: "n1:1"}
             exp_annotations:
-              summary: "Node n1:1 is running out of open files"
-              description: "90% of the files that the process may open are in use."
+              summary: "Node n1:1 is running out of file descriptors"
+              description: "90% of the file descriptor limit is in use."
               runbook: "docs/operations/runbooks/nodes.md#too-many-open-files"
   - name: "RaftBrokerFilesRunOut: 50 % in use; another program"
     interval: 1m

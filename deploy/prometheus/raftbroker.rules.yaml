@@ -1,10 +1,10 @@
 # Recording and alert rules for RaftBroker. docs/operations/monitoring.md explains what they need and what each alert means.
 # raftbroker.rules.test.yaml tests when each alert fires, and when it does not.
 #
-# Each cluster has its own scrape job, whose name begins with "raftbroker". Metrics that other programs also have (up, jvm_…,
-# process_…) are read from these jobs only.
+# Each cluster has its own scrape job, whose name begins with "raftbroker". Metrics that other programs also export (up,
+# jvm_…, process_…) are read from these jobs only.
 #
-# severity: page    act now, also at night
+# severity: page    act now, even at night
 #           ticket  act on the next working day
 groups:
   # A name has three parts: the labels that remain, the metric, and the operation.
@@ -15,7 +15,7 @@ groups:
         expr: count by (job) (up{job=~"raftbroker.*"})
       - record: job_state:broker_members:max
         expr: max by (job, state) (broker_members)
-      # The part of the disk that publishes can still use.
+      # The fraction of the disk that is still available for publishes.
       - record: job_instance:broker_disk_free_bytes:ratio
         expr: clamp_min(broker_disk_free_bytes - broker_disk_reserve_bytes, 0) / broker_disk_total_bytes
 
@@ -35,8 +35,8 @@ groups:
           - min_over_time(job_shard:broker_shard_term:max[15m])
       - record: job_shard:broker_shard_commit_index:max
         expr: max by (job, shard) (broker_shard_commit_index)
-      # How many of the entries that were committed a minute ago a replica does not have yet. Not compared with the current index,
-      # because nodes are scraped at different moments: a healthy replica would seem to be seconds behind.
+      # The number of entries committed a minute ago that a replica still lacks. Not compared with the current index,
+      # because nodes are scraped at different times: a healthy replica would seem to be seconds behind.
       - record: job_instance_shard:broker_shard_commit_index:behind1m
         expr: >-
           clamp_min(
@@ -108,7 +108,7 @@ groups:
         labels:
           severity: page
         annotations:
-          summary: Prometheus scrapes no RaftBroker node
+          summary: Prometheus is not scraping any RaftBroker node
           description: No target has a job whose name begins with "raftbroker". None of the other alerts can fire.
           runbook: docs/operations/runbooks/nodes.md#missing-scrape-targets
       # Longer than a restart takes.
@@ -120,8 +120,8 @@ groups:
         annotations:
           summary: RaftBroker node {{ $labels.instance }} is down
           description: >-
-            {{ $labels.instance }} of {{ $labels.job }} does not answer at /metrics. If its process has ended, its
-            shards cannot lose another replica.
+            {{ $labels.instance }} of {{ $labels.job }} is not responding at /metrics. If its process has exited, its
+            shards cannot tolerate another replica failure.
           runbook: docs/operations/runbooks/nodes.md#node-down
       - alert: RaftBrokerNodeRestarts
         expr: changes(process_start_time_seconds{job=~"raftbroker.*"}[1h]) > 2
@@ -129,8 +129,8 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: RaftBroker node {{ $labels.instance }} restarts repeatedly
-          description: It was started {{ $value }} times within an hour.
+          summary: RaftBroker node {{ $labels.instance }} is crash looping
+          description: The node has started {{ $value }} times in the last hour.
           runbook: docs/operations/runbooks/nodes.md#crash-loop
       - alert: RaftBrokerMemberFailed
         expr: job_state:broker_members:max{state="failed"} > 0
@@ -147,18 +147,19 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: Members of {{ $labels.job }} are not scraped
+          summary: Members of {{ $labels.job }} are not being scraped
           description: A node reports {{ $value }} members that are up, but Prometheus has fewer targets.
           runbook: docs/operations/runbooks/nodes.md#missing-scrape-targets
-      # Longer than an upgrade takes, one node after the other.
+      # Longer than a rolling upgrade takes.
       - alert: RaftBrokerClockWrong
         expr: broker_clock_skew_seconds != 0
         for: 5m
         labels:
           severity: ticket
         annotations:
-          summary: The clock of {{ $labels.instance }} is wrong
-          description: It differs by {{ $value | humanizeDuration }} from the cluster time, which the node uses instead.
+          summary: Clock skew detected on {{ $labels.instance }}
+          description: >-
+            The clock differs by {{ $value | humanizeDuration }} from the cluster time, which the node uses instead.
           runbook: docs/operations/runbooks/nodes.md#clock-skew
       - alert: RaftBrokerTaskFailing
         expr: broker_task_problem == 1
@@ -175,7 +176,7 @@ groups:
         labels:
           severity: page
         annotations:
-          summary: Nodes with another cluster ID are contacting {{ $labels.instance }}
+          summary: Nodes with a different cluster ID are contacting {{ $labels.instance }}
           description: Two clusters share one name, and may assign the same message IDs.
           runbook: docs/operations/runbooks/nodes.md#cluster-id-mismatch
       - alert: RaftBrokerClocksJumped
@@ -194,7 +195,7 @@ groups:
           severity: ticket
         annotations:
           summary: The certificate of {{ $labels.instance }} expires within a week
-          description: Afterwards, neither clients nor other nodes can connect to it.
+          description: Once the certificate expires, neither clients nor peers can connect to the node.
           runbook: docs/operations/runbooks/nodes.md#certificate-expiring
       - alert: RaftBrokerBackupOld
         expr: time() - max by (job) (broker_backup_timestamp_seconds > 0) > 26 * 3600
@@ -203,7 +204,7 @@ groups:
           severity: ticket
         annotations:
           summary: The latest backup of {{ $labels.job }} is older than a day
-          description: The loss of all disks would lose everything since then.
+          description: If all disks fail, all data written since that backup will be lost.
           runbook: docs/operations/runbooks/storage.md#backup-missing-or-stale
       - alert: RaftBrokerNoBackup
         expr: max by (job) (broker_backup_timestamp_seconds) == 0
@@ -212,7 +213,7 @@ groups:
           severity: ticket
         annotations:
           summary: No backup of {{ $labels.job }} has ever succeeded
-          description: A mistaken purge cannot be undone.
+          description: An accidental purge cannot be undone.
           runbook: docs/operations/runbooks/storage.md#backup-missing-or-stale
       - alert: RaftBrokerInt32IdsRunningOut
         expr: max by (job) (increase(broker_int32_limit_warnings_total[1d])) > 0
@@ -230,7 +231,7 @@ groups:
           severity: ticket
         annotations:
           summary: Retention of {{ $labels.job }} is still paused after a recovery
-          description: No messages are removed, so the disks fill up.
+          description: No messages are being removed, so the disks will fill up.
           runbook: docs/operations/runbooks/storage.md#retention-paused
       - alert: RaftBrokerVersionSkew
         expr: count by (job) (count by (job, version) (broker_build_info)) > 1
@@ -238,7 +239,7 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: Nodes of {{ $labels.job }} run different versions
+          summary: Nodes of {{ $labels.job }} are running different versions
           description: The nodes run {{ $value }} versions. This is normal only during an upgrade.
           runbook: docs/operations/runbooks/nodes.md#version-skew
 
@@ -252,7 +253,7 @@ groups:
           severity: page
         annotations:
           summary: Shard {{ $labels.shard }} of {{ $labels.job }} has no leader
-          description: No replica knows a leader. Publishes to the shard wait, then fail with NO_QUORUM.
+          description: No replica reports a leader. Publishes to the shard block, then fail with NO_QUORUM.
           runbook: docs/operations/runbooks/replication.md#shard-has-no-leader
       - alert: RaftBrokerLeaderUnknown
         expr: >-
@@ -264,7 +265,9 @@ groups:
           severity: ticket
         annotations:
           summary: Node {{ $labels.instance }} does not know the leader of shard {{ $labels.shard }}
-          description: Other nodes know it. This node cannot reach the leader or was not informed. Its publishes to the shard wait.
+          description: >-
+            Other nodes know the leader. This node cannot reach it or was not notified, so its publishes to the shard
+            are blocked.
           runbook: docs/operations/runbooks/replication.md#shard-has-no-leader
       # A replica usually recovers by itself within ten minutes.
       - alert: RaftBrokerReplicaOutOfService
@@ -274,7 +277,9 @@ groups:
           severity: page
         annotations:
           summary: The replica of shard {{ $labels.shard }} on {{ $labels.instance }} is out of service
-          description: /readyz of the node shows the reason. Until the replica is back, the shard cannot lose another one.
+          description: >-
+            The node's /readyz endpoint shows the reason. Until the replica recovers, the shard cannot tolerate another
+            replica failure.
           runbook: docs/operations/runbooks/replication.md#replica-out-of-service
       - alert: RaftBrokerReplicaLags
         expr: >-
@@ -284,8 +289,8 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: The replica of shard {{ $labels.shard }} on {{ $labels.instance }} lags
-          description: It is more than a minute behind and lacks {{ $value | humanize }} log entries.
+          summary: The replica of shard {{ $labels.shard }} on {{ $labels.instance }} is lagging
+          description: The replica is more than a minute behind and is missing {{ $value | humanize }} log entries.
           runbook: docs/operations/runbooks/replication.md#replica-lag
       # A rolling restart causes two elections for each node that led the shard.
       - alert: RaftBrokerElectionsTooOften
@@ -294,8 +299,8 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: Shard {{ $labels.shard }} of {{ $labels.job }} elects leaders too often
-          description: Its term has risen by {{ $value }} within 15 minutes. Publishes wait during each election.
+          summary: Shard {{ $labels.shard }} of {{ $labels.job }} has frequent leader elections
+          description: The Raft term has increased by {{ $value }} in 15 minutes. Publishes block during each election.
           runbook: docs/operations/runbooks/replication.md#frequent-leader-elections
       - alert: RaftBrokerLeadersUnbalanced
         expr: max by (job) (job_instance:broker_shard_leader:sum) - min by (job) (job_instance:broker_shard_leader:sum) > 1
@@ -303,8 +308,10 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: One node of {{ $labels.job }} leads more shards than another
-          description: It leads {{ $value }} more. The nodes should spread leaders automatically, but have not done so for half an hour.
+          summary: Shard leadership in {{ $labels.job }} is unbalanced
+          description: >-
+            One node leads {{ $value }} more shards than another. Automatic leader balancing has not corrected this for
+            30 minutes.
           runbook: docs/operations/runbooks/replication.md#leader-imbalance
       # The mean number of large entries in flight, from 0 to 3. The sum follows the leader from node to node.
       - alert: RaftBrokerLeaderBusy
@@ -313,13 +320,15 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: The leader of shard {{ $labels.shard }} of {{ $labels.job }} is near its limit
-          description: Its log entries have grown to half of their largest size or more. With more load, publishes will queue.
+          summary: The leader of shard {{ $labels.shard }} of {{ $labels.job }} is near capacity
+          description: >-
+            Its log entries have reached at least half of the maximum size. Under more load, publishes will queue.
           runbook: docs/operations/runbooks/performance.md#leader-overloaded
 
   - name: raftbroker-clients
     rules:
-      # Requires at least 30 publishes within the five minutes. With fewer, a single slow one would set the percentile.
+      # Requires at least 30 publishes within the five minutes. With fewer, a single slow publish would determine the
+      # percentile.
       - alert: RaftBrokerPublishSlow
         expr: >-
           job:broker_publish_duration_seconds:p99_5m > 0.5
@@ -328,8 +337,8 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: Publishing to {{ $labels.job }} is slow
-          description: One of a hundred publishes takes longer than {{ $value | humanizeDuration }}.
+          summary: Publish latency in {{ $labels.job }} is high
+          description: The p99 publish latency is {{ $value | humanizeDuration }}.
           runbook: docs/operations/runbooks/performance.md#high-publish-latency
       - alert: RaftBrokerPublishVerySlow
         expr: >-
@@ -339,10 +348,10 @@ groups:
         labels:
           severity: page
         annotations:
-          summary: Publishing to {{ $labels.job }} is very slow
-          description: One of a hundred publishes takes longer than {{ $value | humanizeDuration }}, and clients time out.
+          summary: Publish latency in {{ $labels.job }} is very high
+          description: The p99 publish latency is {{ $value | humanizeDuration }}, and clients are timing out.
           runbook: docs/operations/runbooks/performance.md#high-publish-latency
-      # Only reasons that mean a problem of the cluster, not of the request.
+      # Only reasons that indicate a cluster problem rather than a bad request.
       - alert: RaftBrokerRequestsRefused
         expr: >-
           sum by (job, reason) (
@@ -353,8 +362,9 @@ groups:
         labels:
           severity: page
         annotations:
-          summary: "{{ $labels.job }} refuses requests: {{ $labels.reason }}"
-          description: "{{ $value | humanize }} per second. docs/reference/errors.md explains the reason."
+          summary: "{{ $labels.job }} is rejecting requests: {{ $labels.reason }}"
+          description: >-
+            {{ $value | humanize }} requests per second are rejected. See docs/reference/errors.md for the reason.
           runbook: docs/operations/runbooks/requests.md#requests-rejected
       - alert: RaftBrokerTooManyPending
         expr: sum by (job) (job_code_reason:broker_errors:rate5m{reason="TOO_MANY_PENDING"}) > 1
@@ -362,10 +372,10 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: Publishers send faster than {{ $labels.job }} accepts
-          description: "{{ $value | humanize }} messages per second are refused with TOO_MANY_PENDING."
+          summary: Publishers are sending faster than {{ $labels.job }} can accept
+          description: "{{ $value | humanize }} messages per second are rejected with TOO_MANY_PENDING."
           runbook: docs/operations/runbooks/performance.md#too-many-pending-publishes
-      # A counter of errors first appears with its first error, which increase() does not count.
+      # An error counter first appears with its first error, which increase() does not count.
       - alert: RaftBrokerInternalErrors
         expr: >-
           sum by (job, instance, method) (
@@ -376,8 +386,8 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: Node {{ $labels.instance }} answers {{ $labels.method }} with INTERNAL
-          description: This is a defect of the broker. The node's log has the cause.
+          summary: Node {{ $labels.instance }} is failing {{ $labels.method }} calls with INTERNAL
+          description: This is a broker bug. See the node's log for the cause.
           runbook: docs/operations/runbooks/requests.md#internal-errors
       - alert: RaftBrokerClientsRefused
         expr: >-
@@ -388,8 +398,10 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: "Clients of {{ $labels.job }} send requests that are refused: {{ $labels.reason }}"
-          description: "{{ $value | humanize }} per second, more than 5% of the published and fetched messages."
+          summary: "Client requests to {{ $labels.job }} are being rejected: {{ $labels.reason }}"
+          description: >-
+            {{ $value | humanize }} requests per second are rejected, more than 5% of the published and fetched
+            messages.
           runbook: docs/operations/runbooks/requests.md#invalid-client-requests
       - alert: RaftBrokerCommitsRetried
         expr: job:broker_commit_retries:rate5m > 1
@@ -397,8 +409,8 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: Nodes of {{ $labels.job }} repeat submissions often
-          description: "{{ $value | humanize }} submissions per second are not acknowledged in time and are sent again."
+          summary: Nodes of {{ $labels.job }} are retrying submissions frequently
+          description: "{{ $value | humanize }} submissions per second are not acknowledged in time and are retried."
           runbook: docs/operations/runbooks/performance.md#high-publish-latency
       # A subscription that reads old messages is far behind, too, but it catches up.
       - alert: RaftBrokerSubscriptionsLag
@@ -409,15 +421,16 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: A subscription at {{ $labels.instance }} does not keep up
-          description: It is {{ $value | humanize }} messages behind the head of its subject, and does not catch up.
+          summary: A subscription on {{ $labels.instance }} is lagging
+          description: >-
+            The subscription is {{ $value | humanize }} messages behind the head of its subject and is not catching up.
           runbook: docs/operations/runbooks/consumers.md#subscriber-lag
 
   # Only the leader of a shard reports its groups. max_over_time bridges the gap until a new leader has counted them.
   - name: raftbroker-groups
     rules:
-      # The age, not the rate of settled messages: one subject may be stuck while all others flow. With the default settings, a message
-      # that always fails becomes a dead letter after about 9 minutes.
+      # Uses message age rather than the settlement rate: one subject may be stuck while all others make progress. With
+      # the default settings, a message that always fails becomes a dead letter after about 9 minutes.
       - alert: RaftBrokerGroupStandsStill
         expr: >-
           (max by (job, group) (max_over_time(broker_group_oldest_age_seconds[3m])) > 15 * 60)
@@ -426,10 +439,10 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: Group {{ $labels.group }} of {{ $labels.job }} stands still
+          summary: Group {{ $labels.group }} of {{ $labels.job }} is stalled
           description: Its oldest message has been due for {{ $value | humanizeDuration }}, and the group is not paused.
           runbook: docs/operations/runbooks/consumers.md#consumer-group-stalled
-      # The number, not its increase: a new series has no increase, and each dead letter needs a decision.
+      # Uses the count rather than its increase: a new series has no increase, and each dead letter needs a decision.
       - alert: RaftBrokerGroupHasDeadLetters
         expr: sum by (job, group) (max by (job, group, shard) (max_over_time(broker_group_dead_letters[3m]))) > 0
         for: 1m
@@ -437,10 +450,10 @@ groups:
           severity: ticket
         annotations:
           summary: Group {{ $labels.group }} of {{ $labels.job }} has dead letters
-          description: "Dead letters that wait to be resent or dropped: {{ $value | humanize }}."
+          description: "Dead letters waiting to be resent or dropped: {{ $value | humanize }}."
           runbook: docs/operations/runbooks/consumers.md#dead-letters
-      # Not increase(): the count moves to another instance with the leader, and a new series has no increase. It waits for longer than
-      # 3 minutes, because a group that is created again counts from 0.
+      # Avoids increase(): the count moves to another instance with the leader, and a new series has no increase. The
+      # alert waits longer than 3 minutes, because a recreated group counts from 0.
       - alert: RaftBrokerGroupLosesMessages
         expr: >-
           sum by (job, group) (
@@ -451,7 +464,7 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: Group {{ $labels.group }} of {{ $labels.job }} loses messages
+          summary: Group {{ $labels.group }} of {{ $labels.job }} is losing messages
           description: "Messages that were removed in the last hour before the group had settled them: {{ $value | humanize }}."
           runbook: docs/operations/runbooks/consumers.md#messages-removed-before-processing
 
@@ -466,9 +479,12 @@ groups:
           severity: ticket
         annotations:
           summary: The disk of {{ $labels.instance }} will be full within a day
-          description: "{{ $value | humanizePercentage }} are free. At the rate of the last six hours, it will be full within a day."
+          description: >-
+            {{ $value | humanizePercentage }} of the disk is free. At the rate of the last six hours, it will be full
+            within a day.
           runbook: docs/operations/runbooks/storage.md#disk-full
-      # A split needs as much free space as the stores have. This fires at about 40 % of the disk, and they can grow by a quarter more.
+      # A split needs as much free space as the stores occupy. This fires at about 40 % of the disk, when the stores can
+      # still grow by a quarter.
       - alert: RaftBrokerStoresOutgrowDisk
         expr: >-
           sum by (job, instance) (broker_store_bytes)
@@ -478,7 +494,9 @@ groups:
           severity: ticket
         annotations:
           summary: The shards on {{ $labels.instance }} are getting too large for its disk
-          description: Their stores have {{ $value | humanize1024 }}B. A split needs as much free space, and little or none would be left.
+          description: >-
+            Their stores occupy {{ $value | humanize1024 }}B. A split needs the same amount of free space, and little or
+            none would be left.
           runbook: docs/operations/runbooks/storage.md#low-disk-headroom
       - alert: RaftBrokerDiskAlmostFull
         expr: job_instance:broker_disk_free_bytes:ratio < 0.1
@@ -487,7 +505,9 @@ groups:
           severity: page
         annotations:
           summary: The disk of {{ $labels.instance }} is almost full
-          description: "{{ $value | humanizePercentage }} are free above the reserve. At the reserve, publishes are refused."
+          description: >-
+            {{ $value | humanizePercentage }} of the disk is free above the reserve. Publishes are rejected once the
+            reserve is reached.
           runbook: docs/operations/runbooks/storage.md#disk-full
       - alert: RaftBrokerArchiveLostMessages
         expr: max by (job) (broker_archive_lost_messages) > 0
@@ -495,8 +515,9 @@ groups:
         labels:
           severity: page
         annotations:
-          summary: Cassandra does not return archived messages of {{ $labels.job }}
-          description: Reads of these messages fail, and groups wait. Run brokerctl storage check to list them.
+          summary: Cassandra is not returning archived messages of {{ $labels.job }}
+          description: >-
+            Reads of these messages fail, and groups are blocked. Run brokerctl storage check to list the messages.
           runbook: docs/operations/databases.md#lost-messages
       - alert: RaftBrokerArchiveUnderReplicated
         expr: max by (job) (broker_archive_under_replicated) > 0
@@ -504,8 +525,8 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: The keyspace of {{ $labels.job }} keeps too few copies
-          description: The nodes evict nothing, so their disks will fill.
+          summary: The keyspace of {{ $labels.job }} is under-replicated
+          description: The nodes are not evicting messages, so their disks will fill up.
           runbook: docs/operations/databases.md#replication
       # An eighth of the default of archive.maxBacklogBytes.
       - alert: RaftBrokerArchiveBacklogGrows
@@ -514,9 +535,10 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: The archive backlog of {{ $labels.job }} grows
+          summary: The archive backlog of {{ $labels.job }} is growing
           description: >-
-            {{ $value | humanize1024 }}B on a node are not archived yet. Above archive.maxBacklogBytes, publishes are refused.
+            A node has {{ $value | humanize1024 }}B of unarchived messages. Above archive.maxBacklogBytes, publishes are
+            rejected.
           runbook: docs/operations/runbooks/storage.md#archive-backlog-growing
       - alert: RaftBrokerArchiveFails
         expr: sum by (job, instance) (increase(broker_archive_failures_total[10m])) > 0
@@ -524,13 +546,14 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: Node {{ $labels.instance }} cannot archive
-          description: "{{ $value | humanize }} steps of its archivers failed within ten minutes; /readyz shows the reason."
+          summary: Archiving is failing on node {{ $labels.instance }}
+          description: >-
+            {{ $value | humanize }} archiver steps failed in the last ten minutes; /readyz shows the reason.
           runbook: docs/operations/runbooks/storage.md#archive-backlog-growing
 
   - name: raftbroker-jvm
     rules:
-      # The memory in use after a full collection. The use before a collection says little.
+      # Heap usage after a full GC. Usage before a GC is not meaningful.
       - alert: RaftBrokerHeapFull
         expr: >-
           jvm_gc_live_data_size_bytes{job=~"raftbroker.*"} / jvm_gc_max_data_size_bytes{job=~"raftbroker.*"} > 0.9
@@ -539,7 +562,8 @@ groups:
           severity: ticket
         annotations:
           summary: The heap of {{ $labels.instance }} is full
-          description: "{{ $value | humanizePercentage }} of it are in use after a full collection. If memory runs out, the node stops."
+          description: >-
+            {{ $value | humanizePercentage }} of the heap is in use after a full GC. If memory runs out, the node exits.
           runbook: docs/operations/runbooks/nodes.md#memory-pressure
       - alert: RaftBrokerGcTakesLong
         expr: job_instance:jvm_gc_pause_seconds:ratio5m > 0.1
@@ -547,8 +571,8 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: Node {{ $labels.instance }} pauses too long for garbage collection
-          description: "Pauses take {{ $value | humanizePercentage }} of its time."
+          summary: Node {{ $labels.instance }} is spending too much time in garbage collection
+          description: GC pauses take {{ $value | humanizePercentage }} of the node's time.
           runbook: docs/operations/runbooks/nodes.md#memory-pressure
       - alert: RaftBrokerFilesRunOut
         expr: process_files_open_files{job=~"raftbroker.*"} / process_files_max_files{job=~"raftbroker.*"} > 0.8
@@ -556,6 +580,6 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: Node {{ $labels.instance }} is running out of open files
-          description: "{{ $value | humanizePercentage }} of the files that the process may open are in use."
+          summary: Node {{ $labels.instance }} is running out of file descriptors
+          description: "{{ $value | humanizePercentage }} of the file descriptor limit is in use."
           runbook: docs/operations/runbooks/nodes.md#too-many-open-files

@@ -1,4 +1,4 @@
-{{/* Objects have fixed names, because certificates and Envoy's files contain them. So a namespace has one cluster. */}}
+{{/* Objects have fixed names, because certificates and Envoy's files contain them. This allows one cluster per namespace. */}}
 {{- define "raftbroker.labels" -}}
 app.kubernetes.io/name: raftbroker
 {{- end }}
@@ -8,12 +8,12 @@ image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.App
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 {{- end }}
 
-{{/* A number, because some network plugins do not know the names of a sidecar's ports. */}}
+{{/* Numeric, because some network plugins cannot resolve a sidecar's named ports. */}}
 {{- define "raftbroker.clientPort" -}}
 {{ ternary 8443 9091 .Values.envoy.enabled }}
 {{- end }}
 
-{{/* What the pod security profile "restricted" requires of a pod, and of a container. */}}
+{{/* Pod and container settings required by the "restricted" Pod Security Standard. */}}
 {{- define "raftbroker.podSecurity" -}}
 securityContext:
   runAsNonRoot: true
@@ -28,24 +28,24 @@ securityContext:
 securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
 {{- end }}
 
-{{/* Where pods may run, and how they get their image. */}}
+{{/* Pod scheduling constraints and image pull secrets. */}}
 {{- define "raftbroker.placement" -}}
 imagePullSecrets: {{ toJson .Values.image.pullSecrets }}
 nodeSelector: {{ toJson .Values.nodeSelector }}
 tolerations: {{ toJson .Values.tolerations }}
 {{- end }}
 
-{{/* Makes brokerctl use the nodes' certificate, which may do everything. */}}
+{{/* Makes brokerctl use the nodes' certificate, which has all permissions. */}}
 {{- define "raftbroker.brokerctl" -}}
 - {name: BROKERCTL_TLS_CA, value: /etc/raftbroker-tls/ca.crt}
 - {name: BROKERCTL_TLS_CERT, value: /etc/raftbroker-tls/tls.crt}
 - {name: BROKERCTL_TLS_KEY, value: /etc/raftbroker-tls/tls.key}
 {{- end }}
 
-{{/* The settings of a node that follow from the manifests. */}}
+{{/* Node settings derived from the manifests. */}}
 {{- define "raftbroker.settings" -}}
 cluster:
-  # The first three nodes create the cluster together, and are the contacts of later nodes.
+  # The first three nodes bootstrap the cluster and are the contact points for later nodes.
   members:
     {{- range until 3 }}
     - id: broker-{{ . }}

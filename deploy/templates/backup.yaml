@@ -68,7 +68,7 @@ metadata:
     {{- include "raftbroker.labels" . | nindent 4 }}
 spec:
   replicas: 1
-  # Only one machine may be able to mount the volume.
+  # The volume may be mountable on only one machine at a time.
   strategy: {type: Recreate}
   selector:
     matchLabels:

@@ -15,7 +15,7 @@ metadata:
 spec:
   selfSigned: {}
 ---
-# The authority that signs the certificates of the nodes and of Envoy, and nothing for clients.
+# The CA that signs the node and Envoy certificates. It does not issue client certificates.
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
@@ -25,7 +25,7 @@ spec:
   commonName: RaftBroker nodes
   secretName: broker-authority
   duration: 87600h
-  # With a new key, nodes with old and with new certificates would refuse each other.
+  # If the key were rotated, nodes with old and new certificates would reject each other.
   privateKey: {algorithm: ECDSA, rotationPolicy: Never}
   issuerRef: {name: broker-self-signed}
 ---

@@ -1,4 +1,5 @@
-# Allows draining one machine at a time, and only while all other nodes are ready. Without two nodes, a shard may lose its majority.
+# Allows draining one machine at a time, and only while all other nodes are ready. With two nodes down, a shard may lose
+# quorum.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -6,7 +7,7 @@ metadata:
   labels:
     {{- include "raftbroker.labels" . | nindent 4 }}
 spec:
-  # For any number of nodes: by default, shards have three replicas and survive the loss of one.
+  # Independent of cluster size: by default, shards have three replicas and survive the loss of one.
   maxUnavailable: 1
   selector:
     matchLabels:

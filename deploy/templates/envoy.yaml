@@ -9,7 +9,8 @@ metadata:
 data:
   {{- omit $files "limits.yaml" "global-limits.yaml" | toYaml | nindent 2 }}
 ---
-# A change of these restarts no pod. Kubernetes updates the files within a minute or two, and Envoy loads them.
+# Changing these files does not restart pods. Kubernetes updates the files within a minute or two, and Envoy reloads
+# them.
 apiVersion: v1
 kind: ConfigMap
 metadata:

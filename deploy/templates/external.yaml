@@ -12,7 +12,7 @@ metadata:
   annotations: {{ toJson .annotations }}
 spec:
   type: {{ .type }}
-  # Keeps the addresses of clients, by which Envoy limits them and the policy below admits them.
+  # Preserves client source addresses, which Envoy's rate limits and the policy below rely on.
   externalTrafficPolicy: Local
   {{- if eq .type "LoadBalancer" }}
   loadBalancerSourceRanges: {{ toJson .sourceRanges }}

@@ -1,5 +1,5 @@
-# Three policies that together define which connections to the nodes are allowed; all others are refused. Connections from the nodes
-# are not restricted, because the addresses of name servers, the API server and databases differ in every cluster.
+# These three policies define the allowed ingress to the nodes; all other ingress is denied. Egress is not restricted,
+# because the addresses of DNS servers, the API server and databases differ between clusters.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -20,7 +20,7 @@ spec:
         - {port: grpc}
         - {port: raft}
         - {port: gossip}
-    # The pod of "helm test", and those of backups.
+    # The "helm test" pod and the backup pods.
     - from:
         - podSelector:
             matchLabels:
@@ -46,7 +46,8 @@ spec:
       {{- include "raftbroker.labels" . | nindent 6 }}
   policyTypes: [Ingress]
   ingress:
-    # Only pods of this namespace, and other namespaces, that have the client label. They must still authenticate.
+    # Allows pods in this namespace that have the client label, and namespaces that have the label. Clients must still
+    # authenticate.
     - from:
         - podSelector:
             matchLabels:

@@ -1,5 +1,5 @@
 {{- if .Values.monitoring.enabled }}
-# Each node has its own metrics. A PodMonitor finds the pods directly, so the service for clients needs no port for metrics.
+# Each node has its own metrics. A PodMonitor finds the pods directly, so the client Service needs no metrics port.
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
@@ -17,7 +17,7 @@ spec:
       path: /metrics
       interval: 15s
       scheme: https
-      # You create this Secret, with a key that may monitor (docs/operations/kubernetes.md).
+      # Create this Secret yourself, with an API key that has the monitor permission (docs/operations/kubernetes.md).
       authorization:
         credentials: {name: broker-metrics, key: token}
       tlsConfig:

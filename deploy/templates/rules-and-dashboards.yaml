@@ -14,7 +14,7 @@ metadata:
   name: broker-dashboards
   labels:
     {{- include "raftbroker.labels" . | nindent 4 }}
-    # The label for which the sidecar of Grafana's chart searches.
+    # The label that the Grafana chart's sidecar looks for.
     grafana_dashboard: "1"
 data:
   {{- range $path, $_ := .Files.Glob "grafana/*.json" }}

@@ -1,4 +1,4 @@
-# For clients. Leads to any ready node; each node serves every subject.
+# The client Service. It routes to any ready node, because every node serves every subject.
 apiVersion: v1
 kind: Service
 metadata:
@@ -11,7 +11,7 @@ spec:
   ports:
     - {name: clients, port: {{ include "raftbroker.clientPort" . }}, targetPort: {{ include "raftbroker.clientPort" . }}}
 ---
-# For the nodes: a stable name for each pod, as in broker-0.broker-peers.
+# The peer Service. It gives each pod a stable DNS name, such as broker-0.broker-peers.
 apiVersion: v1
 kind: Service
 metadata:

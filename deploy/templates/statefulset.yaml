@@ -9,8 +9,8 @@ metadata:
 spec:
   serviceName: broker-peers
   replicas: {{ .Values.replicas }}
-  # Start all pods at once. The first start needs all nodes of cluster.members, so a node must not wait until the previous one is ready.
-  # Updates still restart one pod after the other.
+  # Start all pods at once. Bootstrap needs all nodes in cluster.members, so a node must not wait until the previous one
+  # is ready. Updates still restart one pod at a time.
   podManagementPolicy: Parallel
   updateStrategy:
     type: RollingUpdate
@@ -28,7 +28,7 @@ spec:
         {{- include "raftbroker.labels" . | nindent 8 }}
       annotations:
         kubectl.kubernetes.io/default-container: broker
-        # Not in a ConfigMap, which Helm would change for all pods at once: after a mistake in an update, a pod that restarts must
+        # Not in a ConfigMap, which Helm would change for all pods at once: after a bad update, a pod that restarts must
         # still get its old files.
         raftbroker.org/broker.yaml: |
           {{- mergeOverwrite (deepCopy .Values.settings) (include "raftbroker.settings" . | fromYaml) | toYaml | nindent 10 }}
@@ -36,7 +36,7 @@ spec:
         {{- range $name, $text := $replaced }}
         envoy.raftbroker.org/{{ $name }}: {{ quote $text }}
         {{- end }}
-        # Restarts the pods when a new version of the chart has other files.
+        # Restarts the pods when a new chart version changes these files.
         checksum/envoy: {{ (.Files.Glob "envoy/*.yaml").AsConfig | sha256sum }}
         {{- end }}
     spec:
@@ -44,14 +44,14 @@ spec:
       automountServiceAccountToken: true
       # Kubernetes would set variables for the service "broker" that begin with BROKER_, and the node would read them as settings.
       enableServiceLinks: false
-      # The time of preStop, plus shutdown.timeout, plus the 10 s after which a node ends itself.
+      # The preStop delay, plus shutdown.timeout, plus the 10 s after which a node forces its own exit.
       terminationGracePeriodSeconds: {{ dig "shutdown" "timeout" "30s" .Values.settings | trimSuffix "s" | add 15 }}
       {{- include "raftbroker.podSecurity" . | nindent 6 }}
       {{- include "raftbroker.placement" . | nindent 6 }}
       {{- if not .Values.oneMachine }}
       affinity:
         podAntiAffinity:
-          # Two nodes on one machine would fail together, and with them the majority.
+          # Two nodes on one machine would fail together and cause a loss of quorum.
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
@@ -67,8 +67,9 @@ spec:
             matchLabels:
               {{- include "raftbroker.labels" . | nindent 14 }}
       initContainers:
-        # When a node starts, it looks up its own name to report its address to the others. A restarted pod has a new address, but each
-        # name server may return the old one for a while. So wait for three correct answers in a row.
+        # When a node starts, it resolves its own name to report its address to the others. A restarted pod has a new
+        # address, but DNS servers may return the old address for a while. So wait for three consecutive correct
+        # responses.
         - name: own-name
           {{- include "raftbroker.image" . | nindent 10 }}
           command:
@@ -98,7 +99,8 @@ spec:
             limits: {memory: 64Mi}
           {{- include "raftbroker.containerSecurity" . | nindent 10 }}
         {{- if .Values.envoy.enabled }}
-        # Copies the compiled contract, which translates JSON, from the node's own image, so that both have the same version.
+        # Copies the protobuf descriptor set for JSON transcoding from the node's own image, so that both have the same
+        # version.
         - name: contract
           {{- include "raftbroker.image" . | nindent 10 }}
           command: [cp, /opt/raftbroker/proto/raftbroker.protoset, /etc/envoy-contract/]
@@ -108,7 +110,7 @@ spec:
           {{- include "raftbroker.containerSecurity" . | nindent 10 }}
           volumeMounts:
             - {name: contract, mountPath: /etc/envoy-contract}
-        # A sidecar. It starts before the node and stops after it, so that the node's last answers reach its clients.
+        # A sidecar. It starts before the node and stops after it, so that the node's last responses reach its clients.
         - name: envoy
           restartPolicy: Always
           image: {{ quote .Values.envoy.image }}
@@ -117,7 +119,7 @@ spec:
           args:
             - --config-path
             - /etc/envoy/sidecar.yaml
-            # By default, Envoy starts a thread with its own connections for each processor of the machine.
+            # By default, Envoy starts a thread with its own connections per host CPU.
             - --concurrency
             - "2"
             # Hot restart needs shared memory, and is not used here.
@@ -159,40 +161,43 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
-            # The pod's name is the node's id, by which membership.kubernetes recognises nodes that were scaled away.
+            # The pod's name is the node's ID, by which membership.kubernetes recognises nodes removed by a scale-down.
             - {name: BROKER_NODE_ID, value: $(POD_NAME)}
-            # For nodes that are not in cluster.members. For the others, these are the same addresses as there.
+            # Needed by nodes that are not in cluster.members. For listed nodes, these addresses match their entries.
             - {name: BROKER_NODE_GRPC, value: "$(POD_NAME).broker-peers:9091"}
             - {name: BROKER_NODE_RAFT, value: "$(POD_NAME).broker-peers:9191"}
             - {name: BROKER_NODE_HTTP, value: "$(POD_NAME).broker-peers:9391"}
             - {name: BROKER_NODE_GOSSIP, value: "$(POD_NAME).broker-peers:9291"}
             # For kubectl exec.
             {{- include "raftbroker.brokerctl" . | nindent 12 }}
-            # RocksDB unpacks its library here. The data volume may be mounted noexec, so the library could not run there.
+            # RocksDB unpacks its native library here. The data volume may be mounted noexec, so the library could not
+            # be loaded from there.
             - {name: ROCKSDB_SHAREDLIB_DIR, value: /tmp}
             {{- range $name, $value := .Values.env }}
             - {name: {{ quote $name }}, value: {{ quote $value }}}
             {{- end }}
-          # /healthz answers once the process has opened its files. A slow disk may take five minutes. Then the liveness probe begins.
+          # /healthz responds once the process has opened its files. Allow five minutes for a slow disk. The liveness
+          # probe starts afterwards.
           startupProbe:
             httpGet: {path: /healthz, port: http}
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 150
-          # Clients are sent to ready nodes only. A node that is not ready is not restarted: that does not help if the majority is missing.
+          # Only ready nodes receive client traffic. An unready node is not restarted, because a restart does not help
+          # when quorum is lost.
           readinessProbe:
             httpGet: {path: /readyz, port: http}
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 2
-          # Restarts a process that has not answered for a minute, which is longer than a short pause of the machine.
+          # Restarts a process that has been unresponsive for a minute, which tolerates short host pauses.
           livenessProbe:
             httpGet: {path: /healthz, port: http}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
           lifecycle:
-            # The node still serves while the service removes the pod. SIGTERM follows after this command.
+            # Keep serving while the pod is removed from the Service. SIGTERM is sent after this command.
             preStop:
               exec:
                 command: [sleep, "5"]
@@ -202,9 +207,9 @@ spec:
             - {name: data, mountPath: /var/lib/raftbroker}
             - {name: config, mountPath: /etc/raftbroker, readOnly: true}
             - {name: certificates, mountPath: /etc/raftbroker-tls, readOnly: true}
-            # Files that settings name, such as cassandra.caFile.
+            # Files referenced by settings, such as cassandra.caFile.
             - {name: files, mountPath: /etc/raftbroker-files, readOnly: true}
-            # For the native code of RocksDB and Netty.
+            # For the RocksDB and Netty native libraries.
             - {name: tmp, mountPath: /tmp}
             {{- if and $restores .Values.backup.claim }}
             - {name: backups, mountPath: /backups}

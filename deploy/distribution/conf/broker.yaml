@@ -1,5 +1,5 @@
-# The configuration of one of three nodes. Replace the host names; then only node.id differs between the machines.
-# "broker-server --config FILE --show-config" checks the file, and prints every setting with its default.
+# Configuration for one node of a three-node cluster. Replace the host names; then only node.id differs between the
+# machines. "broker-server --config FILE --show-config" validates the file and prints every setting with its default.
 cluster:
   name: main
   members:

@@ -1,4 +1,5 @@
-# The default, and the base of all overlays: three nodes on three machines, with all data on their own disks, and an Envoy beside each.
+# The default, and the base of all overlays: three nodes on three machines, with all data on local disks and an Envoy
+# sidecar per node.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 
@@ -8,7 +9,8 @@ resources:
   - rendered.yaml
   - ../../envoy
 
-# Settings as BROKER_ variables, to which an overlay adds with behavior: merge. The name ends with a hash, so a change restarts the nodes.
+# Settings as BROKER_ variables. Overlays can add more with behavior: merge. The name ends with a hash, so a change
+# restarts the nodes.
 configMapGenerator:
   - name: broker-settings
 

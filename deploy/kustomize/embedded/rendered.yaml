@@ -62,7 +62,7 @@ spec:
               keys: https://kubernetes.default.svc/openid/v1/jwks
               name: kubernetes
               tokenFile: /var/run/secrets/kubernetes.io/serviceaccount/token
-        checksum/envoy: 790e2403de936aaa8989fc7aed44afb53d2d04c97d6b40b0c9f2e7d6980d8f84
+        checksum/envoy: 02cc945a558e40fbc2bef1781586c40366be4e701ac9599997ee45626b92e828
     spec:
       serviceAccountName: broker
       automountServiceAccountToken: true

@@ -1,4 +1,5 @@
-# To try RaftBroker on one machine (kind, minikube). All three nodes run there, so messages are lost if that machine is lost.
+# For trying RaftBroker on one machine (kind, minikube). All three nodes run there, so messages are lost if that machine
+# is lost.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 

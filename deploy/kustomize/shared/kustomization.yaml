@@ -1,5 +1,5 @@
-# Moves messages to Cassandra, and subjects to PostgreSQL. You run both databases. storage.env has their addresses, and the Secret
-# broker-secrets has the passwords (docs/operations/kubernetes.md).
+# Moves messages to Cassandra, and subject metadata to PostgreSQL. You must provide both databases. storage.env has
+# their addresses, and the Secret broker-secrets has the passwords (docs/operations/kubernetes.md).
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 

@@ -1,4 +1,5 @@
-# Loads the dashboards beside this directory. RAFTBROKER_DASHBOARDS is of Grafana's environment: where deploy/grafana is.
+# Loads the dashboards from deploy/grafana. Set RAFTBROKER_DASHBOARDS in Grafana's environment to the path of that
+# directory.
 apiVersion: 1
 providers:
   - name: raftbroker

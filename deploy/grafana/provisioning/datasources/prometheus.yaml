@@ -1,4 +1,5 @@
-# For a Grafana that has no datasource of Prometheus yet. PROMETHEUS_URL is of Grafana's environment, for example http://127.0.0.1:9090
+# For a Grafana instance with no Prometheus data source yet. Set PROMETHEUS_URL in Grafana's environment, for example to
+# http://127.0.0.1:9090
 apiVersion: 1
 datasources:
   - name: Prometheus
@@ -7,5 +8,5 @@ datasources:
     url: $PROMETHEUS_URL
     isDefault: true
     jsonData:
-      # As in deploy/prometheus/prometheus.yaml; $__rate_interval is made from it.
+      # Matches the scrape interval in deploy/prometheus/prometheus.yaml; $__rate_interval is derived from it.
       timeInterval: 15s

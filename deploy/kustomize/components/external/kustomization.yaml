@@ -1,4 +1,5 @@
-# A Service of the type LoadBalancer, for clients outside Kubernetes. It admits private networks; for others, patch the Service and the NetworkPolicy.
+# A LoadBalancer Service for clients outside Kubernetes. It allows private networks; for others, patch the Service and
+# the NetworkPolicy.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 
