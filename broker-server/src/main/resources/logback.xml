@@ -1,7 +1,7 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!--
-  One event, one line, on standard error.
-    BROKER_LOG_LEVEL   TRACE, DEBUG, INFO (default), WARN, ERROR or OFF: of the broker's own loggers
+  Logs one line per event to standard error.
+    BROKER_LOG_LEVEL   TRACE, DEBUG, INFO (default), WARN, ERROR or OFF, for the broker's own loggers
     BROKER_LOG_FORMAT  text (default) or json
   For anything else: -Dlogback.configurationFile=FILE.
 -->
@@ -44,30 +44,31 @@
   </if>
 
   <logger name="org.raftbroker" level="${BROKER_LOG_LEVEL:-INFO}"/>
-  <!-- Administrative calls, at every level of the broker's other loggers. -->
+  <!-- Logs administrative calls, regardless of the level of the other broker loggers. -->
   <logger name="audit" level="INFO"/>
-  <!-- Warns about every entry that the old leader still sends while leadership moves, hundreds a second. -->
+  <!-- Warns about every entry that the old leader still sends during a leadership transfer, hundreds per second. -->
   <logger name="org.apache.ratis.server.RaftServer$Division" level="ERROR"/>
 
-  <!-- Warns of every message to one who is gone; membership says once that he is. -->
+  <!-- Warns about every message to a departed member. The membership service logs the departure once. -->
   <logger name="org.jgroups" level="ERROR"/>
-  <!-- It calls a connection that a killed member leaves behind an error. Membership says who is down. -->
+  <!-- Logs an error for a killed member's stale connection. The membership service already reports failed members. -->
   <logger name="org.jgroups.protocols.TCP" level="OFF"/>
-  <!-- Warns at each try to reconnect; the archive says once that it is gone and once that it is back. -->
+  <!-- Warns on every reconnect attempt. The archive logs each outage and recovery once. -->
   <logger name="com.datastax.oss.driver" level="ERROR"/>
-  <!-- Flyway tells each start which migrations there are; the pool, each connection that it could not make. -->
+  <!-- Flyway lists its migrations at every startup, and the pool logs every failed connection attempt. -->
   <logger name="org.flywaydb" level="WARN"/>
   <logger name="com.zaxxer.hikari" level="ERROR"/>
 
-  <!-- Warns, with a stack trace, of every stream that a client gives up before it has read everything. -->
+  <!-- Warns, with a stack trace, about every stream that a client cancels before it has read everything. -->
   <logger name="io.grpc.netty.NettyServerHandler" level="ERROR"/>
 
-  <!-- Warns twice a second, with a stack trace, while a restarting node has no address. Membership says who is down. -->
+  <!-- Warns twice per second, with a stack trace, while a restarting node has no address. The membership service
+       already reports failed members. -->
   <logger name="io.grpc.internal.ManagedChannelImpl" level="ERROR"/>
   <!-- Warns if the machine has only a loopback interface, which does no harm. -->
   <logger name="io.netty.util.internal.MacAddressUtil" level="ERROR"/>
 
-  <!-- Libraries, Ratis, gRPC and Netty among them: what they say at INFO is of no use at night. -->
+  <!-- Libraries, including Ratis, gRPC and Netty. Their INFO output is not useful to operators. -->
   <root level="WARN">
     <appender-ref ref="stderr"/>
   </root>

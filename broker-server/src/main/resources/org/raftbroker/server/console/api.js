@@ -1,13 +1,13 @@
-// The page's requests to its node. They carry this tab's token, if the node requires one.
+// API requests from the console to its node. They carry this tab's token if the node requires one.
 
 import {currentToken, replaceToken} from "./login.js";
 
 const BASE = new URL("../api/", new URL(".", document.baseURI));
 const TIMEOUT_MILLIS = 3000;
-// Longer, because a change may wait for a majority, and its refusal contains the reason.
+// Writes get a longer timeout, because they may wait for quorum and the node's error contains the reason.
 const CHANGE_TIMEOUT_MILLIS = 20000;
 
-/** A failed request: a refusal, or no answer (reason UNREACHABLE). The message is for people. */
+/** A failed request: an error response, or no response (reason UNREACHABLE). The message is human-readable. */
 export class ApiError extends Error {
   constructor(status, reason, message) {
     super(message);

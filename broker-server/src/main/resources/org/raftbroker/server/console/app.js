@@ -1,4 +1,4 @@
-// The frame around the pages: requests the node's state once a second, reports changes and handles keys.
+// The application shell: polls the node's state once per second, reports changes and handles keyboard shortcuts.
 
 import {get} from "./api.js";
 import {el, setText, show} from "./dom.js";
@@ -22,12 +22,12 @@ const THEMES = ["auto", "light", "dark"];
 const byId = (id) => document.getElementById(id);
 const main = byId("main");
 
-/** The last answer of the node, and the changes since this page was opened. */
+/** The node's latest response, and the changes since this page was opened. */
 const state = {overview: null, lostSince: null, lastHeard: Date.now(), error: null, history: new History(), events: []};
 let page = null;
 let mayMonitor = false;
 
-// --- Requesting the node's state
+// --- Polling
 
 async function ask() {
   const began = Date.now();
@@ -53,7 +53,7 @@ async function ask() {
   setTimeout(ask, Math.max(100, PERIOD_MILLIS - (Date.now() - began)));
 }
 
-/** Compares two answers, and records the changes that matter to operators. */
+/** Compares two responses and records the changes that matter to operators. */
 function notice(before, after) {
   if (before === null) return;
   const was = new Map(before.node.members.map((member) => [member.id, stateOf(member)]));
@@ -77,7 +77,7 @@ function report(kind, text) {
   byId("announcer").textContent = text;
 }
 
-// --- The frame
+// --- Application shell
 
 function showFrame() {
   const {overview, lostSince, error} = state;
@@ -135,7 +135,7 @@ function route() {
   page.update?.(state);
 }
 
-/** Decodes a part of the address. A user may have typed it without encoding; then it stays unchanged. */
+/** Decodes a URL component. Returns it unchanged if the user typed it without encoding. */
 function decoded(text) {
   try {
     return decodeURIComponent(text);
@@ -149,7 +149,7 @@ window.addEventListener("hashchange", () => {
   main.focus();
   window.scrollTo(0, 0);
 });
-// A browser keeps a page for its Back button, with its streams.
+// The back/forward cache would otherwise keep the page's streams open.
 window.addEventListener("pagehide", () => page?.close?.());
 window.addEventListener("pageshow", (event) => event.persisted && route());
 byId("skip").addEventListener("click", (event) => {
@@ -157,7 +157,7 @@ byId("skip").addEventListener("click", (event) => {
   main.focus();
 });
 
-// --- Light and dark
+// --- Theme
 
 function applyTheme() {
   const theme = localStorage.getItem("raftbroker-console-theme") ?? "auto";
@@ -175,7 +175,7 @@ function nextTheme() {
 byId("theme").addEventListener("click", nextTheme);
 applyTheme();
 
-// --- Keys
+// --- Keyboard shortcuts
 
 const singleKeys = byId("single-keys");
 singleKeys.checked = localStorage.getItem("raftbroker-console-keys") !== "off";
@@ -197,9 +197,9 @@ document.addEventListener("keydown", (event) => {
   event.preventDefault();
 });
 
-// --- The start
+// --- Startup
 
-/** Finds out who the user is. Without the permission to monitor, only the pages of subjects and groups are shown. */
+/** Identifies the user. Without the monitor permission, only the subject and group pages are shown. */
 async function start() {
   let may;
   try {

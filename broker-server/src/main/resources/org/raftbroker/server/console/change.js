@@ -1,4 +1,4 @@
-// Makes a change, and reports its result.
+// Runs a write operation and reports its result.
 
 import {setText} from "./dom.js";
 

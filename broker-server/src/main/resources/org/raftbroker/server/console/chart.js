@@ -19,7 +19,7 @@ function svg(tag, attributes, text) {
   return element;
 }
 
-/** Returns a round number of units that is not below the value and whose half is round, too: the top of the axis. */
+/** Returns the axis maximum: a round number of units that is at least the value and whose half is also round. */
 function niceAbove(value, unit) {
   const power = 10 ** Math.floor(Math.log10(value / unit)) * unit;
   return [1, 2, 4, 6, 8, 10].map((step) => step * power).find((step) => step >= value * 0.9999);
@@ -33,8 +33,8 @@ function reach(points) {
 
 export class Chart {
   /**
-   * series: [{name, of(point) → number or undefined}]; format(value) → text; unitOf(value) → the unit in which the axis has round numbers; least: the
-   * lowest top of the axis.
+   * series: [{name, of(point) → number or undefined}]; format(value) → text; unitOf(value) → the unit in which the axis
+   * has round numbers; least: the lower bound for the axis maximum.
    */
   constructor(title, series, {format, unitOf = () => 1, least}) {
     this.title = title;

@@ -1,4 +1,4 @@
-// Functions that build the page. They never read HTML from a string, so no message can add HTML to the page.
+// DOM helpers. They never parse strings as HTML, so messages cannot inject HTML.
 
 /** Creates an element: el("p", {class: "hint", onclick: f}, "text", child). Ignores null children. */
 export function el(tag, attributes = {}, ...children) {
@@ -12,12 +12,12 @@ export function el(tag, attributes = {}, ...children) {
   return element;
 }
 
-/** Sets a text only if it has changed, so that the user's selection in it is kept. */
+/** Sets an element's text only if it has changed, to preserve the user's selection. */
 export function setText(element, text) {
   if (element.textContent !== text) element.textContent = text;
 }
 
-/** Fills a list of definitions with [name, value] pairs, only if they have changed. */
+/** Fills a definition list with [name, value] pairs, only if they have changed. */
 export function setFacts(list, facts) {
   const signature = JSON.stringify(facts);
   if (list.signature === signature) return;
@@ -35,9 +35,9 @@ export function show(element, shown) {
 }
 
 /**
- * A table that keeps the elements of its rows when their values change, so that focus, selection and hover survive each update.
- * A column: {name, cell, number, prose}; only prose wraps freely.
- * cell(row) returns a text, or {text, kind, href, title, action}, or a list of these. An action makes a button.
+ * A table that reuses its row elements when their values change, so that focus, selection and hover survive each
+ * update. A column: {name, cell, number, prose}; only prose wraps freely. cell(row) returns a string, or {text, kind,
+ * href, title, action}, or a list of these. An action renders a button.
  */
 export class LiveTable {
   constructor(caption, columns, key, empty) {
@@ -47,7 +47,8 @@ export class LiveTable {
     this.body = el("tbody", {role: "rowgroup"});
     const head = columns.map((column) =>
       el("th", {scope: "col", role: "columnheader", class: column.number ? "number" : null}, column.name));
-    // These are the elements' own roles. Set them explicitly, because a narrow screen shows the elements as blocks, which removes the roles.
+    // These are the elements' implicit ARIA roles. Set them explicitly, because a narrow screen shows the elements as
+    // blocks, which removes the roles.
     this.table = el("table", {role: "table"},
       el("caption", {class: "unseen"}, caption),
       el("thead", {role: "rowgroup"}, el("tr", {role: "row"}, head)),
@@ -91,7 +92,7 @@ function fill(cell, content) {
 
 function part(content) {
   if (typeof content === "string") return el("span", {}, content);
-  // A long name is cut off; its tooltip has all of it.
+  // Long names are truncated; the tooltip shows the full name.
   const attributes = {class: content.kind, title: content.title ?? (content.kind === "name" ? content.text : null)};
   if (content.action) return el("button", {...attributes, type: "button", onclick: content.action}, content.text);
   return content.href ? el("a", {...attributes, href: content.href}, content.text) : el("span", attributes, content.text);

@@ -1,4 +1,4 @@
-// Formats numbers, times and bodies for people.
+// Formats numbers, times and bodies for display.
 
 const whole = new Intl.NumberFormat("en");
 const short = new Intl.NumberFormat("en", {maximumSignificantDigits: 3});

@@ -1,4 +1,4 @@
-// One group: its state and charts, its workers with what they hold, its retries, dead letters and settings.
+// The group page: state, charts, workers and the messages they hold, retries, dead letters and settings.
 
 import {get, post} from "./api.js";
 import {change} from "./change.js";
@@ -127,7 +127,7 @@ export class Group {
   chart(group) {
     const last = this.points.at(-1);
     const point = {at: Date.now(), backlog: Number(group.backlog), inFlight: Number(group.inFlight), settled: Number(group.settled)};
-    // The count falls if the group was created again.
+    // The count decreases if the group was recreated.
     if (last && point.at > last.at && point.settled >= last.settled) point.rate = 1000 * (point.settled - last.settled) / (point.at - last.at);
     this.points = [...this.points.filter((old) => point.at - old.at <= KEPT_MILLIS), point];
     for (const chart of this.charts) chart.update(this.points);

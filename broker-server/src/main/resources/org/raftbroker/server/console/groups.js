@@ -1,4 +1,4 @@
-// All groups by name, a page at a time.
+// A paginated list of all groups, sorted by name.
 
 import {el, LiveTable} from "./dom.js";
 import {count, span} from "./format.js";
@@ -12,7 +12,10 @@ export function addressOfGroup(name) {
   return `#/group/${encodeURIComponent(name)}`;
 }
 
-/** Returns whether messages are due, and nothing works on them. A program that uses Receive may hold messages without being connected. */
+/**
+ * Returns whether messages are due but no worker is processing them. A program that uses Receive may hold messages
+ * without being connected.
+ */
 export function lacksWorker(group) {
   return group.oldestAgeMillis !== "0" && group.workers === 0 && group.inFlight === "0" && !group.settings.paused;
 }

@@ -1,7 +1,8 @@
-// The cluster's rates and latencies of the last five minutes, calculated from the nodes' counters, which are read once a second.
+// The cluster's rates and latencies of the last five minutes, calculated from the nodes' counters, which are read once
+// per second.
 
 export const KEPT_MILLIS = 5 * 60 * 1000;
-// Latencies cover this time, because a single second has too few publishes for a percentile.
+// Latencies are computed over this window, because a single second has too few publishes for a percentile.
 const WINDOW_MILLIS = 5000;
 
 const COUNTERS = ["published", "publishedBytes", "delivered", "deliveredBytes", "fetched", "errors"];
@@ -17,10 +18,10 @@ export class History {
     this.points = [];
   }
 
-  /** Adds the descriptions of the nodes that have answered. `at` is this browser's time. */
+  /** Adds the descriptions of the nodes that responded. `at` is this browser's time. */
   add(nodes, at) {
     const steps = nodes.flatMap((node) => {
-      // A restarted node counts from 0 again, so the difference to its last reading is unknown.
+      // A restart resets a node's counters, so the delta since the last sample is unknown.
       const last = this.nodes.find((old) => old.nodeId === node.nodeId && old.startedAtMillis === node.startedAtMillis);
       const seconds = (node.activity?.atMillis - last?.activity?.atMillis) / 1000;
       return seconds > 0 ? [{at, seconds, before: last.activity, after: node.activity}] : [];
@@ -56,5 +57,5 @@ function quantile(q, steps, name) {
     lowerBound = seconds;
     lowerCount = upTo;
   }
-  return lowerBound; // above the highest bucket: its bound is the best answer
+  return lowerBound; // above the highest bucket: its bound is the best estimate
 }

@@ -9,11 +9,11 @@ import {addressOf} from "./subjects.js";
 import {messageRow} from "./watch.js";
 
 const TYPING_MILLIS = 300;
-// Each one is a request of its own, so more would take too long.
+// Each dead letter takes a separate request, so more would take too long.
 const MAX_TOGETHER = 10000;
 
 export class DeadLetters {
-  /** Asks nothing before start(). Calls changed() after each change. */
+  /** Sends no requests before start(). Calls changed() after each change. */
   constructor(group, changed) {
     Object.assign(this, {group, changed});
     const input = (id, placeholder) => el("input", {id, placeholder, autocomplete: "off", spellcheck: "false", oninput: () => this.typed()});
@@ -70,7 +70,7 @@ export class DeadLetters {
     this.letter.scrollIntoView({block: "nearest"});
   }
 
-  /** Resends one after the other, so that the messages of a subject keep their order. Leaving the page stops it. */
+  /** Resends sequentially to preserve per-subject order. Stops when the user leaves the page. */
   async resendAll() {
     const letters = await this.matching();
     if (letters.length === 0 || !confirm(`Resend ${plural(letters.length, "dead letter")}?`)) return "resent nothing";
@@ -89,7 +89,7 @@ export class DeadLetters {
     return `resent ${plural(resent, "dead letter")}`;
   }
 
-  /** Reads the whole list first. Otherwise, it would grow by resent messages that fail again. */
+  /** Reads the whole list first. Otherwise, resent messages that fail again would keep extending it. */
   async matching() {
     const filter = this.filter();
     const letters = [];

@@ -20,7 +20,7 @@ export async function currentToken() {
   return sessionStorage.getItem(TOKEN);
 }
 
-/** Asks for another token. Opens one dialog, even if several requests were refused. */
+/** Asks for another token. Opens one dialog, even if several requests were rejected. */
 export function replaceToken(refused, why) {
   if (byId("token").open || sessionStorage.getItem(TOKEN) !== refused) return;
   sessionStorage.removeItem(TOKEN);
@@ -32,7 +32,7 @@ export function logOut() {
   location.replace(HERE);
 }
 
-/** Opens the dialog. Never completes: the page loads again, so that nothing of the previous user stays. */
+/** Opens the dialog. Never resolves: the page reloads, so that no state from the previous user remains. */
 function ask(why) {
   byId("token-why").textContent = why;
   byId("token").oncancel = (event) => event.preventDefault(); // without a token, the page can show nothing
@@ -66,7 +66,7 @@ async function beginLogin(provider) {
   location.assign(url);
 }
 
-/** Exchanges the code for a token, if the provider has just sent the user back. */
+/** Exchanges the code for a token, if the provider has just redirected the user back. */
 async function completeLogin() {
   const answer = new URLSearchParams(location.search);
   if (!answer.has("state")) return;

@@ -5,17 +5,17 @@ export function stateOf(member) {
   return member.state === "UP" ? "up" : member.downReason || member.state.toLowerCase();
 }
 
-/** Returns the address of this page in another node's console, at the HTTP address of the member. */
+/** Returns this page's URL in the given member's console. */
 export function consoleOf(member) {
   return `${location.protocol}//${member.httpAddress}/console/${location.hash}`;
 }
 
-/** Returns the answers of those nodes that gave one. */
+/** Returns the responses of the nodes that responded. */
 export function answersOf(answerByNode) {
   return Object.values(answerByNode).filter((answer) => answer !== null);
 }
 
-/** Returns a sentence about the nodes that are up but gave no answer; empty if there are none. */
+/** Returns a sentence about the nodes that are up but did not respond; empty if there are none. */
 export function silenceOf(answerByNode) {
   const silent = Object.keys(answerByNode).filter((id) => answerByNode[id] === null);
   return silent.length ? `These numbers leave out ${silent.join(", ")}, which did not answer.` : "";

@@ -165,7 +165,10 @@ function levelOf({version, level, targetLevel, finalizeAtMillis, members}) {
   return `Feature level ${level}. All nodes ${behind.length ? `but ${behind.join(", ")} ` : ""}support level ${highest}. A rollback is possible until ${until}.`;
 }
 
-/** Returns for each shard its replicas according to the cluster map, its leader, its most current replica and this node's own. */
+/**
+ * Returns, for each shard, its replicas in the cluster map, its leader, its most up-to-date replica and the local
+ * replica.
+ */
 function shardsOf(node, nodes, cluster) {
   const oldestFirst = nodes.flatMap((each) => each.replicas).sort((a, b) => a.term - b.term || (a.role === "LEADER") - (b.role === "LEADER"));
   const newest = new Map(oldestFirst.map((replica) => [replica.shard, replica]));

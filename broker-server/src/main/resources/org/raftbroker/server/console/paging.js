@@ -1,4 +1,4 @@
-// A table that shows one page of a list of the node, and keeps it current.
+// A paginated table that refreshes automatically.
 
 import {get} from "./api.js";
 import {el, setText, show} from "./dom.js";
@@ -9,7 +9,10 @@ const REFRESH_MILLIS = 5000;
 const EMPTY_PAGES = 20;
 
 export class PagedTable {
-  /** Shows the answers of /api/name in a LiveTable; rowsOf(answer) returns their rows. Asks nothing before load(). */
+  /**
+   * Shows the responses from /api/name in a LiveTable; rowsOf(answer) returns their rows. Sends no requests before
+   * load().
+   */
   constructor(name, parameters, rowsOf, table) {
     Object.assign(this, {name, parameters, rowsOf, table});
     this.tokens = [""]; // the page tokens up to the current page
@@ -56,7 +59,7 @@ export class PagedTable {
       show(this.problem, false);
     } catch (error) {
       if (asked !== this.asked) return;
-      if (error.status === 400) this.table.update([]); // the rows are those of other parameters
+      if (error.status === 400) this.table.update([]); // the rows belong to a previous query
       setText(this.problem, error.message);
       show(this.problem, true);
     }

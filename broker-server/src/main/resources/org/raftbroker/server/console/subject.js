@@ -1,4 +1,4 @@
-// One subject: its state, its settings and its groups' positions, and forms to publish, fetch and watch.
+// The subject page: state, settings, group positions, and forms to publish, fetch and watch.
 
 import {get, post} from "./api.js";
 import {card, el, LiveTable, setFacts, setText, show} from "./dom.js";
@@ -33,7 +33,7 @@ export class Subject {
     this.load();
   }
 
-  // --- About it
+  // --- Details
 
   async load() {
     clearTimeout(this.timer);
@@ -55,7 +55,7 @@ export class Subject {
     if (!this.closed) this.timer = setTimeout(() => this.load(), PERIOD_MILLIS);
   }
 
-  /** Keeps the numbers in step with the messages that are shown. */
+  /** Keeps the statistics in sync with the displayed messages. */
   refreshSoon() {
     this.soon ??= setTimeout(() => {
       this.soon = null;
@@ -119,7 +119,10 @@ export class Subject {
       el("div", {class: "row"}, this.publishButton, this.published)));
   }
 
-  /** Drops the idempotency key when the form changes. An unchanged form keeps its key, so that sending it again publishes the message once. */
+  /**
+   * Drops the idempotency key when the form changes. An unchanged form keeps its key, so that a resubmission is
+   * deduplicated.
+   */
   changed() {
     this.idempotencyKey = null;
   }
@@ -215,7 +218,7 @@ export class Subject {
     }
   }
 
-  // --- Keys
+  // --- Keyboard shortcuts
 
   key(key) {
     if (key === "w") this.watch.startOrStop();

@@ -1,4 +1,4 @@
-// The subscriptions of all nodes that are furthest behind.
+// The subscriptions with the highest lag across all nodes.
 
 import {get} from "./api.js";
 import {el, LiveTable, setText, show} from "./dom.js";

@@ -9,7 +9,7 @@ const KEPT_ROWS = 200;
 const PREVIEW_CHARS = 200;
 const AGAIN_MILLIS = 1000;
 
-/** Returns an element that shows a message in one line, and all of it when opened. */
+/** Returns a one-line message row that expands to show the full message. */
 export function messageRow({message, bodyBytes}, open = false) {
   const data = fromBase64(message.body);
   const whole = data.length === bodyBytes;
@@ -83,7 +83,7 @@ export class Watch {
     this.goOn();
   }
 
-  /** Returns the subject's highest id; 0 if the subject does not exist yet. */
+  /** Returns the subject's highest ID; 0 if the subject does not exist yet. */
   async head() {
     try {
       return BigInt((await get("subject", {subject: this.subject})).lastId);
@@ -117,7 +117,7 @@ export class Watch {
     this.showButtons();
   }
 
-  /** Reads one stream after another, each from the id after the last message, because streams end and nodes fail. */
+  /** Reopens the stream whenever it ends or the node fails, resuming after the last message. */
   async read(signal) {
     while (!signal.aborted) {
       let patience = 0;
@@ -150,7 +150,7 @@ export class Watch {
     if (id > 0n) this.nextId = id + 1n;
     this.waiting.push(shown);
     if (this.waiting.length > KEPT_ROWS) this.waiting.shift();
-    // Draw once per frame of the screen, however many messages arrive.
+    // Draw once per animation frame, however many messages arrive.
     this.drawing ??= requestAnimationFrame(() => this.draw());
   }
 
