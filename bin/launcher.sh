@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# What the launchers share. They set home, program and module, and then read this file. It sets:
+# Shared launcher code. Each launcher sets home, program and module, then sources this file, which sets:
 #
 #   java, version, major   the Java to use, such as /usr/bin/java, 17.0.15 and 17
 #   lib                    the directory of the program's jars, in a release or in a working copy
@@ -11,7 +11,7 @@ fail() {
   exit 2
 }
 
-# Succeeds if the file is newer than all jars. The JVM also checks an archive, and ignores it if it does not fit.
+# Succeeds if the file is newer than all jars. The JVM also validates a CDS archive and ignores it on a mismatch.
 is_current() { # FILE
   local jar
   for jar in "$lib" "$lib"/*.jar; do [ "$1" -nt "$jar" ] || return 1; done

@@ -120,7 +120,7 @@
   <build>
     <plugins>
       <plugin>
-        <!-- bin/brokerctl runs from target/lib: no shading, so every library stays what it was released as. -->
+        <!-- bin/brokerctl runs from target/lib. Nothing is shaded, so every library is shipped unmodified. -->
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-dependency-plugin</artifactId>
         <executions>
@@ -138,7 +138,7 @@
         </executions>
       </plugin>
       <plugin>
-        <!-- Beside its libraries, whichever profile has built it. -->
+        <!-- Put the jar next to its libraries, regardless of the build profile. -->
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-jar-plugin</artifactId>
         <configuration>

@@ -54,7 +54,7 @@
   <build>
     <plugins>
       <plugin>
-        <!-- Fixtures for the tests of later modules. -->
+        <!-- Test fixtures for downstream modules. -->
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-jar-plugin</artifactId>
         <executions>

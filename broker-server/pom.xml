@@ -245,7 +245,8 @@
   <build>
     <plugins>
       <plugin>
-        <!-- The tests of membership wait most and are far down the alphabet; the others go on beside them. -->
+        <!-- The membership tests wait the longest and come late in the alphabet. Start them early, so that the other
+             tests run alongside them. -->
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-surefire-plugin</artifactId>
         <configuration>
@@ -253,7 +254,7 @@
         </configuration>
       </plugin>
       <plugin>
-        <!-- bin/broker-server runs from target/lib: no shading, so every library stays what it was released as. -->
+        <!-- bin/broker-server runs from target/lib. Nothing is shaded, so every library is shipped unmodified. -->
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-dependency-plugin</artifactId>
         <executions>
@@ -271,7 +272,7 @@
         </executions>
       </plugin>
       <plugin>
-        <!-- Beside its libraries, whichever profile has built it. -->
+        <!-- Put the jar next to its libraries, regardless of the build profile. -->
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-jar-plugin</artifactId>
         <configuration>
@@ -283,7 +284,7 @@
 
   <profiles>
     <profile>
-      <!-- So that a build without tests does not download the databases. -->
+      <!-- A separate profile, so that a build without tests does not download the databases. -->
       <id>tests</id>
       <activation>
         <property>

@@ -96,7 +96,7 @@
 
   <profiles>
     <profile>
-      <!-- So that a build without tests does not download the databases. -->
+      <!-- A separate profile, so that a build without tests does not download the databases. -->
       <id>tests</id>
       <activation>
         <property>

@@ -70,7 +70,7 @@
       <groupId>software.amazon.awssdk</groupId>
       <artifactId>sts</artifactId>
       <version>${aws-sdk.version}</version>
-      <!-- For the identities of Kubernetes' service accounts. -->
+      <!-- Needed for Kubernetes service account credentials. -->
       <scope>runtime</scope>
       <exclusions>
         <!-- Java's own HTTP client is enough. -->

@@ -1,7 +1,7 @@
-"""Adds to the site what its pages link to outside docs, so that the same links work on the site and in the repository.
+"""Adds link targets outside docs to the site, so that the same links work on the site and in the repository.
 
-A Markdown file becomes an ordinary page below repository/. A directory becomes its README or a list of its files. Any other file becomes a
-plain page with its text, which is not searched.
+A Markdown file becomes an ordinary page below repository/. A directory becomes its README or a list of its files. Any
+other file becomes a plain page with its text, which is not indexed for search.
 """
 
 import html
@@ -55,7 +55,7 @@ def on_files(files, config):
 
 
 def on_page_markdown(markdown, page, **_):
-    """Points each link to its target's place on the site. A link without a target stays, and MkDocs reports it."""
+    """Points each link to its target's location on the site. A broken link is left unchanged, and MkDocs reports it."""
 
     def moved(link):
         target = target_of(sources[page.file.src_uri], link)
@@ -92,7 +92,7 @@ def uri_of(source):
 
 
 def content_of(source):
-    """Returns what the site has at uri_of(source)."""
+    """Returns the content served at uri_of(source)."""
     if source == DECISIONS:
         titles = {file.name: content_of(file).partition("\n")[0].removeprefix("# ") for file in children(source)}
         return UNSEARCHED + "# Decisions\n\n" + "".join(f"- [{title}]({name})\n" for name, title in titles.items())
@@ -102,7 +102,7 @@ def content_of(source):
     if source.suffix in IMAGES:
         return source.read_bytes()
     text = source.read_text("utf-8", "replace")
-    # Without the theme, which would double the time of the build.
+    # Without the theme, which would double the build time.
     return text if source.suffix == ".md" else PLAIN_PAGE.format(name=name, text=html.escape(text))
 
 

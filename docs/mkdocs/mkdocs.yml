@@ -1,4 +1,4 @@
-# The site of the documentation. docs/site builds it.
+# The documentation site. docs/site builds it.
 site_name: RaftBroker
 site_description: A clustered gRPC message broker that never loses an acknowledged message
 docs_dir: ..

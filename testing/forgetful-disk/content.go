@@ -9,12 +9,12 @@ const pageSize = 4096
 
 type page [pageSize]byte
 
-// A content is what a directory or a file holds.
+// A content holds a directory's entries or a file's data.
 type content struct {
 	names map[string]*node // of a directory
 
 	size  int64   // of a file
-	pages []*page // what is missing, also at the end, is zeros; one that two contents share is never written to
+	pages []*page // missing pages read as zeros; shared pages are never modified
 }
 
 func (c *content) set(name string, n *node) {
@@ -56,7 +56,7 @@ func (c *content) resize(size int64) {
 	c.size = size
 }
 
-// read fills a buffer as far as the file reaches, and returns how far that is.
+// read fills the buffer up to the end of the file and returns the number of bytes read.
 func (c *content) read(buffer []byte, offset int64) int {
 	length := int(max(0, min(int64(len(buffer)), c.size-offset)))
 	for done := 0; done < length; {
@@ -72,7 +72,7 @@ func (c *content) read(buffer []byte, offset int64) int {
 	return length
 }
 
-// copy returns a page of its own; no page is zeros.
+// copy returns a copy of the page. A nil page is treated as all zeros.
 func (p *page) copy() *page {
 	own := new(page)
 	if p != nil {

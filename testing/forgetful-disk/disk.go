@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// A disk is a tree of files and directories. Each has two contents: the one that programs see, and the one that is stored. It
-// knows nothing of FUSE, and is safe for concurrent use.
+// A disk is a tree of files and directories. Each has two versions: the content that programs see, and the persisted
+// content. A disk is independent of FUSE and is safe for concurrent use.
 //
 // A power failure loses what ext4 (data=ordered, the default) or XFS could lose:
 //
@@ -29,12 +29,12 @@ type disk struct {
 	mu      sync.Mutex
 	random  *rand.Rand
 	root    *node
-	created uint64 // number of nodes, ever
+	created uint64 // total number of nodes created
 
 	journal   []change // not stored yet, oldest first
-	committed int      // number of changes stored, ever: the position of the journal's first one
+	committed int      // total changes persisted: the position of the first journal entry
 
-	fsyncs   int           // since the power is on
+	fsyncs   int           // since power-on
 	trap     *trap         // nil if none is set
 	powerOff chan struct{} // closed when the power fails
 	lost     []string      // report of the last failure, one line each
@@ -55,11 +55,11 @@ type node struct {
 	stored content
 	dirty  map[int]bool // pages that were written and not stored
 
-	// How much of the journal an fsync and an fdatasync of this node must store, as a position.
+	// The journal positions up to which an fsync and an fdatasync of this node must persist.
 	fsyncs, fdatasyncs int
 }
 
-// A change is stored whole or not at all: a rename removes one name and sets another.
+// A change is persisted atomically. For example, a rename removes one name and sets another.
 type change struct {
 	what    string
 	names   []entry
@@ -100,7 +100,7 @@ func (n *node) path() string {
 	return path.Join(n.parent.path(), n.name)
 }
 
-// What programs do. The caller holds d.mu, and the power is on.
+// File system operations. The caller holds d.mu, and the power is on.
 
 func (d *disk) create(directory *node, name string, mode uint32) (*node, syscall.Errno) {
 	if directory.seen.names[name] != nil {
@@ -183,8 +183,8 @@ func (d *disk) resize(n *node, size int64) {
 	}
 }
 
-// One page in so many is stored as soon as it is written, as the kernel's flusher might do. So the stored page can be one that
-// programs have already changed again.
+// One in writesPerFlush page writes is persisted immediately, as kernel writeback might do. The persisted page may
+// therefore be a version that has since been overwritten.
 const writesPerFlush = 16
 
 func (d *disk) write(n *node, data []byte, offset int64) {
@@ -206,14 +206,14 @@ func (d *disk) write(n *node, data []byte, offset int64) {
 	n.modified = time.Now()
 }
 
-// store stores a page, and as much of the file's size as the page needs.
+// store persists a page and extends the persisted file size to cover it.
 func (n *node) store(i int) {
 	n.stored.setPage(i, n.seen.pages[i])
 	n.stored.size = max(n.stored.size, min(n.seen.size, int64(i+1)*pageSize))
 	delete(n.dirty, i)
 }
 
-// fsync stores a node. If it springs the trap, the power fails instead.
+// fsync persists a node. If it triggers the trap, the power fails instead.
 func (d *disk) fsync(n *node, dataOnly bool) {
 	d.fsyncs++
 	if d.trap != nil && d.trap.path.MatchString(n.path()) {
@@ -233,7 +233,7 @@ func (d *disk) fsync(n *node, dataOnly bool) {
 	n.stored.size = n.seen.size
 }
 
-// commit stores the journal up to a position.
+// commit persists the journal up to a position.
 func (d *disk) commit(end int) {
 	for ; d.committed < end; d.committed++ {
 		c := d.journal[0]

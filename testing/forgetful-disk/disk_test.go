@@ -27,7 +27,7 @@ func (d *disk) file(t *testing.T, name string) *node {
 	return d.mustCreate(t, d.root, name, syscall.S_IFREG|0o644)
 }
 
-// failAndRestore returns a file's content after the power was away; none if the file is gone.
+// failAndRestore returns a file's content after a power failure, and whether the file still exists.
 func (d *disk) failAndRestore(name string) (string, bool) {
 	d.cut()
 	d.restore()
@@ -44,7 +44,7 @@ func (d *disk) content(name string) (string, bool) {
 	return string(buffer), true
 }
 
-// outcomes counts what is left of a story over many seeds.
+// outcomes counts the results of a scenario over many seeds.
 func outcomes(story func(d *disk) string) map[string]int {
 	seen := map[string]int{}
 	for seed := range uint64(seeds) {
@@ -167,7 +167,7 @@ func TestPowerCanFailDuringAnFsync(t *testing.T) {
 	}), "a*4096", "b*4096", "a*4096 b*4096", "b*8192", "a*4096 0*4096", "b*4096 0*4096")
 }
 
-// Random programs against a simple idea of what must be left of them.
+// Checks random operation sequences against a simple durability model.
 func TestWhatWasFsyncedIsNeverLost(t *testing.T) {
 	for seed := range uint64(seeds / 4) {
 		d := newDisk(seed)
@@ -195,7 +195,7 @@ func TestWhatWasFsyncedIsNeverLost(t *testing.T) {
 	}
 }
 
-// A file of the test above, with all that it was since its last fsync.
+// A file in the model, with every version since its last fsync.
 type file struct {
 	node     *node
 	versions []string
@@ -224,8 +224,8 @@ func (f *file) doSomething(d *disk, random *rand.Rand) {
 	f.versions = append(f.versions, now)
 }
 
-// allows says whether each page is as it was at some time since the last fsync. What came after may have cut it without
-// replacing it, or grown the file without filling it: then there are zeros.
+// allows reports whether each page matches some version since the last fsync. Zeros are allowed where a later operation
+// truncated the page without rewriting it, or extended the file without filling it.
 func (f *file) allows(found string) bool {
 	for at := 0; at < len(found); at += pageSize {
 		page := found[at:min(len(found), at+pageSize)]

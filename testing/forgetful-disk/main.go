@@ -1,5 +1,5 @@
-// Command forgetful-disk mounts a file system whose power can fail. A failure loses data that was not fsynced, as ext4 and XFS
-// do; the type disk defines what exactly. All data is in memory.
+// Command forgetful-disk mounts a file system that simulates power failures. A failure loses data that was not fsynced,
+// as ext4 and XFS do; see the disk type for details. All data is in memory.
 //
 //	forgetful-disk DIRECTORY SEED
 //
@@ -9,8 +9,8 @@
 //	trap N PATTERN   the power fails during the Nth fsync from now on of a path that matches a regular expression
 //	restore          mounts the disk again; kill the processes that used it first
 //
-// Standard output has a line "mounted" after each mount, "armed" after each trap and "off" after each power failure; standard error
-// lists what was lost. At the end of its input the program unmounts the disk and ends.
+// Standard output has a line "mounted" after each mount, "armed" after each trap and "off" after each power failure;
+// standard error lists what was lost. At the end of its input the program unmounts the disk and exits.
 package main
 
 import (

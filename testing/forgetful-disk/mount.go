@@ -9,10 +9,10 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 )
 
-// A mount shows a disk to programs until the power fails.
+// A mount exposes a disk to programs until the power fails.
 //
-// From then on no call returns until its process is killed. An error would let the process do things that no process does on a
-// machine without power: log the error, or tell other machines.
+// After a power failure, every call blocks until its process is killed. An error would let the process do things that
+// no process does on a machine without power: log the error, or tell other machines.
 type mount struct {
 	disk      *disk
 	directory string
@@ -221,7 +221,7 @@ func (i *inode) Write(ctx context.Context, _ fs.FileHandle, data []byte, offset 
 	return uint32(len(data)), errno
 }
 
-// Allocate grows a file. Room that is reserved beyond the file's end needs nothing: there is always enough.
+// Allocate grows a file. Reserving space beyond the end of the file is a no-op, because space is unlimited.
 func (i *inode) Allocate(ctx context.Context, _ fs.FileHandle, offset, size uint64, mode uint32) syscall.Errno {
 	const keepSize = 1
 	return i.run(ctx, func(d *disk) syscall.Errno {

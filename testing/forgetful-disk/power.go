@@ -9,10 +9,10 @@ import (
 // A trap makes the power fail during an fsync.
 type trap struct {
 	path *regexp.Regexp
-	left int // number of fsyncs of such paths until then
+	left int // matching fsyncs left until the failure
 }
 
-// cut lets the power fail now, unless it is off.
+// cut triggers a power failure, unless the power is already off.
 func (d *disk) cut() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -50,13 +50,13 @@ func (d *disk) fail(when string) {
 	close(d.powerOff)
 }
 
-// loseData stores some of the pages that were written since the last fsync, and loses the others.
+// loseData persists some of the pages that were written since the last fsync, and loses the others.
 func (d *disk) loseData(n *node) {
 	if len(n.dirty) == 0 && n.stored.size == n.seen.size {
 		return
 	}
 	all, before := len(n.dirty), n.stored.size
-	// Data written after a truncation needs that truncation: until it is stored, the blocks hold the old data.
+	// Data written after a truncation depends on that truncation: until it is persisted, the blocks hold the old data.
 	if n.fdatasyncs <= d.committed {
 		for _, i := range d.chooseStored(sortedKeys(n.dirty)) {
 			n.store(i)
@@ -79,7 +79,7 @@ func (d *disk) chooseStored(pages []int) []int {
 	return slices.DeleteFunc(pages, func(int) bool { return d.random.Float64() > chance })
 }
 
-// restore switches the power on. From now on programs see what was stored.
+// restore switches the power on. From now on programs see the persisted state.
 func (d *disk) restore() {
 	d.committed += len(d.journal)
 	d.journal = nil
@@ -101,7 +101,7 @@ func (d *disk) restore() {
 	d.powerOff = make(chan struct{})
 }
 
-// storedNodes returns each node that has a stored name, once, in an order that repeats.
+// storedNodes returns each node that has a persisted name, once, in a deterministic order.
 func (d *disk) storedNodes() []*node {
 	var found []*node
 	known := map[*node]bool{}

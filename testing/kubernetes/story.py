@@ -1,4 +1,5 @@
-"""What an operator does with a cluster, with the commands of docs/operations/kubernetes.md. "run" starts this beside a Kubernetes."""
+"""Operator scenarios that use the commands in docs/operations/kubernetes.md. "run" executes them against a Kubernetes
+cluster."""
 
 import json
 import os
@@ -17,11 +18,12 @@ HUB = os.environ["HUB"]
 LOGS = Path(os.environ["LOGS"])
 WORK = Path(os.environ["STATE"]) / "operator"
 
-# The longest that a message may take to be acknowledged, delivered or worked.
+# Maximum time for a message to be acknowledged, delivered or processed.
 PAUSE_SECONDS = 10
-# The same for a quiet stream whose machine has lost power. Only gRPC's keepalive notices that, after 13 s at the earliest.
+# The same limit for an idle stream whose machine has lost power. Only gRPC's keepalive detects that, after 13 s at the
+# earliest.
 SILENT_STREAM_SECONDS = 20
-# The longest that a command or a wait may take.
+# Timeout for a command or a wait.
 PATIENCE_SECONDS = 420
 
 ARCHIVE_BACKLOG = r"(?m)^broker_archive_backlog_messages\S* [1-9]"
@@ -60,7 +62,7 @@ def page(name, **variables):
 
 
 def wait_until(what, condition):
-    """Returns the first true result of a condition. A command in it may fail meanwhile."""
+    """Polls a condition and returns its first truthy result. Command failures are tolerated while polling."""
     end, problem = time.monotonic() + PATIENCE_SECONDS, ""
     while time.monotonic() < end:
         try:
@@ -68,7 +70,7 @@ def wait_until(what, condition):
                 return result
         except (Failure, OSError) as e:
             problem = f": {e}"
-        time.sleep(2)  # each attempt starts programs, which compete with the nodes for the processors
+        time.sleep(2)  # each attempt starts programs, which compete with the nodes for CPU
     raise Failure(f"gave up waiting until {what}{problem}")
 
 
@@ -81,7 +83,7 @@ def pods():
 
 
 def containers():
-    """Returns the ids of the containers of all nodes, which change with every restart."""
+    """Returns the container IDs of all nodes, which change with every restart."""
     states = (pod["status"] for pod in pods().values())
     return {c["containerID"] for state in states for c in state["containerStatuses"] + state["initContainerStatuses"]}
 
@@ -174,7 +176,7 @@ def start_application():
 
 
 def report():
-    """Returns what the application has noticed since the last call."""
+    """Returns the application's observations since the last call."""
     address = shell("kubectl -n shop get pod application -o jsonpath='{.status.podIP}'")
     with urllib.request.urlopen(f"http://{address}:8080", timeout=PATIENCE_SECONDS) as answer:
         noticed = json.load(answer)
@@ -275,7 +277,8 @@ def lost_machine(_):
 
 
 def reinstall(installation):
-    """The cluster is back with its messages. The application cannot publish meanwhile, so a new one follows."""
+    """The reinstalled cluster keeps its messages. The application cannot publish during the reinstall, so a new
+    instance is started."""
     shell("kubectl delete namespace shop")
     page(f"{installation.tool} uninstall")
     wait_until("the pods are gone", lambda: not pods())
@@ -285,7 +288,7 @@ def reinstall(installation):
 
 
 def bad_update(installation):
-    """A pod that restarts while a mistake has stopped the update still gets its old files. Follows reinstall."""
+    """A pod that restarts while a bad update is stalled still gets its old files. Runs after reinstall."""
     good = installation.file.read_text()
     mistakes = {
         "helm": "  shutdown: {timeot: 30s}\nenvoy: {files: {certificate.yaml: mistake}}\n",
@@ -314,7 +317,7 @@ def start_s3():
 
 
 def backup_and_restore(installation):
-    """The CronJob makes a backup, and a Deployment follows the log. Then all volumes are lost. Follows reinstall."""
+    """The CronJob makes a backup, and a Deployment follows the log. Then all volumes are lost. Runs after reinstall."""
     if installation.tool != "helm":
         return
     before = installation.file.read_text()
@@ -343,12 +346,13 @@ def backup_and_restore(installation):
 
 
 def grow(installation):
-    """From three pods to six, with a split. Installs a new cluster with one shard, because three shards fill six pods without a split."""
+    """Scales from three pods to six, with a split. Installs a new cluster with one shard, because three shards fill six
+    pods without a split."""
     shell("kubectl delete namespace raftbroker shop --ignore-not-found")
     page("namespace")
     page("certificates")
     file = re.sub(r"(shards: |SHARDS=)\d+", r"\g<1>1", PAGE[f"{installation.tool} file"])
-    # The pods share machines, because only five take pods, and four after lost_machine.
+    # The pods share machines, because only five are schedulable, and four after lost_machine.
     installation.apply({"helm": file + "oneMachine: true\n", "kustomize": file.replace("/embedded", "/local")}[installation.tool])
     start_application()
 
@@ -409,13 +413,13 @@ def production(installation):
 
 
 def cert_manager_renewal(_):
-    # A changed request makes cert-manager issue at once, as it does before an expiry.
+    # A changed request makes cert-manager reissue immediately, as it does before expiry.
     patch = """kubectl -n raftbroker patch certificate broker-nodes broker-proxy --type merge --patch '{"spec": {"duration": "2000h"}}'"""
     await_renewal(lambda: shell(patch))
 
 
 def recover_from_databases(installation):
-    """Deletes all broker volumes, and restores the cluster from Cassandra and PostgreSQL. Follows production."""
+    """Deletes all broker volumes, and restores the cluster from Cassandra and PostgreSQL. Runs after production."""
     before = installation.file.read_text()
     shell("kubectl delete namespace shop")
     pending = brokerctl("publish orders.0 pending").strip()
@@ -439,7 +443,8 @@ def recover_from_databases(installation):
 
 
 def upgrade_and_rollback(installation):
-    """Old, new, old, new, finalize. Installs a new cluster with the image and the manifests of the previous release."""
+    """Upgrades, rolls back, upgrades again and finalizes. Installs a new cluster with the image and the manifests of
+    the previous release."""
     previous = shell(f"{ROOT}/testing/previous-release --tarball").strip()
     old_version = shell(f"sed -n 's/^appVersion: //p' {previous}/deploy/Chart.yaml").strip()
 

@@ -38,7 +38,8 @@
       <artifactId>xz</artifactId>
     </dependency>
     <dependency>
-      <!-- Nothing of it is on the class path. This puts the copying of the server's libraries before this module. -->
+      <!-- Adds nothing to the class path. Ensures that the server's libraries are copied before this module is
+           built. -->
       <groupId>org.raftbroker</groupId>
       <artifactId>test-servers-cassandra</artifactId>
       <version>0</version>
@@ -81,7 +82,7 @@
   <build>
     <plugins>
       <plugin>
-        <!-- What a script starts servers with. -->
+        <!-- Provides the libraries with which scripts start the servers. -->
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-dependency-plugin</artifactId>
         <executions>

@@ -14,7 +14,8 @@
 
   <properties>
     <libraries.check.phase>verify</libraries.check.phase>
-    <!-- The analysis takes the interfaces of generated stubs (guava) for a use of ours, and the order of the reactor for none. -->
+    <!-- Dependency analysis reports Guava, which generated stubs expose, as used, and dependencies that only set the
+         reactor order as unused. -->
     <mdep.analyze.skip>true</mdep.analyze.skip>
   </properties>
 
@@ -52,7 +53,7 @@
       <artifactId>grpc-stub</artifactId>
     </dependency>
     <dependency>
-      <!-- Of another system that testing/compare measures. -->
+      <!-- The client for another broker that testing/compare measures. -->
       <groupId>io.nats</groupId>
       <artifactId>jnats</artifactId>
       <version>2.26.2</version>
@@ -69,7 +70,7 @@
       <artifactId>java-driver-core</artifactId>
     </dependency>
     <dependency>
-      <!-- Of another system that testing/compare measures. -->
+      <!-- The client for another broker that testing/compare measures. -->
       <groupId>org.apache.kafka</groupId>
       <artifactId>kafka-clients</artifactId>
       <version>4.4.0</version>
@@ -95,7 +96,7 @@
       <artifactId>broker-client</artifactId>
     </dependency>
     <dependency>
-      <!-- Only the order of the build. -->
+      <!-- Declared only to set the build order. -->
       <groupId>org.raftbroker</groupId>
       <artifactId>distribution</artifactId>
       <version>${project.version}</version>
@@ -108,7 +109,7 @@
       </exclusions>
     </dependency>
     <dependency>
-      <!-- Only the order of the build. -->
+      <!-- Declared only to set the build order. -->
       <groupId>org.raftbroker</groupId>
       <artifactId>raftbroker-junit</artifactId>
       <version>${project.version}</version>
@@ -125,7 +126,7 @@
       <artifactId>raftbroker-proto</artifactId>
     </dependency>
     <dependency>
-      <!-- Only the order of the build. -->
+      <!-- Declared only to set the build order. -->
       <groupId>org.raftbroker</groupId>
       <artifactId>raftbroker-spring-boot-starter</artifactId>
       <version>${project.version}</version>
@@ -142,7 +143,7 @@
       <artifactId>test-servers</artifactId>
     </dependency>
     <dependency>
-      <!-- Node settings, rules, dashboards (JSON is YAML, too) and what Prometheus answers. -->
+      <!-- Parses node settings, rules, dashboards (JSON is YAML, too) and Prometheus responses. -->
       <groupId>org.snakeyaml</groupId>
       <artifactId>snakeyaml-engine</artifactId>
     </dependency>
@@ -183,8 +184,8 @@
       <scope>test</scope>
     </dependency>
     <dependency>
-      <!-- Nothing of it is on the class path: the tests start the built program. This puts the server before this module in
-           the reactor, and with it into `mvn -pl testing/system -am`. -->
+      <!-- Adds nothing to the class path: the tests start the built program. This puts the server before this module in
+           the reactor, and includes it in `mvn -pl testing/system -am`. -->
       <groupId>org.raftbroker</groupId>
       <artifactId>broker-server</artifactId>
       <version>${project.version}</version>
@@ -242,7 +243,7 @@
         </configuration>
       </plugin>
       <plugin>
-        <!-- These tests start nodes again and again; the first ones do not wait for it. -->
+        <!-- These tests start many nodes, so create the CDS archive. The first tests do not wait for it. -->
         <groupId>org.codehaus.mojo</groupId>
         <artifactId>exec-maven-plugin</artifactId>
         <version>3.5.0</version>
@@ -260,7 +261,7 @@
         </executions>
       </plugin>
       <plugin>
-        <!-- After `package`, so that the programs they start are built: tests of real processes. -->
+        <!-- These tests start real processes, so they run after `package` has built the programs. -->
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-failsafe-plugin</artifactId>
         <version>3.6.1</version>
@@ -271,7 +272,7 @@
           <groups>system &amp; (${tests.tags})</groups>
           <argLine>-Xmx1500m ${tests.java.options} -Djava.util.logging.config.file=/dev/null</argLine>
           <environmentVariables>
-            <!-- Of the nodes. -->
+            <!-- JVM options for the nodes. -->
             <BROKER_JAVA_OPTS>${tests.java.options}</BROKER_JAVA_OPTS>
             <BROKER_NODE_WARMUP>0s</BROKER_NODE_WARMUP>
           </environmentVariables>

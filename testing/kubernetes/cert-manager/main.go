@@ -1,5 +1,5 @@
-// Command cert-manager runs cert-manager's own controllers for self-signed and CA issuers against the cluster of KUBECONFIG. It leaves
-// out the webhook, ACME and the libraries of clouds, which take most of the time to compile.
+// Command cert-manager runs cert-manager's own controllers for self-signed and CA issuers against the cluster of
+// KUBECONFIG. It omits the webhook, ACME and the cloud provider libraries, which take most of the compile time.
 package main
 
 import (
@@ -42,7 +42,7 @@ func main() {
 		}
 		go func() { ended <- each.Run(workersPerController, ctx) }()
 	}
-	// Only now, because the controllers have just registered what they watch.
+	// This must happen after the controllers have registered their watches.
 	shared, err := factory.Build()
 	if err != nil {
 		log.Fatal(err)

@@ -2,8 +2,8 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
   <modelVersion>4.0.0</modelVersion>
 
-  <!-- No parent: what our other modules agree on (Netty, Guava, logback) must not reach the server, which gets the libraries it
-       was released with. They are copied to target/lib and are on nobody's class path. -->
+  <!-- No parent POM: our managed versions (Netty, Guava, logback) must not override the libraries that Cassandra was
+       released with. Those are copied to target/lib and are not on any module's class path. -->
   <groupId>org.raftbroker</groupId>
   <artifactId>test-servers-cassandra</artifactId>
   <!-- Never released. -->
@@ -18,7 +18,7 @@
       <version>5.0.9</version>
       <exclusions>
         <exclusion>
-          <!-- A profiler of nodetool's, whose POMs Maven cannot read. -->
+          <!-- A profiler used by nodetool, whose POMs Maven cannot read. -->
           <groupId>org.gridkit.jvmtool</groupId>
           <artifactId>*</artifactId>
         </exclusion>
@@ -30,7 +30,7 @@
     <pluginManagement>
       <plugins>
         <plugin>
-          <!-- Has nothing to do here; without it, mvn spotless:apply would not know the name in this module. -->
+          <!-- Unused here, but without it mvn spotless:apply cannot resolve the plugin prefix in this module. -->
           <groupId>com.diffplug.spotless</groupId>
           <artifactId>spotless-maven-plugin</artifactId>
           <version>3.11.0</version>

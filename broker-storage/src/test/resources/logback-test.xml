@@ -4,7 +4,7 @@
       <pattern>%d{HH:mm:ss.SSS} %-5level [%thread] %logger{20} %msg %kvp%n</pattern>
     </encoder>
   </appender>
-  <!-- Tells of every try to connect; what matters of it the archive says once. -->
+  <!-- Logs every connection attempt. The archive logs the relevant events once. -->
   <logger name="com.datastax.oss.driver" level="ERROR"/>
   <root level="WARN">
     <appender-ref ref="out"/>
