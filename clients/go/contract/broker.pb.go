@@ -1,15 +1,15 @@
-// The public contract of RaftBroker. Clients in any language are generated from this file.
+// The public API of RaftBroker. Generate clients for any language from this file.
 //
-// Fields 1 to 3 of each message never change, so that a client generated from the first version of the
-// contract still works. (That version had int32 ids, which have the same wire form as int64.) New versions
-// only add fields and methods.
+// Fields 1 to 3 of each message never change, so that a client generated from the first version of the contract still
+// works. (That version had int32 IDs, which have the same wire encoding as int64.) New versions only add fields and
+// methods.
 //
-// A subject is 1 to 255 bytes of UTF-8: non-empty tokens separated by '.', without white space, control or
-// invisible format characters. A leading '$' is reserved for the system. A pattern is written like a subject; in it, the
-// token '*' stands for any one token, and '>' as the last token for one or more.
+// A subject is 1 to 255 bytes of UTF-8: non-empty tokens separated by '.', without white space, control or invisible
+// format characters. A leading '$' is reserved for the system. A pattern is written like a subject; in it, the token
+// '*' matches exactly one token, and '>' as the last token matches one or more tokens.
 //
-// Every refusal is a gRPC status with google.rpc details: ErrorInfo (domain "raftbroker", a stable reason in
-// UPPER_SNAKE_CASE), BadRequest for INVALID_ARGUMENT, RetryInfo if a retry makes sense.
+// Every error is a gRPC status with google.rpc details: ErrorInfo (domain "raftbroker", a stable reason in
+// UPPER_SNAKE_CASE), BadRequest for INVALID_ARGUMENT, and RetryInfo if the call can be retried.
 //   INVALID_ARGUMENT    SUBJECT_INVALID, WILDCARD_NOT_ALLOWED, ID_INVALID, EXPIRATION_INVALID, HEADERS_INVALID,
 //                       IDEMPOTENCY_KEY_INVALID, COUNT_INVALID, BATCH_INVALID, START_INVALID, DELAY_INVALID,
 //                       GROUP_INVALID, WORKER_INVALID, SETTLEMENT_INVALID, MALFORMED_REQUEST
@@ -17,7 +17,7 @@
 //   NOT_FOUND           ID_NOT_PUBLISHED, ID_RESERVED, MESSAGE_EXPIRED, MESSAGE_REMOVED, GROUP_NOT_FOUND
 //   FAILED_PRECONDITION UNEXPECTED_LAST_ID (metadata "lastId" is the subject's head), LEASE_LOST, SETTLED_OUT_OF_ORDER
 //   ABORTED             WORKER_REPLACED (a newer stream has the same session)
-//   ALREADY_EXISTS      IDEMPOTENCY_KEY_REUSED (same key, other content; metadata "id" is the first id)
+//   ALREADY_EXISTS      IDEMPOTENCY_KEY_REUSED (same key, other content; metadata "id" is the first ID)
 //   RESOURCE_EXHAUSTED  BODY_TOO_LARGE, TOO_MANY_STREAMS; with RetryInfo: TOO_MANY_PENDING, SLOW_CONSUMER, DISK_FULL,
 //                       ARCHIVE_BACKLOG_FULL
 //   UNAVAILABLE         NO_QUORUM, TIMED_OUT, CONFLICT, SHUTTING_DOWN, REPLICA_UNAVAILABLE (the request may have taken effect;
@@ -53,15 +53,15 @@ const (
 	Settlement_ACTION_UNSPECIFIED Settlement_Action = 0
 	// Acknowledges that the message was processed. The group never delivers the message again.
 	Settlement_ACK Settlement_Action = 1
-	// Failed. The message returns after a delay; after its last attempt, it becomes a dead letter.
+	// Processing failed. The message is redelivered after a delay, or becomes a dead letter after its last attempt.
 	Settlement_RETRY Settlement_Action = 2
-	// Not attempted. The message returns with the same attempt.
+	// Processing was not attempted. The message is redelivered with the same attempt number.
 	Settlement_RELEASE Settlement_Action = 3
-	// Can never succeed. The message becomes a dead letter.
+	// Processing can never succeed. The message becomes a dead letter.
 	Settlement_DEAD_LETTER Settlement_Action = 4
-	// Still in progress. The lease begins again.
+	// Processing is still in progress. Renews the lease.
 	Settlement_EXTEND Settlement_Action = 5
-	// The handler is about to begin; see Batch.alone. The lease begins again.
+	// The handler is about to start; see Batch.alone. Renews the lease.
 	Settlement_START Settlement_Action = 6
 )
 
@@ -114,7 +114,7 @@ func (Settlement_Action) EnumDescriptor() ([]byte, []int) {
 	return file_raftbroker_broker_proto_rawDescGZIP(), []int{22, 0}
 }
 
-// If shards differ, the highest number applies.
+// Why a worker is idle. If shards report different reasons, the highest value applies.
 type GroupStatus_Idle int32
 
 const (
@@ -123,13 +123,13 @@ const (
 	GroupStatus_NOTHING_NEW GroupStatus_Idle = 1
 	// A dead letter has stopped a subject (stop_on_dead_letter).
 	GroupStatus_SUBJECTS_STOPPED GroupStatus_Idle = 2
-	// Messages wait for their retry or their delay.
+	// Messages are waiting for a retry or for their delivery time.
 	GroupStatus_WAITING GroupStatus_Idle = 3
 	// Workers hold all subjects that have work.
 	GroupStatus_SUBJECTS_BUSY GroupStatus_Idle = 4
-	// The group is new or was sought, and the leader is still searching the older subjects for work.
+	// After the group's creation or a seek, the leader is still scanning existing subjects for work.
 	GroupStatus_SEARCHING GroupStatus_Idle = 5
-	// A new leader waits for the workers of the previous one, for up to 10 s.
+	// A new leader is waiting up to 10 s for the previous leader's workers to reconnect.
 	GroupStatus_NEW_LEADER GroupStatus_Idle = 6
 	// This worker holds as many batches as its concurrency allows, is draining, or does not read its stream.
 	GroupStatus_WORKER_BUSY GroupStatus_Idle = 7
@@ -195,25 +195,27 @@ func (GroupStatus_Idle) EnumDescriptor() ([]byte, []int) {
 
 type PublishRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Where to publish. See the rules for subjects at the top.
+	// The subject to publish to. See the naming rules at the top of this file.
 	Subject string `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
-	// Any bytes. At most 4 MiB (setting limits.maxBodyBytes), or the limit of the subject.
+	// The payload: at most 4 MiB (setting limits.maxBodyBytes), or the subject's own limit.
 	Body []byte `protobuf:"bytes,2,opt,name=body,proto3" json:"body,omitempty"`
-	// Seconds until the message expires, counted from its acceptance by the leader. 0: never, unless the subject has a default
-	// expiration (broker.admin). A negative value is refused with INVALID_ARGUMENT.
+	// Seconds until the message expires, counted from its acceptance by the leader. 0 means never, unless the subject has
+	// a default expiration (broker.admin). A negative value is rejected with INVALID_ARGUMENT.
 	ExpirationSeconds int32 `protobuf:"varint,3,opt,name=expirationSeconds,proto3" json:"expirationSeconds,omitempty"`
-	// Delivered with the message unchanged. Keys and values together have at most 16 KiB; a key has 1 to 128 bytes.
+	// Delivered unchanged with the message. Keys and values may total 16 KiB, and each key is 1 to 128 bytes long.
 	Headers map[string]string `protobuf:"bytes,4,rep,name=headers,proto3" json:"headers,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// Prevents duplicates: a repeated publish with the same subject and key within an hour (setting limits.idempotencyWindow)
-	// returns the id of the first one. 1 to 128 bytes of UTF-8. Empty: no protection.
-	// If your program generates a key for every message, use "#", a unique prefix and a counter ("#kXb9-1", "#kXb9-2", …). Nodes
-	// store dozens of such keys in one row, so they cost very little.
+	// Prevents duplicates: a retried publish with the same subject and key within an hour (setting
+	// limits.idempotencyWindow) returns the original ID. 1 to 128 bytes of UTF-8; empty disables deduplication. If you
+	// generate a key for every message, use "#", a unique prefix and a counter ("#kXb9-1", "#kXb9-2", …), which nodes
+	// store compactly.
 	IdempotencyKey string `protobuf:"bytes,5,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
-	// Publishes only if this is the subject's highest id so far; 0: only as its first message. Otherwise, fails with
-	// FAILED_PRECONDITION / UNEXPECTED_LAST_ID. A repeat with the same idempotency_key returns the first id. Not for Broadcast.
+	// Makes the publish conditional: it succeeds only if this is the subject's highest ID, where 0 requires an unused
+	// subject. Otherwise it fails with FAILED_PRECONDITION / UNEXPECTED_LAST_ID. A retry with the same idempotency_key
+	// returns the original ID. Not supported by Broadcast.
 	ExpectedLastId *int64 `protobuf:"varint,6,opt,name=expected_last_id,json=expectedLastId,proto3,oneof" json:"expected_last_id,omitempty"`
-	// Groups deliver the message no earlier than this many milliseconds after its acceptance; at most 366 days. In an ordered group,
-	// later messages of the subject wait for it. Subscribe and Fetch return it at once. Not for Broadcast.
+	// Groups deliver the message no earlier than this many milliseconds after its acceptance; at most 366 days. In an
+	// ordered group, later messages of the subject wait for it. Subscribe and Fetch return it immediately. Not supported
+	// by Broadcast.
 	DeliverAfterMillis int64 `protobuf:"varint,7,opt,name=deliver_after_millis,json=deliverAfterMillis,proto3" json:"deliver_after_millis,omitempty"`
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
@@ -300,11 +302,12 @@ func (x *PublishRequest) GetDeliverAfterMillis() int64 {
 
 type PublishResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// 1, 2, 3, … per subject, the same on every node. A subject's first id may be above 1, as after a recovery from the archive.
-	// 0 is used only between nodes, for Broadcast.
+	// The message ID: 1, 2, 3, … per subject, identical on every node. A subject's first ID may be above 1, for example
+	// after a disaster recovery. 0 is used only between nodes, for Broadcast.
 	Id int64 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
-	// HOST:PORT of the node that leads all subjects, if that is not the node that answers; empty: publish to the same node again. The leader
-	// answers sooner, because other nodes only forward messages to it. Ignore an address that your program was not given: it may be out of reach.
+	// A leader hint: the HOST:PORT of the node that leads all shards, if that is another node; otherwise empty.
+	// Publishing to the leader saves a forwarding hop. Ignore an address that is not in your client's configuration,
+	// because it may be unreachable.
 	Leader        string `protobuf:"bytes,2,opt,name=leader,proto3" json:"leader,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -445,7 +448,7 @@ func (x *PublishBatchResponse) GetResults() []*PublishResult {
 
 type PublishStreamRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// One or more. Together at most 4 MiB of bodies, or a single message of any allowed size.
+	// One or more messages whose bodies total at most 4 MiB, or a single message of any allowed size.
 	Messages      []*PublishRequest `protobuf:"bytes,1,rep,name=messages,proto3" json:"messages,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -490,9 +493,10 @@ func (x *PublishStreamRequest) GetMessages() []*PublishRequest {
 
 type PublishStreamResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Results of the oldest unanswered messages, in request order.
+	// Results of the oldest in-flight messages, in request order.
 	Results []*PublishResult `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`
-	// As in PublishResponse. To keep the order of messages, close the stream, read the remaining results, and only then open one at the leader.
+	// A leader hint, as in PublishResponse. To preserve message order, close this stream and read the remaining results
+	// before opening a stream to the leader.
 	Leader        string `protobuf:"bytes,2,opt,name=leader,proto3" json:"leader,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -544,9 +548,9 @@ func (x *PublishStreamResponse) GetLeader() string {
 
 type PublishResult struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The message's id; 0 if it was refused.
+	// The message's ID; 0 if it was rejected.
 	Id int64 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
-	// Why the message was refused; absent if it was published. Has the same code and details as an error of Publish.
+	// Why the message was rejected; absent if it was published. Has the same code and details as an error of Publish.
 	Error         *status.Status `protobuf:"bytes,2,opt,name=error,proto3" json:"error,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -600,7 +604,7 @@ type SubscribeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// A subject, or a pattern such as "orders.>".
 	Subject string `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
-	// Where to start. Absent: starts with the first message published after the subscription is in place.
+	// The start position. By default, the subscription starts with the first message published after it is established.
 	//
 	// Types that are valid to be assigned to Start:
 	//
@@ -609,13 +613,13 @@ type SubscribeRequest struct {
 	//	*SubscribeRequest_FromEarliest
 	//	*SubscribeRequest_FromPosition
 	Start isSubscribeRequest_Start `protobuf_oneof:"start"`
-	// Also send progress frames. A progress frame is a MessageResponse with only `progress` set, in order with the messages. One is
-	// sent when everything up to the head was sent, and then at least every 10 s, except while the stream is behind the head.
-	// With a pattern, the first frame is a progress frame, so that the client has a position from the start.
+	// Requests progress frames. A progress frame is a MessageResponse with only `progress` set, ordered with the
+	// messages. The server sends one when the stream has caught up with the head, and then at least every 10 s while it
+	// stays caught up. For a pattern, the first frame is a progress frame, so that the client always has a position.
 	Progress bool `protobuf:"varint,5,opt,name=progress,proto3" json:"progress,omitempty"`
 	// With from_id, improves rollback detection: the published_at_millis of the last message received, or the
-	// recovery_point_millis of a Rollback received after that message; 0 if the subscriber has received neither.
-	// Absent: the broker assumes that the subscriber has received the message before from_id.
+	// recovery_point_millis of a Rollback received after that message; 0 if the subscriber has received neither. If
+	// absent, the broker assumes that the subscriber has received the message before from_id.
 	LastReceivedMillis *int64 `protobuf:"varint,7,opt,name=last_received_millis,json=lastReceivedMillis,proto3,oneof" json:"last_received_millis,omitempty"`
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
@@ -720,13 +724,14 @@ type isSubscribeRequest_Start interface {
 }
 
 type SubscribeRequest_FromId struct {
-	// Starts with the first message whose id is at least this one. At least 1; may be an id that is not published yet. Not for a pattern.
+	// Starts with the first message at or after this ID. Must be at least 1, and may be an ID that has not been
+	// published yet. Not supported for patterns.
 	FromId int64 `protobuf:"varint,2,opt,name=from_id,json=fromId,proto3,oneof"`
 }
 
 type SubscribeRequest_FromTimeMillis struct {
-	// Starts with the first message accepted at or after this time, in milliseconds since the Unix epoch. The time may be in the
-	// future. Until the first message arrives, resume with the same time.
+	// Starts with the first message accepted at or after this time, in milliseconds since the Unix epoch. The time may
+	// be in the future. Until the first message arrives, resume with the same time.
 	FromTimeMillis int64 `protobuf:"varint,3,opt,name=from_time_millis,json=fromTimeMillis,proto3,oneof"`
 }
 
@@ -736,8 +741,9 @@ type SubscribeRequest_FromEarliest struct {
 }
 
 type SubscribeRequest_FromPosition struct {
-	// Resumes after the frame that had this position, at any node. Only for a pattern. No message is missed. After a very long
-	// break (millions of publishes), the messages of the position's millisecond arrive again.
+	// Resumes a pattern subscription after the frame that carried this position, on any node. No message is missed.
+	// After a very long interruption (millions of publishes), messages from the position's millisecond are delivered
+	// again.
 	FromPosition []byte `protobuf:"bytes,6,opt,name=from_position,json=fromPosition,proto3,oneof"`
 }
 
@@ -757,20 +763,21 @@ type MessageResponse struct {
 	Subject string `protobuf:"bytes,3,opt,name=subject,proto3" json:"subject,omitempty"`
 	// When the leader accepted the message: milliseconds since the Unix epoch. Never decreases within a subject.
 	PublishedAtMillis int64 `protobuf:"varint,4,opt,name=published_at_millis,json=publishedAtMillis,proto3" json:"published_at_millis,omitempty"`
-	// When the message becomes unreadable: milliseconds since the Unix epoch; 0: never.
+	// When the message becomes unreadable: milliseconds since the Unix epoch; 0 means never.
 	ExpiresAtMillis int64             `protobuf:"varint,5,opt,name=expires_at_millis,json=expiresAtMillis,proto3" json:"expires_at_millis,omitempty"`
 	Headers         map[string]string `protobuf:"bytes,6,rep,name=headers,proto3" json:"headers,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// The id of the subject's previous message; 0 for the first one. Ids between the two were reserved.
+	// The ID of the subject's previous message; 0 for the first message. IDs between the two were reserved.
 	PreviousId int64 `protobuf:"varint,7,opt,name=previous_id,json=previousId,proto3" json:"previous_id,omitempty"`
-	// Running CRC-32C of the subject, calculated from the previous message's checksum (4 bytes, big-endian; 0 for the first one),
-	// this id (8 bytes, big-endian) and this body. Equal checksums prove that no earlier message was missed or changed.
+	// Running CRC-32C of the subject, calculated from the previous message's checksum (4 bytes, big-endian; 0 for the
+	// first message), this ID (8 bytes, big-endian) and this body. Equal checksums prove that no earlier message was
+	// missed or changed.
 	Checksum uint32 `protobuf:"fixed32,8,opt,name=checksum,proto3" json:"checksum,omitempty"`
 	// Set only in a progress frame.
 	Progress *Progress `protobuf:"bytes,9,opt,name=progress,proto3" json:"progress,omitempty"`
-	// When groups may deliver the message: milliseconds since the Unix epoch; 0: at once.
+	// When groups may deliver the message: milliseconds since the Unix epoch; 0 means immediately.
 	DeliverAtMillis int64 `protobuf:"varint,10,opt,name=deliver_at_millis,json=deliverAtMillis,proto3" json:"deliver_at_millis,omitempty"`
-	// Where a subscription of a pattern resumes after this frame; see from_position. Opaque; usually 24 bytes for each shard.
-	// Set in its messages and progress frames, not in broadcasts.
+	// The position from which a pattern subscription resumes after this frame; see from_position. Opaque, and usually 24
+	// bytes per shard. Set in messages and progress frames, but not in broadcasts.
 	Position      []byte `protobuf:"bytes,11,opt,name=position,proto3" json:"position,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -885,11 +892,11 @@ func (x *MessageResponse) GetPosition() []byte {
 
 type Progress struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The highest id of the subject that this node has applied. Everything up to it was sent on this stream, except messages that
-	// expired or were removed, and reserved ids. 0 for a pattern.
+	// The highest ID of the subject that this node has applied. Everything up to it was sent on this stream, except
+	// messages that expired or were removed, and reserved IDs. 0 for a pattern.
 	HeadId int64 `protobuf:"varint,1,opt,name=head_id,json=headId,proto3" json:"head_id,omitempty"`
-	// Set if a disaster recovery has lost messages that the subscriber had received. Such a frame precedes the messages of the affected
-	// subjects, and does not mean that the stream has reached the head. The subscription continues.
+	// Set if a disaster recovery has lost messages that the subscriber had received. Such a frame precedes the messages
+	// of the affected subjects, and does not mean that the stream has reached the head. The subscription continues.
 	Rollback      *Rollback `protobuf:"bytes,2,opt,name=rollback,proto3" json:"rollback,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -941,8 +948,8 @@ func (x *Progress) GetRollback() *Rollback {
 
 type Rollback struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Messages published between this time and the recovery were lost: milliseconds since the Unix epoch.
-	// A restore from the databases also loses earlier messages that were not archived yet.
+	// The recovery point, in milliseconds since the Unix epoch. Messages published between this time and the recovery
+	// were lost.
 	RecoveryPointMillis int64 `protobuf:"varint,1,opt,name=recovery_point_millis,json=recoveryPointMillis,proto3" json:"recovery_point_millis,omitempty"`
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
@@ -987,7 +994,7 @@ func (x *Rollback) GetRecoveryPointMillis() int64 {
 
 type MessageBatch struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// At least one, in id order.
+	// One or more messages, in ID order.
 	Messages      []*MessageResponse `protobuf:"bytes,1,rep,name=messages,proto3" json:"messages,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1085,11 +1092,11 @@ func (x *FetchRequest) GetId() int64 {
 
 type BroadcastResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Always true in an OK answer.
+	// Always true in a successful response.
 	Ack bool `protobuf:"varint,1,opt,name=ack,proto3" json:"ack,omitempty"`
-	// How many subscriptions got the message, on all nodes that answered.
+	// The number of subscriptions that received the message, across all nodes that responded.
 	Reached int32 `protobuf:"varint,2,opt,name=reached,proto3" json:"reached,omitempty"`
-	// How many other nodes could not be reached. Their subscribers did not get the message.
+	// The number of other nodes that could not be reached. Their subscribers did not receive the message.
 	UnreachableNodes int32 `protobuf:"varint,3,opt,name=unreachable_nodes,json=unreachableNodes,proto3" json:"unreachable_nodes,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
@@ -1149,7 +1156,7 @@ func (x *BroadcastResponse) GetUnreachableNodes() int32 {
 type IncIdxRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Subject string                 `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
-	// How many ids to reserve: 1 to 1,000,000; 0 means 1.
+	// The number of IDs to reserve: 1 to 1,000,000; 0 means 1.
 	Count         int32 `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1201,7 +1208,7 @@ func (x *IncIdxRequest) GetCount() int32 {
 
 type IncIdxResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The last reserved id; the first is newIdx - count + 1.
+	// The last reserved ID; the first is newIdx - count + 1.
 	NewIdx        int64 `protobuf:"varint,1,opt,name=newIdx,proto3" json:"newIdx,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1248,19 +1255,23 @@ type Worker struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the group.
 	Group string `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
-	// Identifies the worker for people, in dead letters; for example, host and process. At most 128 bytes. Empty: its address.
+	// A human-readable worker name that appears in dead letters, such as host and process ID. At most 128 bytes. Defaults
+	// to the worker's address.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	// How many batches the worker holds at most: 1 to 10,000; 0 means 1. A batch counts until the worker settles its last message, or one
-	// that fails. A batch whose lease has expired counts until the worker tries that, so a worker that hangs receives nothing more.
+	// The maximum number of batches in flight: 1 to 10,000; 0 means 1. A batch counts until the worker settles its last
+	// message or reports a failure. This also applies after the lease has expired, so a hung worker receives no further
+	// batches.
 	Concurrency int32 `protobuf:"varint,3,opt,name=concurrency,proto3" json:"concurrency,omitempty"`
-	// A random number that the worker chooses when it starts, and keeps for all its streams. 0: each stream is a new worker.
+	// A random session ID that the worker chooses when it starts, and keeps for all its streams. 0 means each stream is a
+	// new worker.
 	Session uint64 `protobuf:"fixed64,4,opt,name=session,proto3" json:"session,omitempty"`
-	// How many streams the worker has tried to open before in this session. A stream replaces those with lower numbers.
+	// The number of earlier connection attempts in this session. A stream replaces streams with a lower number.
 	Reconnects int32 `protobuf:"varint,5,opt,name=reconnects,proto3" json:"reconnects,omitempty"`
-	// The leases that the worker received on earlier streams, in their order, without those that have a result or were lost. The
-	// worker keeps them. The session's other batches are released, because they never arrived.
+	// The leases from earlier streams that the worker still holds, in delivery order. Omit leases that have a settlement
+	// result or were lost. The server releases the session's other batches, because the worker never received them.
 	Held []*Lease `protobuf:"bytes,6,rep,name=held,proto3" json:"held,omitempty"`
-	// True: the worker sends START for a batch that is `alone`. The group then never counts an attempt that no handler has started.
+	// If true, the worker sends START for a batch that is `alone`. The group then never counts an attempt that no handler
+	// has started.
 	ReportsStart  bool `protobuf:"varint,7,opt,name=reports_start,json=reportsStart,proto3" json:"reports_start,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1347,14 +1358,15 @@ func (x *Worker) GetReportsStart() bool {
 
 type ConsumeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Required in the first frame, and only there.
+	// Required in the first frame, and not allowed in later frames.
 	Worker *Worker `protobuf:"bytes,1,opt,name=worker,proto3" json:"worker,omitempty"`
-	// At most 10,000 in a frame.
+	// At most 10,000 per frame.
 	Settlements []*Settlement `protobuf:"bytes,2,rep,name=settlements,proto3" json:"settlements,omitempty"`
-	// True: send no more batches. Some may already be on their way.
+	// If true, the server stops sending batches. Some batches may already be in transit.
 	Drain bool `protobuf:"varint,3,opt,name=drain,proto3" json:"drain,omitempty"`
-	// How many of the worker's handlers still run although their messages are settled or lost. It receives so many batches less.
-	// 0 at the start of each stream; absent: unchanged. Applies before the settlements of the frame.
+	// The number of handlers that are still running although their messages are settled or lost. The worker's concurrency
+	// is reduced by this number. Starts at 0 on each stream, and is unchanged if absent. Applied before the frame's
+	// settlements.
 	StuckHandlers *int32 `protobuf:"varint,4,opt,name=stuck_handlers,json=stuckHandlers,proto3,oneof" json:"stuck_handlers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1422,16 +1434,18 @@ func (x *ConsumeRequest) GetStuckHandlers() int32 {
 type ConsumeResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Batches []*Batch               `protobuf:"bytes,1,rep,name=batches,proto3" json:"batches,omitempty"`
-	// One for each settlement except EXTEND, once a majority has fsynced it. Not in the order of the settlements.
+	// One result per settlement except EXTEND, sent once a majority has fsynced the settlement. Results may arrive out of
+	// order.
 	Results []*SettleResult `protobuf:"bytes,2,rep,name=results,proto3" json:"results,omitempty"`
-	// Tokens of batches that the worker no longer holds, because their lease expired or could not be kept. Start no further message of
-	// them, and stop the one in progress. Still settle that one, to free the batch's place.
+	// The tokens of batches whose lease has expired or was revoked. Start no further messages of these batches, and
+	// cancel the message in progress. Settle that message anyway, to free the batch's concurrency slot.
 	Lost []uint64 `protobuf:"fixed64,3,rep,packed,name=lost,proto3" json:"lost,omitempty"`
-	// At least every 2 s.
+	// Sent at least every 2 s.
 	Status *GroupStatus `protobuf:"bytes,4,opt,name=status,proto3" json:"status,omitempty"`
-	// For this long from the arrival of the frame, no election or broken connection gives the worker's batches to another worker; usually
-	// 6 to 8 s. Replaces the previous time; 0: that still applies. When the time is over, start no message and stop those in progress,
-	// until a frame brings a new time. Not for Receive.
+	// The session guarantee: for this many milliseconds after the frame arrives, neither a leader election nor a broken
+	// connection reassigns the worker's batches. Usually 6 to 8 s. Replaces the previous deadline, unless it is 0. When
+	// the deadline passes, cancel the messages in progress and start no others until a frame extends it. Not set by
+	// Receive.
 	HeldMillis    int64 `protobuf:"varint,5,opt,name=held_millis,json=heldMillis,proto3" json:"held_millis,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1502,17 +1516,18 @@ func (x *ConsumeResponse) GetHeldMillis() int64 {
 	return 0
 }
 
-// Messages of one subject for one worker, which must process and settle them in this order. Any action but ACK, EXTEND and START ends
-// the batch: the remaining messages return to the group without an attempt, and must not be processed or settled.
+// Messages of one subject for one worker, which must process and settle them in this order. Any action but ACK, EXTEND
+// and START ends the batch: the remaining messages return to the group without counting as an attempt, and must not be
+// processed or settled.
 type Batch struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// 1 up to the group's max_batch_size. Ends after about 256 KiB.
+	// Between 1 and the group's max_batch_size messages, limited to about 256 KiB.
 	Messages []*LeasedMessage `protobuf:"bytes,1,rep,name=messages,proto3" json:"messages,omitempty"`
-	// The time that the worker has for each message, counted from the arrival of the batch or from the previous settlement. Send EXTEND
-	// after a third of it, for as long as the handler runs.
+	// The lease duration per message, counted from the arrival of the batch or from the previous settlement. While the
+	// handler runs, send EXTEND whenever a third of this duration has passed.
 	LeaseMillis int64 `protobuf:"varint,2,opt,name=lease_millis,json=leaseMillis,proto3" json:"lease_millis,omitempty"`
-	// True: workers have died while they held this message, so this worker receives nothing else until it has settled it. With
-	// reports_start, send START and wait for its result before the handler begins.
+	// If true, workers have crashed while holding this message, so this worker receives nothing else until it has settled
+	// the message. With reports_start, send START and wait for its result before invoking the handler.
 	Alone         bool `protobuf:"varint,3,opt,name=alone,proto3" json:"alone,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1635,8 +1650,8 @@ type Lease struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Subject string                 `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
 	Id      int64                  `protobuf:"varint,2,opt,name=id,proto3" json:"id,omitempty"`
-	// 1, 2, 3, … Rises with each RETRY, and when the lease expires while its worker holds nothing else. Does not rise with RELEASE
-	// or a failure of the broker.
+	// The delivery attempt, starting at 1. Incremented by RETRY, and when the lease expires while its worker holds no
+	// other message. Not incremented by RELEASE or by a broker failure.
 	Attempt int32 `protobuf:"varint,3,opt,name=attempt,proto3" json:"attempt,omitempty"`
 	// Identifies the batch.
 	Token         uint64 `protobuf:"fixed64,4,opt,name=token,proto3" json:"token,omitempty"`
@@ -1706,11 +1721,12 @@ type Settlement struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Lease  *Lease                 `protobuf:"bytes,1,opt,name=lease,proto3" json:"lease,omitempty"`
 	Action Settlement_Action      `protobuf:"varint,2,opt,name=action,proto3,enum=broker.Settlement_Action" json:"action,omitempty"`
-	// For RETRY and RELEASE: when the message returns; at most 366 days. 0: after the group's backoff (RETRY), or at once (RELEASE).
+	// For RETRY and RELEASE: the redelivery delay, at most 366 days. 0 means the group's backoff (RETRY) or no delay
+	// (RELEASE).
 	DelayMillis int64 `protobuf:"varint,3,opt,name=delay_millis,json=delayMillis,proto3" json:"delay_millis,omitempty"`
 	// For RETRY and DEAD_LETTER: what went wrong. Only the first 256 characters are kept.
 	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
-	// For EXTEND: the new lease; at most 366 days. 0: the group's lease_millis.
+	// For EXTEND: the new lease duration, at most 366 days. 0 means the group's lease_millis.
 	LeaseMillis   int64 `protobuf:"varint,5,opt,name=lease_millis,json=leaseMillis,proto3" json:"lease_millis,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1881,11 +1897,12 @@ func (x *SettleResponse) GetResults() []*SettleResult {
 
 type SettleResult struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Of the settlement's lease.
+	// The token of the settled lease.
 	Token uint64 `protobuf:"fixed64,1,opt,name=token,proto3" json:"token,omitempty"`
 	Id    int64  `protobuf:"varint,2,opt,name=id,proto3" json:"id,omitempty"`
-	// Absent if the settlement took effect. LEASE_LOST: the lease is over, and the group may deliver the message again. A repeated
-	// settlement also gets LEASE_LOST if the first one took effect. SETTLED_OUT_OF_ORDER: an earlier message of the batch comes first.
+	// Absent if the settlement took effect. LEASE_LOST means that the lease has ended and the group may redeliver the
+	// message; a retried settlement also gets this error if the original took effect. SETTLED_OUT_OF_ORDER means that an
+	// earlier message of the batch must be settled first.
 	Error         *status.Status `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1944,14 +1961,14 @@ func (x *SettleResult) GetError() *status.Status {
 
 type GroupStatus struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Why this worker receives nothing more now.
+	// Why this worker is not receiving more messages.
 	IdleBecause GroupStatus_Idle `protobuf:"varint,1,opt,name=idle_because,json=idleBecause,proto3,enum=broker.GroupStatus_Idle" json:"idle_because,omitempty"`
-	// Messages that are not settled, and the age of the oldest one; see broker.admin.GroupDescription.
+	// The number of unsettled messages, and the age of the oldest; see broker.admin.GroupDescription.
 	Backlog         int64 `protobuf:"varint,2,opt,name=backlog,proto3" json:"backlog,omitempty"`
 	OldestAgeMillis int64 `protobuf:"varint,3,opt,name=oldest_age_millis,json=oldestAgeMillis,proto3" json:"oldest_age_millis,omitempty"`
-	// Messages that workers hold.
+	// The number of messages that are leased to workers.
 	InFlight int64 `protobuf:"varint,4,opt,name=in_flight,json=inFlight,proto3" json:"in_flight,omitempty"`
-	// Dead letters.
+	// The number of dead letters.
 	DeadLetters   int64 `protobuf:"varint,5,opt,name=dead_letters,json=deadLetters,proto3" json:"dead_letters,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -1,15 +1,15 @@
-// The public contract of RaftBroker. Clients in any language are generated from this file.
+// The public API of RaftBroker. Generate clients for any language from this file.
 //
-// Fields 1 to 3 of each message never change, so that a client generated from the first version of the
-// contract still works. (That version had int32 ids, which have the same wire form as int64.) New versions
-// only add fields and methods.
+// Fields 1 to 3 of each message never change, so that a client generated from the first version of the contract still
+// works. (That version had int32 IDs, which have the same wire encoding as int64.) New versions only add fields and
+// methods.
 //
-// A subject is 1 to 255 bytes of UTF-8: non-empty tokens separated by '.', without white space, control or
-// invisible format characters. A leading '$' is reserved for the system. A pattern is written like a subject; in it, the
-// token '*' stands for any one token, and '>' as the last token for one or more.
+// A subject is 1 to 255 bytes of UTF-8: non-empty tokens separated by '.', without white space, control or invisible
+// format characters. A leading '$' is reserved for the system. A pattern is written like a subject; in it, the token
+// '*' matches exactly one token, and '>' as the last token matches one or more tokens.
 //
-// Every refusal is a gRPC status with google.rpc details: ErrorInfo (domain "raftbroker", a stable reason in
-// UPPER_SNAKE_CASE), BadRequest for INVALID_ARGUMENT, RetryInfo if a retry makes sense.
+// Every error is a gRPC status with google.rpc details: ErrorInfo (domain "raftbroker", a stable reason in
+// UPPER_SNAKE_CASE), BadRequest for INVALID_ARGUMENT, and RetryInfo if the call can be retried.
 //   INVALID_ARGUMENT    SUBJECT_INVALID, WILDCARD_NOT_ALLOWED, ID_INVALID, EXPIRATION_INVALID, HEADERS_INVALID,
 //                       IDEMPOTENCY_KEY_INVALID, COUNT_INVALID, BATCH_INVALID, START_INVALID, DELAY_INVALID,
 //                       GROUP_INVALID, WORKER_INVALID, SETTLEMENT_INVALID, MALFORMED_REQUEST
@@ -17,7 +17,7 @@
 //   NOT_FOUND           ID_NOT_PUBLISHED, ID_RESERVED, MESSAGE_EXPIRED, MESSAGE_REMOVED, GROUP_NOT_FOUND
 //   FAILED_PRECONDITION UNEXPECTED_LAST_ID (metadata "lastId" is the subject's head), LEASE_LOST, SETTLED_OUT_OF_ORDER
 //   ABORTED             WORKER_REPLACED (a newer stream has the same session)
-//   ALREADY_EXISTS      IDEMPOTENCY_KEY_REUSED (same key, other content; metadata "id" is the first id)
+//   ALREADY_EXISTS      IDEMPOTENCY_KEY_REUSED (same key, other content; metadata "id" is the first ID)
 //   RESOURCE_EXHAUSTED  BODY_TOO_LARGE, TOO_MANY_STREAMS; with RetryInfo: TOO_MANY_PENDING, SLOW_CONSUMER, DISK_FULL,
 //                       ARCHIVE_BACKLOG_FULL
 //   UNAVAILABLE         NO_QUORUM, TIMED_OUT, CONFLICT, SHUTTING_DOWN, REPLICA_UNAVAILABLE (the request may have taken effect;
@@ -61,42 +61,49 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 type BrokerClient interface {
-	// Publishes one message and returns its id, once a majority of the shard's replicas have fsynced it. An
-	// acknowledged message is never lost or reordered, and its id never changes. A call that fails with UNAVAILABLE
-	// or DEADLINE_EXCEEDED may or may not have published the message: retry it with the same idempotency_key.
+	// Publishes one message and returns its ID, once a majority of the shard's replicas have fsynced it. An acknowledged
+	// message is never lost or reordered, and its ID never changes. A call that fails with UNAVAILABLE or
+	// DEADLINE_EXCEEDED may or may not have published the message: retry it with the same idempotency_key.
 	Publish(ctx context.Context, in *PublishRequest, opts ...grpc.CallOption) (*PublishResponse, error)
-	// Publishes up to 10,000 messages (setting limits.maxBatchMessages) in one call. Returns one result for each message, in
-	// request order. Messages of one subject get increasing ids in request order. Each message is accepted or refused separately.
+	// Publishes up to 10,000 messages (setting limits.maxBatchMessages) in one call. Returns one result for each message,
+	// in request order. Messages of one subject get increasing IDs in request order. Each message is accepted or rejected
+	// separately.
 	PublishBatch(ctx context.Context, in *PublishBatchRequest, opts ...grpc.CallOption) (*PublishBatchResponse, error)
-	// Publishes a stream of messages; the fastest way to publish. Each request frame has one or more messages, and each answer
-	// frame one or more results, in request order. Messages of one subject get increasing ids in request order. The server stops
-	// reading while too many messages are unanswered, so a client only has to respect its transport's flow control.
+	// Publishes a stream of messages, which gives the highest throughput. Each request frame contains one or more
+	// messages, and each response frame contains one or more results, in request order. Messages of one subject get
+	// increasing IDs in request order. The server applies backpressure: it stops reading while too many messages are in
+	// flight, so a client only has to respect gRPC flow control.
 	PublishStream(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[PublishStreamRequest, PublishStreamResponse], error)
-	// Streams the messages of a subject in id order, without gaps or duplicates, on any node. The response headers are sent as
-	// soon as the subscription is in place. A slow subscriber is never dropped: it reads at its own pace. When the node stops, it
-	// ends the stream with UNAVAILABLE / SHUTTING_DOWN: resume from the last id + 1 at another node.
-	// With a pattern, it streams all matching subjects, including new ones, each in id order; resume from the last position.
+	// Streams the messages of a subject in ID order, without gaps or duplicates, on any node. The response headers are
+	// sent as soon as the subscription is established. A slow subscriber is never dropped: it reads at its own pace. When
+	// the node stops, it ends the stream with UNAVAILABLE / SHUTTING_DOWN: resume from the last ID + 1 at another node.
+	// With a pattern, it streams all matching subjects, including new ones, each in ID order; resume from the last
+	// position.
 	Subscribe(ctx context.Context, in *SubscribeRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[MessageResponse], error)
-	// Like Subscribe, but with many messages per frame, for more than about 100,000 messages per second.
+	// Like Subscribe, but with many messages per frame, for rates above about 100,000 messages per second.
 	SubscribeBatches(ctx context.Context, in *SubscribeRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[MessageBatch], error)
-	// Reads one message by id. Finds every message whose Publish was acknowledged before the Fetch began, on any node.
+	// Reads one message by ID. The read is linearizable: it finds every message whose Publish was acknowledged before the
+	// Fetch began, on any node.
 	Fetch(ctx context.Context, in *FetchRequest, opts ...grpc.CallOption) (*MessageResponse, error)
-	// Delivers a message at most once to the subject's current subscribers on all nodes. Stores nothing and assigns no id (the
-	// delivered frame has id 0).
+	// Delivers a message at most once to the subject's current subscribers on all nodes. Stores nothing and assigns no ID
+	// (the delivered frame has ID 0).
 	Broadcast(ctx context.Context, in *PublishRequest, opts ...grpc.CallOption) (*BroadcastResponse, error)
-	// Reserves the next `count` ids of a subject and returns the last of them. A reserved id has no message: Fetch fails with
-	// NOT_FOUND / ID_RESERVED, and subscribers skip the id. A retry after UNAVAILABLE may reserve a second range.
+	// Reserves the next `count` IDs of a subject and returns the last of them. A reserved ID has no message: Fetch fails
+	// with NOT_FOUND / ID_RESERVED, and subscribers skip the ID. A retry after UNAVAILABLE may reserve a second range.
 	IncIdx(ctx context.Context, in *IncIdxRequest, opts ...grpc.CallOption) (*IncIdxResponse, error)
-	// Makes the caller a worker of a group (broker.admin), at any node. The worker receives batches of messages and settles each message.
-	// One worker holds a subject at a time, unless the group is unordered. An election ends the stream only if it takes seconds.
-	// If the stream breaks, or goes silent, start no further message. Open a stream at another node with the same session and
-	// the held leases, and repeat the settlements without a result. A worker that does not return within 10 s loses its messages.
-	// To leave, close the request stream: the node releases what the worker still holds, sends the remaining results and ends the call.
+	// Joins a consumer group (see broker.admin) as a worker, on any node. The worker receives batches of messages and
+	// settles each message; delivery is at least once. Unless the group is unordered, only one worker holds a subject at
+	// a time. A leader election closes the stream only if it takes several seconds. If the stream breaks or goes silent,
+	// stop starting messages, open a stream to another node with the same session and the held leases, and resend the
+	// settlements that have no result. A worker that does not reconnect within 10 s loses its leases. To leave the group,
+	// close the request stream: the node releases the worker's remaining messages, sends the pending results and ends the
+	// call.
 	Consume(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ConsumeRequest, ConsumeResponse], error)
-	// Receives now, to settle later with Settle; also for browsers and curl, which cannot send streams. Each batch has one message.
-	// Its lease is in the log, so it outlives the call, the node and elections.
+	// Receives messages in a unary call, to be settled later with Settle. Suitable for browsers and curl, which do not
+	// support client streaming. Each batch contains one message. The lease is stored in the Raft log, so it survives the
+	// end of the call, node failures and leader elections.
 	Receive(ctx context.Context, in *Worker, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ConsumeResponse], error)
-	// Settles messages, at any node and from any process. Returns once a majority has fsynced the settlements.
+	// Settles messages, on any node and from any process. Returns once a majority has fsynced the settlements.
 	Settle(ctx context.Context, in *SettleRequest, opts ...grpc.CallOption) (*SettleResponse, error)
 }
 
@@ -255,42 +262,49 @@ func (c *brokerClient) Settle(ctx context.Context, in *SettleRequest, opts ...gr
 // All implementations must embed UnimplementedBrokerServer
 // for forward compatibility.
 type BrokerServer interface {
-	// Publishes one message and returns its id, once a majority of the shard's replicas have fsynced it. An
-	// acknowledged message is never lost or reordered, and its id never changes. A call that fails with UNAVAILABLE
-	// or DEADLINE_EXCEEDED may or may not have published the message: retry it with the same idempotency_key.
+	// Publishes one message and returns its ID, once a majority of the shard's replicas have fsynced it. An acknowledged
+	// message is never lost or reordered, and its ID never changes. A call that fails with UNAVAILABLE or
+	// DEADLINE_EXCEEDED may or may not have published the message: retry it with the same idempotency_key.
 	Publish(context.Context, *PublishRequest) (*PublishResponse, error)
-	// Publishes up to 10,000 messages (setting limits.maxBatchMessages) in one call. Returns one result for each message, in
-	// request order. Messages of one subject get increasing ids in request order. Each message is accepted or refused separately.
+	// Publishes up to 10,000 messages (setting limits.maxBatchMessages) in one call. Returns one result for each message,
+	// in request order. Messages of one subject get increasing IDs in request order. Each message is accepted or rejected
+	// separately.
 	PublishBatch(context.Context, *PublishBatchRequest) (*PublishBatchResponse, error)
-	// Publishes a stream of messages; the fastest way to publish. Each request frame has one or more messages, and each answer
-	// frame one or more results, in request order. Messages of one subject get increasing ids in request order. The server stops
-	// reading while too many messages are unanswered, so a client only has to respect its transport's flow control.
+	// Publishes a stream of messages, which gives the highest throughput. Each request frame contains one or more
+	// messages, and each response frame contains one or more results, in request order. Messages of one subject get
+	// increasing IDs in request order. The server applies backpressure: it stops reading while too many messages are in
+	// flight, so a client only has to respect gRPC flow control.
 	PublishStream(grpc.BidiStreamingServer[PublishStreamRequest, PublishStreamResponse]) error
-	// Streams the messages of a subject in id order, without gaps or duplicates, on any node. The response headers are sent as
-	// soon as the subscription is in place. A slow subscriber is never dropped: it reads at its own pace. When the node stops, it
-	// ends the stream with UNAVAILABLE / SHUTTING_DOWN: resume from the last id + 1 at another node.
-	// With a pattern, it streams all matching subjects, including new ones, each in id order; resume from the last position.
+	// Streams the messages of a subject in ID order, without gaps or duplicates, on any node. The response headers are
+	// sent as soon as the subscription is established. A slow subscriber is never dropped: it reads at its own pace. When
+	// the node stops, it ends the stream with UNAVAILABLE / SHUTTING_DOWN: resume from the last ID + 1 at another node.
+	// With a pattern, it streams all matching subjects, including new ones, each in ID order; resume from the last
+	// position.
 	Subscribe(*SubscribeRequest, grpc.ServerStreamingServer[MessageResponse]) error
-	// Like Subscribe, but with many messages per frame, for more than about 100,000 messages per second.
+	// Like Subscribe, but with many messages per frame, for rates above about 100,000 messages per second.
 	SubscribeBatches(*SubscribeRequest, grpc.ServerStreamingServer[MessageBatch]) error
-	// Reads one message by id. Finds every message whose Publish was acknowledged before the Fetch began, on any node.
+	// Reads one message by ID. The read is linearizable: it finds every message whose Publish was acknowledged before the
+	// Fetch began, on any node.
 	Fetch(context.Context, *FetchRequest) (*MessageResponse, error)
-	// Delivers a message at most once to the subject's current subscribers on all nodes. Stores nothing and assigns no id (the
-	// delivered frame has id 0).
+	// Delivers a message at most once to the subject's current subscribers on all nodes. Stores nothing and assigns no ID
+	// (the delivered frame has ID 0).
 	Broadcast(context.Context, *PublishRequest) (*BroadcastResponse, error)
-	// Reserves the next `count` ids of a subject and returns the last of them. A reserved id has no message: Fetch fails with
-	// NOT_FOUND / ID_RESERVED, and subscribers skip the id. A retry after UNAVAILABLE may reserve a second range.
+	// Reserves the next `count` IDs of a subject and returns the last of them. A reserved ID has no message: Fetch fails
+	// with NOT_FOUND / ID_RESERVED, and subscribers skip the ID. A retry after UNAVAILABLE may reserve a second range.
 	IncIdx(context.Context, *IncIdxRequest) (*IncIdxResponse, error)
-	// Makes the caller a worker of a group (broker.admin), at any node. The worker receives batches of messages and settles each message.
-	// One worker holds a subject at a time, unless the group is unordered. An election ends the stream only if it takes seconds.
-	// If the stream breaks, or goes silent, start no further message. Open a stream at another node with the same session and
-	// the held leases, and repeat the settlements without a result. A worker that does not return within 10 s loses its messages.
-	// To leave, close the request stream: the node releases what the worker still holds, sends the remaining results and ends the call.
+	// Joins a consumer group (see broker.admin) as a worker, on any node. The worker receives batches of messages and
+	// settles each message; delivery is at least once. Unless the group is unordered, only one worker holds a subject at
+	// a time. A leader election closes the stream only if it takes several seconds. If the stream breaks or goes silent,
+	// stop starting messages, open a stream to another node with the same session and the held leases, and resend the
+	// settlements that have no result. A worker that does not reconnect within 10 s loses its leases. To leave the group,
+	// close the request stream: the node releases the worker's remaining messages, sends the pending results and ends the
+	// call.
 	Consume(grpc.BidiStreamingServer[ConsumeRequest, ConsumeResponse]) error
-	// Receives now, to settle later with Settle; also for browsers and curl, which cannot send streams. Each batch has one message.
-	// Its lease is in the log, so it outlives the call, the node and elections.
+	// Receives messages in a unary call, to be settled later with Settle. Suitable for browsers and curl, which do not
+	// support client streaming. Each batch contains one message. The lease is stored in the Raft log, so it survives the
+	// end of the call, node failures and leader elections.
 	Receive(*Worker, grpc.ServerStreamingServer[ConsumeResponse]) error
-	// Settles messages, at any node and from any process. Returns once a majority has fsynced the settlements.
+	// Settles messages, on any node and from any process. Returns once a majority has fsynced the settlements.
 	Settle(context.Context, *SettleRequest) (*SettleResponse, error)
 	mustEmbedUnimplementedBrokerServer()
 }
