@@ -30,7 +30,7 @@ final class Int32Limit implements ApplyListener {
         .forEach((subject, state) -> check(subject, state.lastId(), changes.timeMillis()));
   }
 
-  private void check(Subject subject, long lastId, long timeMillis) {
+  void check(Subject subject, long lastId, long timeMillis) {
     if (lastId < WARNING_ID || lastId > Integer.MAX_VALUE) {
       return;
     }

@@ -176,6 +176,28 @@ class BackupTest {
     assertMessages(old, List.of(1, 2, 4));
   }
 
+  @Test
+  void backupOfThePreviousReleaseRestoresWithInt32Ids() throws IOException, InterruptedException {
+    Path bin = Path.of(Shell.run("testing/previous-release"), "bin");
+    Path backups = directory.resolve("backups");
+    LocalCluster old =
+        clusters.startBuild(
+            bin.resolve("broker-server"), new ClusterSpec(1, 1, ""), directory.resolve("old"));
+    old.client(1).publish("orders", "kept");
+    List<String> backUp = command(old, "backup create " + backups);
+    backUp.set(0, bin.resolve("brokerctl").toString());
+    Command.run(backUp);
+    old.killAll();
+
+    LocalCluster restored =
+        clusters.start(
+            new ClusterSpec(1, 1, "restore: {from: " + backups + "}\n"), directory.resolve("new"));
+
+    assertThat(fetch(restored, "orders", 1)).isEqualTo("kept");
+    assertThat(restored.client(1).publish("orders", "new")).isEqualTo(100_000_002);
+    assertThat(fetch(restored, "orders", 100_000_002)).isEqualTo("new");
+  }
+
   private static String forceNewCluster(LocalCluster cluster) {
     return Command.run(
         List.of(
