@@ -1,0 +1,30 @@
+name: Nightly
+
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  faults:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    strategy:
+      fail-fast: false
+      matrix:
+        command:
+          - ./test --slow
+          - testing/run --preset production
+          - testing/run --preset disaster --storage databases
+          - testing/run --preset power
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the upgrade tests build the previous release
+      - uses: ./.github/actions/setup
+      - run: mvn -B -ntp -q -DskipTests package
+      # Fault injection needs root for network namespaces and mounts. Each run prints its seed.
+      - run: sudo --preserve-env env "PATH=$PATH" HOME=/root ${{ matrix.command }}

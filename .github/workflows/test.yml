@@ -1,0 +1,34 @@
+name: Test
+
+on:
+  pull_request:
+  push:
+    branches: [main]
+
+permissions:
+  contents: read
+
+concurrency:
+  group: test-${{ github.ref }}
+  cancel-in-progress: true
+
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    strategy:
+      fail-fast: false
+      matrix:
+        java: ["17", "25"]
+    steps:
+      - uses: actions/checkout@v5
+      - uses: ./.github/actions/setup
+        with:
+          java: ${{ matrix.java }}
+      - run: ./test
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs-jdk-${{ matrix.java }}
+          path: .test/*.log
+          include-hidden-files: true
