@@ -27,8 +27,9 @@ import picocli.CommandLine.ParentCommand;
 @Command(
     name = "backup",
     description = {
-      "Backs up the whole cluster while it serves, and manages the backups.",
-      "To restore one, start empty nodes with the setting restore.from, or see 'dev up --restore'."
+      "Takes online backups of the whole cluster, and manages them.",
+      "To restore a backup, start empty nodes with the restore.from setting, or see"
+          + " 'dev up --restore'."
     })
 final class BackupCommand {
   private static final Duration MIN_INTERVAL = Duration.ofSeconds(10);
@@ -42,7 +43,8 @@ final class BackupCommand {
   private static final long MIN_BYTES_PER_SECOND = 1 << 20;
 
   private static final String KEEP =
-      "Delete the backups that restore no moment of this period before the latest backup, such as 7d.";
+      "Recovery window before the latest backup, such as 7d. Backups with no restore"
+          + " point in this window are deleted.";
 
   @ParentCommand Brokerctl parent;
 
@@ -50,8 +52,9 @@ final class BackupCommand {
     @Parameters(
         paramLabel = "TARGET",
         description =
-            "A directory, or s3://BUCKET/PREFIX with the variables of AWS' tools:"
-                + " AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION, AWS_ENDPOINT_URL.")
+            "A directory, or s3://BUCKET/PREFIX with the standard AWS environment"
+                + " variables: AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION,"
+                + " AWS_ENDPOINT_URL.")
     String location;
 
     Repository open() throws IOException {
@@ -65,7 +68,7 @@ final class BackupCommand {
         paramLabel = "SIZE",
         converter = SizeConverter.class,
         defaultValue = "32MiB",
-        description = "Most bytes of files to copy in a second; at least 1MiB. Default: 32MiB.")
+        description = "Maximum file copy rate in bytes per second; at least 1MiB. Default: 32MiB.")
     long bytesPerSecond;
 
     @Option(names = "--keep", paramLabel = "DURATION", description = KEEP)
@@ -74,24 +77,24 @@ final class BackupCommand {
     @Option(
         names = "--follow",
         description =
-            "Run until interrupted, and also store the log as it grows, so that every moment can be"
-                + " restored.")
+            "Run until interrupted, and continuously back up the log for"
+                + " point-in-time recovery.")
     boolean follow;
 
     @Option(
         names = "--every",
         paramLabel = "DURATION",
         description =
-            "With --follow: begin a new backup this often, which bounds the log that a restore"
-                + " applies. Default: 1h.")
+            "With --follow: the interval between backups, which limits how much of"
+                + " the log a restore must replay. Default: 1h.")
     @Nullable Duration every;
   }
 
   @Command(
       description = {
         "Copies messages, idempotency keys, groups, dead letters, retention and the access policy.",
-        "Sends only files that TARGET lacks, also after an interruption. Needs the permission"
-            + " 'backup'."
+        "Uploads only files that are missing from TARGET, even after an interruption."
+            + " Requires the 'backup' permission."
       })
   void create(@Mixin Target target, @Mixin Plan plan) throws IOException, InterruptedException {
     if (plan.bytesPerSecond < MIN_BYTES_PER_SECOND) {
@@ -201,7 +204,7 @@ final class BackupCommand {
     }
   }
 
-  @Command(description = "Lists the backups, and the moments that each can restore.")
+  @Command(description = "Lists the backups and their restorable time ranges.")
   void list(@Mixin Target target) throws IOException {
     TextTable table = new TextTable("TIME,RESTORES UNTIL,CLUSTER,SHARDS,SIZE");
     try (Repository repository = target.open()) {
@@ -237,8 +240,8 @@ final class BackupCommand {
 
   @Command(
       description = {
-        "Reads every file of every backup, and compares its checksum.",
-        "Ends with 1 if one is missing or altered."
+        "Verifies the checksum of every file in every backup.",
+        "Exits with 1 if a file is missing or corrupt."
       })
   int verify(@Mixin Target target) throws IOException {
     try (Repository repository = target.open()) {
@@ -280,7 +283,7 @@ final class BackupCommand {
     parent.terminal.flush();
   }
 
-  @Command(description = "Deletes old backups, and the files that only they have.")
+  @Command(description = "Deletes old backups and any files that the remaining backups do not use.")
   void prune(
       @Mixin Target target,
       @Option(names = "--keep", required = true, paramLabel = "DURATION", description = KEEP)

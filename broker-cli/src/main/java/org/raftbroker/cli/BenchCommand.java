@@ -13,9 +13,9 @@ import picocli.CommandLine.ParentCommand;
 @Command(
     name = "bench",
     description = {
-      "Measures a cluster with the client for Java, as a program would use it.",
-      "Uses new subjects, spreads the load over all --server, and checks the results: exit code 1"
-          + " if ids or their order are wrong.",
+      "Benchmarks a cluster with the Java client.",
+      "Uses new subjects, spreads the load across all --server nodes, and verifies"
+          + " the results. Exits with 1 if IDs are wrong or out of order.",
       "Progress goes to standard error, the result to standard output."
     })
 final class BenchCommand {
@@ -34,7 +34,7 @@ final class BenchCommand {
               names = "--outstanding",
               paramLabel = "N",
               defaultValue = "512",
-              description = "Messages sent and unanswered, over all clients. Default: 512.")
+              description = "Maximum in-flight messages across all clients. Default: 512.")
           int outstanding,
       @Option(
               names = "--mode",
@@ -42,25 +42,25 @@ final class BenchCommand {
               completionCandidates = Modes.class,
               defaultValue = "stream",
               description =
-                  "Use the client's publisher, or one call for each message. Default: stream.")
+                  "Use the streaming publisher, or one RPC per message. Default: stream.")
           PublishMode mode) {
     return show(workloads(options).publish(mode, outstanding));
   }
 
-  @Command(description = "Fetches stored messages by random ids.")
+  @Command(description = "Fetches stored messages by random IDs.")
   int fetch(
       @Mixin BenchOptions options,
       @Option(
               names = "--outstanding",
               paramLabel = "N",
               defaultValue = "64",
-              description = "Fetches sent and unanswered, over all clients. Default: 64.")
+              description = "Maximum in-flight fetches across all clients. Default: 64.")
           int outstanding,
       @Option(
               names = "--messages",
               paramLabel = "N",
               defaultValue = "100000",
-              description = "How many to publish first. Default: 100000.")
+              description = "Number of messages to publish first. Default: 100000.")
           int messages) {
     return show(workloads(options).fetch(outstanding, messages));
   }
@@ -72,13 +72,13 @@ final class BenchCommand {
               names = "--subscribers",
               paramLabel = "N",
               defaultValue = "1",
-              description = "Readers at a time. Default: 1.")
+              description = "Number of concurrent subscribers. Default: 1.")
           int subscribers,
       @Option(
               names = "--messages",
               paramLabel = "N",
               defaultValue = "500000",
-              description = "How many to publish first. Default: 500000.")
+              description = "Number of messages to publish first. Default: 500000.")
           int messages,
       @Option(names = "--single", description = "Use Subscribe instead of SubscribeBatches.")
           boolean single) {
@@ -86,28 +86,28 @@ final class BenchCommand {
   }
 
   @Command(
-      description = "Publishes to many subscribers; a message counts when all of them have it.")
+      description = "Publishes to many subscribers; a message counts once every subscriber has received it.")
   int fanout(
       @Mixin BenchOptions options,
       @Option(
               names = "--subscribers",
               paramLabel = "N",
               defaultValue = "100",
-              description = "Subscribers, spread over all clients. Default: 100.")
+              description = "Number of subscribers across all clients. Default: 100.")
           int subscribers,
       @Option(
               names = "--publishers",
               paramLabel = "N",
               defaultValue = "1",
-              description = "Publishers, each with a stream. Default: 1.")
+              description = "Number of publishers, each with its own stream. Default: 1.")
           int publishers,
       @Option(
               names = "--outstanding",
               paramLabel = "N",
               defaultValue = "256",
               description =
-                  "Messages published and not yet with every subscriber, over all publishers."
-                      + " Default: 256.")
+                  "Maximum published messages that have not yet reached every"
+                      + " subscriber, across all publishers. Default: 256.")
           int outstanding) {
     return show(workloads(options).fanout(subscribers, publishers, outstanding));
   }

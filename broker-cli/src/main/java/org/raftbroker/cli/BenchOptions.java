@@ -13,8 +13,8 @@ final class BenchOptions {
       names = "--warm-up",
       paramLabel = "DURATION",
       description =
-          "Load before the measurement. Default: until the rate has stopped rising, 40 seconds to 3"
-              + " minutes: code that is not compiled yet is several times slower.")
+          "Warm-up time. Default: until throughput stops rising (40 seconds to 3"
+              + " minutes), because code is several times slower before JIT compilation.")
   @Nullable Duration warmUp;
 
   @Option(
@@ -28,14 +28,14 @@ final class BenchOptions {
       names = "--body",
       paramLabel = "BYTES",
       defaultValue = "256",
-      description = "Size of each body. Default: 256.")
+      description = "Message body size. Default: 256.")
   int bodyBytes;
 
   @Option(
       names = "--subjects",
       paramLabel = "N",
       defaultValue = "1",
-      description = "Messages go to N fresh subjects in turn. Default: 1.")
+      description = "Publish round-robin to N new subjects. Default: 1.")
   int subjects;
 
   @Option(
@@ -43,21 +43,22 @@ final class BenchOptions {
       paramLabel = "N",
       defaultValue = "0",
       description =
-          "Send N messages a second, even if answers are slow (open loop); latency counts from the"
-              + " planned time of a message. Default: as many as --outstanding allows.")
+          "Send N messages per second, even if responses are slow (open loop);"
+              + " latency is measured from the scheduled send time. Default: as many as"
+              + " --outstanding allows.")
   double rate;
 
   @Option(
       names = "--clients",
       paramLabel = "N",
       defaultValue = "1",
-      description = "Clients for each --server, each with its own connections. Default: 1.")
+      description = "Clients per --server node, each with its own connections. Default: 1.")
   int clients;
 
   @Option(
       names = "--probe-dir",
       paramLabel = "DIR",
-      description = "Where to time this machine's fsync. Default: the temporary directory.")
+      description = "Directory in which to measure local fsync latency. Default: the temporary directory.")
   @Nullable Path probeDir;
 
   BenchSettings settings(Brokerctl brokerctl) {

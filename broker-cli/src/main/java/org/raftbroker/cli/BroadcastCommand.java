@@ -15,7 +15,7 @@ import picocli.CommandLine.ParentCommand;
     name = "broadcast",
     description = {
       "Delivers a message to current subscribers only.",
-      "At most once; nothing is stored. Prints how many subscribers were reached."
+      "Delivery is at most once; nothing is stored. Prints how many subscribers were reached."
     })
 final class BroadcastCommand implements Callable<Integer> {
   @ParentCommand Brokerctl parent;
@@ -29,7 +29,7 @@ final class BroadcastCommand implements Callable<Integer> {
   @Option(
       names = "--header",
       paramLabel = "KEY=VALUE",
-      description = "Delivered with the message; may be given several times.")
+      description = "A message header. May be repeated.")
   Map<String, String> headers = Map.of();
 
   @Override

@@ -46,10 +46,10 @@ import picocli.CommandLine.UnmatchedArgumentException;
     synopsisSubcommandLabel = "COMMAND",
     exitCodeListHeading = "%nExit codes:%n",
     exitCodeList = {
-      "0:done",
-      "1:the server refused, a check failed, or the output could not be written",
-      "2:wrong usage",
-      "3:no server available, or no answer in time (safe to try again where the command says so)",
+      "0:success",
+      "1:the server rejected the request, a check failed, or the output could not be written",
+      "2:usage error",
+      "3:no server available, or the request timed out (safe to retry if the command says so)",
       "4:no such message, subject, policy, group or member",
       "130:interrupted"
     })
@@ -98,7 +98,7 @@ public final class Brokerctl {
       paramLabel = "HOST:PORT",
       defaultValue = "${env:BROKERCTL_SERVER:-127.0.0.1:9091}",
       description =
-          "Node to use. With several, separated by commas, the next one if one is unavailable."
+          "Node to connect to, or a comma-separated list of nodes for failover."
               + " Default: $$BROKERCTL_SERVER or 127.0.0.1:9091.")
   List<String> addresses;
 
@@ -109,8 +109,8 @@ public final class Brokerctl {
       completionCandidates = Output.Names.class,
       defaultValue = "text",
       description =
-          "How to write results. json is one value a line, with 64-bit numbers as strings and bodies"
-              + " in Base64. Default: text.")
+          "Output format. json prints one value per line, with 64-bit numbers as"
+              + " strings and bodies in Base64. Default: text.")
   Output output;
 
   @Option(
@@ -118,7 +118,7 @@ public final class Brokerctl {
       scope = ScopeType.INHERIT,
       paramLabel = "DURATION",
       defaultValue = "10s",
-      description = "Longest wait for an answer, retries included. Default: 10s.")
+      description = "Request timeout, including retries. Default: 10s.")
   Duration timeout;
 
   @Mixin CredentialOptions credentials;

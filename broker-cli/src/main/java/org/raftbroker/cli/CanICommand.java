@@ -13,7 +13,7 @@ import picocli.CommandLine.ParentCommand;
 /** Checks whether the caller has a permission. */
 @Command(
     name = "can-i",
-    description = "Prints whether an action is allowed: yes, or no with exit code 1.")
+    description = "Checks whether an action is allowed. Prints yes, or prints no and exits with 1.")
 final class CanICommand implements Callable<Integer> {
   @ParentCommand Brokerctl parent;
 
@@ -35,7 +35,7 @@ final class CanICommand implements Callable<Integer> {
       names = "--as",
       paramLabel = "PRINCIPAL",
       defaultValue = "",
-      description = "Ask for another principal; only for administrators.")
+      description = "Check on behalf of another principal (administrators only).")
   String principal;
 
   @Override

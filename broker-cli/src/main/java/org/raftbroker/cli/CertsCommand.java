@@ -20,15 +20,17 @@ import picocli.CommandLine.ParentCommand;
 @Command(
     name = "certs",
     description = {
-      "Creates certificates for nodes, clients and proxies, and the two authorities that sign them.",
-      "Run it again with the same directory to add or renew some. Nodes use new files within a second."
+      "Creates certificates for nodes, clients and proxies, and the two certificate"
+          + " authorities (CAs) that sign them.",
+      "Run it again with the same directory to add or renew certificates. Nodes"
+          + " reload the files within a second."
     })
 final class CertsCommand implements Runnable {
   private static final String ALL_NODES = "nodes/*";
 
   @ParentCommand Brokerctl parent;
 
-  @Parameters(paramLabel = "DIR", description = "Where to write. Keep DIR/authorities secret.")
+  @Parameters(paramLabel = "DIR", description = "Output directory. Keep DIR/authorities secret.")
   Path directory;
 
   @Option(
@@ -42,33 +44,35 @@ final class CertsCommand implements Runnable {
       names = "--node",
       paramLabel = "ID[=HOST,...]",
       description =
-          "A node, and the names or addresses at which clients reach it besides localhost.")
+          "Create a node certificate, valid for localhost and the given host names or"
+              + " addresses.")
   List<String> nodes = new ArrayList<>();
 
   @Option(
       names = "--all-nodes",
       paramLabel = "HOST[,HOST...]",
       description =
-          "One certificate that all nodes share, in DIR/all-nodes, as on Kubernetes. A host may begin with '*.'.")
+          "Create one certificate for all nodes in DIR/all-nodes, for example for"
+              + " Kubernetes. A host may start with '*.'.")
   @Nullable String hostsOfAllNodes;
 
   @Option(
       names = "--client",
       paramLabel = "NAME",
-      description = "A client; its principal is cert:NAME.")
+      description = "Create a client certificate for the principal cert:NAME.")
   List<String> clients = new ArrayList<>();
 
   @Option(
       names = "--proxy",
       paramLabel = "NAME[=HOST,...]",
-      description = "A proxy, such as Envoy, which may pass on its clients' certificates.")
+      description = "Create a certificate for a proxy, such as Envoy, that may forward client certificates.")
   List<String> proxies = new ArrayList<>();
 
   @Option(
       names = "--valid",
       paramLabel = "DURATION",
       defaultValue = "365d",
-      description = "How long the certificates are valid. Default: 365d.")
+      description = "Certificate validity period. Default: 365d.")
   Duration valid;
 
   @Override

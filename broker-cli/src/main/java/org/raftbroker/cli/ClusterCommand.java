@@ -30,20 +30,20 @@ import picocli.CommandLine.ParentCommand;
 @Command(
     name = "cluster",
     description = {
-      "Shows members, versions, shards, leaders, moving replicas, the lag of replicas and of the archive,"
-          + " and problems.",
+      "Shows members, versions, shards, leaders, replica moves, replication lag,"
+          + " archive lag, and problems.",
       "The commands below move replicas and leaders, split shards, and finalize an upgrade."
     })
 final class ClusterCommand implements Callable<Integer> {
-  private static final String MEMBER = "The member, as 'cluster' shows it.";
-  private static final String SHARD = "The shard's number, as 'cluster' shows it.";
+  private static final String MEMBER = "The member ID, as shown by 'cluster'.";
+  private static final String SHARD = "The shard number, as shown by 'cluster'.";
 
   private static final Duration FINALIZE_TIMEOUT = Duration.ofMinutes(1);
   private static final long FINALIZE_POLL_MILLIS = 250;
 
   @ParentCommand Brokerctl parent;
 
-  @Option(names = "--check", description = "End with exit code 1 if there are problems.")
+  @Option(names = "--check", description = "Exit with 1 if there are problems.")
   boolean check;
 
   @Override
@@ -60,14 +60,14 @@ final class ClusterCommand implements Callable<Integer> {
 
   @Command(
       description =
-          "Asks the leader of a shard to hand leadership to another member; prints the new leader.")
+          "Transfers a shard's leadership to another member and prints the new leader.")
   void transfer(
       @Parameters(paramLabel = "SHARD", description = SHARD) int shard,
       @Option(
               names = "--to",
               paramLabel = "ID",
               defaultValue = "",
-              description = "The member that should lead. Default: any that is up to date.")
+              description = "The new leader. Default: any up-to-date replica.")
           String to)
       throws InterruptedException {
     Servers servers = parent.servers();
@@ -105,9 +105,10 @@ final class ClusterCommand implements Callable<Integer> {
 
   @Command(
       description = {
-        "Moves all replicas away from a member, and waits until it has none.",
-        "It stays a member and serves clients, but gets no replicas until 'cluster activate'."
-            + " Progress goes to standard error; Ctrl-C ends only the waiting."
+        "Moves all replicas off a member and waits for completion.",
+        "The node remains a member and serves clients, but is assigned no replicas"
+            + " until 'cluster activate'. Progress goes to standard error; Ctrl-C stops"
+            + " waiting but does not cancel the operation."
       })
   void drain(
       @Parameters(paramLabel = "ID", description = MEMBER) String id, @Mixin WaitOptions wait)
@@ -123,8 +124,8 @@ final class ClusterCommand implements Callable<Integer> {
 
   @Command(
       description = {
-        "Lets a drained member, or one that is being removed, have replicas again.",
-        "Does not wait for the replicas; 'cluster' shows their progress."
+        "Allows a member that is drained or being removed to host replicas again.",
+        "Does not wait for replica moves; 'cluster' shows their progress."
       })
   void activate(@Parameters(paramLabel = "ID", description = MEMBER) String id)
       throws InterruptedException {
@@ -135,10 +136,10 @@ final class ClusterCommand implements Callable<Integer> {
 
   @Command(
       description = {
-        "Moves all replicas away from a member, then removes it from the cluster; waits for both.",
-        "The member may be down. Until it is removed, 'cluster activate' cancels this. Asks for"
-            + " the member's name first. Progress goes to standard error; Ctrl-C ends only the"
-            + " waiting."
+        "Drains a member, removes it from the cluster, and waits for completion.",
+        "The member may be down. Until it is removed, 'cluster activate' cancels the"
+            + " removal. Prompts for the member name to confirm. Progress goes to standard"
+            + " error; Ctrl-C stops waiting but does not cancel the operation."
       })
   void remove(
       @Parameters(paramLabel = "ID", description = MEMBER) String id,
@@ -204,9 +205,10 @@ final class ClusterCommand implements Callable<Integer> {
 
   @Command(
       description = {
-        "Moves a replica of a shard from one member to another, and waits until it is there.",
-        "Refused if the rebalance would undo it and is not paused. Progress goes to standard"
-            + " error; Ctrl-C ends only the waiting."
+        "Moves a shard replica from one member to another and waits for completion.",
+        "The move is rejected if rebalancing would undo it, unless rebalancing is"
+            + " paused. Progress goes to standard error; Ctrl-C stops waiting but does not"
+            + " cancel the operation."
       })
   void move(
       @Parameters(paramLabel = "SHARD", description = SHARD) int shard,
@@ -214,13 +216,13 @@ final class ClusterCommand implements Callable<Integer> {
               names = "--from",
               paramLabel = "ID",
               required = true,
-              description = "The member that has the replica.")
+              description = "The source member.")
           String from,
       @Option(
               names = "--to",
               paramLabel = "ID",
               required = true,
-              description = "The member that should get it.")
+              description = "The destination member.")
           String to,
       @Mixin WaitOptions wait)
       throws InterruptedException {
@@ -237,16 +239,18 @@ final class ClusterCommand implements Callable<Integer> {
 
   @Command(
       description = {
-        "Doubles the shards, so that more nodes can share the work; waits until replicas are spread.",
-        "Clients continue as after an election, and it cannot be undone. Continues a doubling that is in progress."
-            + " Progress goes to standard error; Ctrl-C ends only the waiting."
+        "Doubles the shard count so that more nodes can share the load, and waits"
+            + " until the replicas are rebalanced.",
+        "A split affects clients like a leader election, and cannot be undone."
+            + " Resumes a split that is already in progress. Progress goes to standard"
+            + " error; Ctrl-C stops waiting but does not cancel the operation."
       })
   void split(
       @Option(
               names = "--to",
               paramLabel = "N",
               description =
-                  "The number of shards afterwards. With it, running the command again changes nothing.")
+                  "The target shard count. Makes the command idempotent.")
           @Nullable Integer to,
       @Mixin WaitOptions wait)
       throws InterruptedException {
@@ -264,9 +268,10 @@ final class ClusterCommand implements Callable<Integer> {
 
   @Command(
       description = {
-        "Stops planning new moves of replicas until 'cluster resume'.",
-        "Started moves are completed, and 'cluster move' still works. Drained and removed members"
-            + " keep the replicas whose move is not planned yet."
+        "Stops scheduling new replica moves until 'cluster resume'.",
+        "Moves in progress run to completion, and 'cluster move' still works. Members"
+            + " that are being drained or removed keep any replicas whose moves are not yet"
+            + " scheduled."
       })
   void pause() throws InterruptedException {
     pause(true, "the rebalance is paused");
@@ -274,8 +279,8 @@ final class ClusterCommand implements Callable<Integer> {
 
   @Command(
       description = {
-        "Continues to spread replicas evenly and to empty drained members.",
-        "Does not wait for the replicas; 'cluster' shows their progress."
+        "Resumes rebalancing replicas and draining members.",
+        "Does not wait for replica moves; 'cluster' shows their progress."
       })
   void resume() throws InterruptedException {
     pause(false, "the rebalance continues");
@@ -289,9 +294,10 @@ final class ClusterCommand implements Callable<Integer> {
   @Command(
       name = "finalize",
       description = {
-        "Ends an upgrade: raises the feature level to the highest one that all members support.",
-        "New features work afterwards, and older versions cannot run any more. Asks for the"
-            + " cluster's name first."
+        "Finalizes an upgrade by raising the feature level to the highest level that"
+            + " all members support.",
+        "This enables new features and prevents rollback to older versions. Prompts"
+            + " for the cluster name to confirm."
       })
   void finalizeUpgrade(@Mixin Confirmation confirmation) throws InterruptedException, IOException {
     if (confirmation.needed(parent.terminal)) {

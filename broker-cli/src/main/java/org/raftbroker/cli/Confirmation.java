@@ -7,7 +7,7 @@ import picocli.CommandLine.Option;
 final class Confirmation {
   @Option(
       names = "--yes",
-      description = "Do not ask for confirmation. Required without a terminal, as in a script.")
+      description = "Skip the confirmation prompt. Required in non-interactive use, such as scripts.")
   boolean yes;
 
   /**

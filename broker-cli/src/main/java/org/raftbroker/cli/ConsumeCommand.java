@@ -22,9 +22,9 @@ import picocli.CommandLine.ParentCommand;
 @Command(
     name = "consume",
     description = {
-      "Prints the messages of a group, and acknowledges each one after it was written.",
-      "In text, a line has the subject, a tab and the body. Runs until --count or Ctrl-C; messages"
-          + " that it has not printed return to the group."
+      "Consumes messages from a group, and acknowledges each message after printing it.",
+      "In text output, each line contains the subject, a tab and the body. Runs until"
+          + " --count or Ctrl-C; unprinted messages are released to the group."
     })
 final class ConsumeCommand implements Callable<Integer>, WorkerListener {
   /** A shorter pause between messages needs no explanation. */
@@ -38,18 +38,18 @@ final class ConsumeCommand implements Callable<Integer>, WorkerListener {
   @Option(
       names = "--count",
       paramLabel = "N",
-      description = "End after N messages. Default: never.")
+      description = "Exit after N messages. Default: no limit.")
   long count = Long.MAX_VALUE;
 
-  @Option(names = "--with-ids", description = "In text, print the id and a tab before each body.")
+  @Option(names = "--with-ids", description = "In text output, print the ID and a tab before each body.")
   boolean withIds;
 
-  @Option(names = "--raw", description = "In text, write only the bodies' bytes.")
+  @Option(names = "--raw", description = "In text output, write only the raw message bodies.")
   boolean raw;
 
   @Option(
       names = {"-q", "--quiet"},
-      description = "No note on standard error about why nothing arrives.")
+      description = "Do not report on standard error why no messages are arriving.")
   boolean quiet;
 
   // The first message may arrive before the client returns the worker.

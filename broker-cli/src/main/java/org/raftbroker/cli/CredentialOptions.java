@@ -25,7 +25,8 @@ final class CredentialOptions {
       scope = ScopeType.INHERIT,
       paramLabel = "FILE",
       description =
-          "Use TLS, and trust servers with certificates of these authorities (PEM). Default: $$BROKERCTL_TLS_CA.",
+          "Use TLS, and verify servers against these CA certificates (PEM). Default:"
+              + " $$BROKERCTL_TLS_CA.",
       defaultValue = "${env:BROKERCTL_TLS_CA}")
   @Nullable Path ca;
 
@@ -52,7 +53,7 @@ final class CredentialOptions {
       names = "--token-file",
       scope = ScopeType.INHERIT,
       paramLabel = "FILE",
-      description = "A file with an API key or a JWT. Default: the token in $$BROKERCTL_TOKEN.")
+      description = "A file containing an API key or a JWT. Default: the token in $$BROKERCTL_TOKEN.")
   @Nullable Path tokenFile;
 
   ChannelCredentials load() {

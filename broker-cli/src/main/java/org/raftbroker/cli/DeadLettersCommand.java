@@ -20,7 +20,7 @@ import picocli.CommandLine.ParentCommand;
 /** Manages dead letters. */
 @Command(
     name = "dead-letters",
-    description = "Lists, reads, resends and drops the messages that a group has given up.")
+    description = "Lists, reads, resends and drops the messages that a group has stopped retrying.")
 final class DeadLettersCommand {
   @ParentCommand Brokerctl parent;
 
@@ -41,7 +41,7 @@ final class DeadLettersCommand {
     @Option(
         names = "--reason",
         paramLabel = "TEXT",
-        description = "Only the dead letters whose reason contains TEXT, in upper or lower case.")
+        description = "Only the dead letters whose reason contains TEXT (case-insensitive).")
     @Nullable String reason;
 
     boolean isSet() {
@@ -61,12 +61,12 @@ final class DeadLettersCommand {
         description = "The dead letter's subject.")
     @Nullable String subject;
 
-    @Parameters(index = "2", arity = "0..1", paramLabel = "ID", description = "Its id.")
+    @Parameters(index = "2", arity = "0..1", paramLabel = "ID", description = "The dead letter's message ID.")
     @Nullable Long id;
 
     @Option(
         names = "--all",
-        description = "All dead letters that the group has when the command begins.")
+        description = "Select all of the group's dead letters that exist when the command starts.")
     boolean all;
 
     @Mixin Filter filter;
@@ -76,7 +76,7 @@ final class DeadLettersCommand {
     void remove(Key letter) throws InterruptedException;
   }
 
-  @Command(description = "Lists a group's dead letters by subject and id, with their reasons.")
+  @Command(description = "Lists a group's dead letters by subject and ID, with their reasons.")
   void list(@Mixin Named group, @Mixin Filter filter) {
     parent.print(
         matching(group.name, filter),
@@ -96,8 +96,8 @@ final class DeadLettersCommand {
       @Mixin Named group,
       @Parameters(index = "1", paramLabel = "SUBJECT", description = "The dead letter's subject.")
           String subject,
-      @Parameters(index = "2", paramLabel = "ID", description = "Its id.") long id,
-      @Option(names = "--raw", description = "Write the body's bytes only, without a line end.")
+      @Parameters(index = "2", paramLabel = "ID", description = "The dead letter's message ID.") long id,
+      @Option(names = "--raw", description = "Write only the raw body, without a trailing newline.")
           boolean raw)
       throws InterruptedException {
     DeadLetter letter = Servers.answer(groups().readDeadLetter(group.name, subject, id));
@@ -110,9 +110,10 @@ final class DeadLettersCommand {
 
   @Command(
       description = {
-        "Delivers dead letters to their group again, removes them, and prints their ids.",
-        "Other groups and subscribers do not receive them. A dead letter that has stopped its"
-            + " subject keeps its id and its place; any other gets the subject's next id."
+        "Redelivers dead letters to their group, removes them, and prints their IDs.",
+        "Other groups and subscribers do not receive them. A dead letter that has"
+            + " stopped its subject keeps its ID and position; any other dead letter gets"
+            + " the subject's next ID."
       })
   void resend(@Mixin Selection selection) throws InterruptedException {
     remove(
@@ -127,7 +128,7 @@ final class DeadLettersCommand {
         });
   }
 
-  @Command(description = "Removes dead letters. Asks for the group's name first.")
+  @Command(description = "Removes dead letters. Prompts for the group name to confirm.")
   void drop(@Mixin Selection selection, @Mixin Confirmation confirmation)
       throws InterruptedException, IOException {
     List<Key> letters = letters(selection);

@@ -21,10 +21,10 @@ import picocli.CommandLine.ScopeType;
 @Command(
     name = "dev",
     description = {
-      "Runs a cluster of three nodes on this machine, for development.",
-      "Node N uses these ports of 127.0.0.1: gRPC 909N, Raft 919N, gossip 929N, HTTP 939N. Its"
-          + " configuration, log and data are in DIR/nN. For a single node, see 'broker-server"
-          + " --dev'."
+      "Runs a local three-node cluster for development.",
+      "Node N uses these ports on 127.0.0.1: gRPC 909N, Raft 919N, gossip 929N, HTTP"
+          + " 939N. Its configuration, log and data are in DIR/nN. For a single node, see"
+          + " 'broker-server --dev'."
     })
 final class DevCommand {
   /** The path of the server launcher, set by the brokerctl launcher. */
@@ -40,27 +40,28 @@ final class DevCommand {
       scope = ScopeType.INHERIT,
       paramLabel = "DIR",
       defaultValue = "data",
-      description = "The directory of the cluster. Default: ./data.")
+      description = "The cluster directory. Default: ./data.")
   Path directory;
 
   @Command(
       description = {
-        "Starts the nodes that do not run, in the background, and waits until all are ready.",
-        "Variables such as BROKER_RAFT_ELECTIONTIMEOUT override a setting for these nodes."
+        "Starts any stopped nodes in the background and waits until all nodes are ready.",
+        "Environment variables such as BROKER_RAFT_ELECTIONTIMEOUT override the"
+            + " nodes' settings."
       })
   void up(
       @Option(
               names = "--secure",
               description =
-                  "Create the cluster with TLS on every port, and with a key in DIR/admin.token"
-                      + " that may do everything.")
+                  "Create the cluster with TLS on every port and a full-access API"
+                      + " key in DIR/admin.token.")
           boolean secure,
       @Option(
               names = "--settings",
               paramLabel = "FILE",
-              description = "Create the cluster with these further sections of YAML.")
+              description = "Create the cluster with these additional YAML settings.")
           @Nullable Path settings,
-      @Option(names = "--recover-from-archive", description = "As for broker-server.")
+      @Option(names = "--recover-from-archive", description = "Same as 'broker-server --recover-from-archive'.")
           boolean recover,
       @Option(
               names = "--restore",
@@ -71,7 +72,7 @@ final class DevCommand {
               names = "--until",
               paramLabel = "TIME",
               description =
-                  "With --restore: the moment to restore, as "
+                  "With --restore: the point in time to restore, as "
                       + StartAtConverter.TIMES
                       + ". Default: the latest.")
           @Nullable String until)
@@ -157,8 +158,8 @@ final class DevCommand {
 
   @Command(
       description = {
-        "Shows the process and the addresses of each node, and the leader of each shard.",
-        "Ends with 0 if all nodes run, with 1 if some run, and with 3 if none runs."
+        "Shows each node's process and addresses, and each shard's leader.",
+        "Exits with 0 if all nodes are running, 1 if only some are, and 3 if none are."
       })
   int status() {
     try {
@@ -209,7 +210,7 @@ final class DevCommand {
     return running;
   }
 
-  @Command(description = "Stops the nodes. Their data stays.")
+  @Command(description = "Stops the nodes and keeps their data.")
   void down(@Option(names = "--delete", description = "Also delete the data.") boolean delete)
       throws InterruptedException {
     try {

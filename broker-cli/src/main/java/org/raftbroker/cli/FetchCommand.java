@@ -7,17 +7,17 @@ import picocli.CommandLine.Parameters;
 import picocli.CommandLine.ParentCommand;
 
 /** Prints one message. */
-@Command(name = "fetch", description = "Prints one message by its id.")
+@Command(name = "fetch", description = "Prints one message by its ID.")
 final class FetchCommand implements Callable<Integer> {
   @ParentCommand Brokerctl parent;
 
   @Parameters(index = "0", paramLabel = "SUBJECT", description = "The message's subject.")
   String subject;
 
-  @Parameters(index = "1", paramLabel = "ID", description = "Its id, at least 1.")
+  @Parameters(index = "1", paramLabel = "ID", description = "The message ID, at least 1.")
   long id;
 
-  @Option(names = "--raw", description = "Write the body's bytes only, without a line end.")
+  @Option(names = "--raw", description = "Write only the raw body, without a trailing newline.")
   boolean raw;
 
   @Override

@@ -11,40 +11,43 @@ final class GroupOptions {
       names = "--batch-size",
       paramLabel = "N",
       description =
-          "Most messages of a subject that a worker receives at once: 1 to 1000. Larger batches make"
-              + " a single subject faster. In a new group: 1.")
+          "Maximum number of messages from one subject that a worker receives at"
+              + " once: 1 to 1000. Larger batches increase per-subject throughput. Default"
+              + " for a new group: 1.")
   @Nullable Integer batchSize;
 
   @Option(
       names = "--lease",
       paramLabel = "DURATION",
-      description = "How long a worker may take for a message: 100ms to 24h. In a new group: 30s.")
+      description = "How long a worker may take to process a message: 100ms to 24h. Default for a"
+          + " new group: 30s.")
   @Nullable Duration lease;
 
   @Option(
       names = "--max-attempts",
       paramLabel = "N",
-      description = "After N failed attempts, a message becomes a dead letter. In a new group: 10.")
+      description = "After N failed attempts, a message becomes a dead letter. Default for a new group: 10.")
   @Nullable Integer maxAttempts;
 
   @Option(
       names = "--retry-min",
       paramLabel = "DURATION",
       description =
-          "The delay after the first failure; it doubles with each further one. In a new group: 1s.")
+          "Initial retry delay, which doubles after each further failure. Default for"
+              + " a new group: 1s.")
   @Nullable Duration retryMin;
 
   @Option(
       names = "--retry-max",
       paramLabel = "DURATION",
-      description = "The longest delay after a failure: at most 24h. In a new group: 10m.")
+      description = "Maximum retry delay: at most 24h. Default for a new group: 10m.")
   @Nullable Duration retryMax;
 
   @Option(
       names = "--stop-on-dead-letter",
       description =
-          "A dead letter stops its subject until it is resent or dropped. Turn it off with"
-              + " --stop-on-dead-letter=false.")
+          "Stop delivery from a subject until its dead letter is resent or dropped."
+              + " Disable with --stop-on-dead-letter=false.")
   @Nullable Boolean stopOnDeadLetter;
 
   GroupSettings.Builder settings() {

@@ -34,8 +34,8 @@ final class GroupsCommand {
   @Command(
       description = {
         "Creates a group and prints its description.",
-        "A group with the same subjects, order and fairness depth stays as it is; see 'groups"
-            + " update'."
+        "An existing group with the same subjects, ordering and fairness depth is"
+            + " left unchanged; see 'groups update'."
       })
   void create(
       @Mixin Named group,
@@ -45,8 +45,9 @@ final class GroupsCommand {
               split = ",",
               paramLabel = "PATTERN",
               description =
-                  "1 to 16 subjects or patterns: * is one token, > the rest. Quote them for the"
-                      + " shell: 'orders.>'. Cannot be changed.")
+                  "1 to 16 subjects or patterns: * matches one token, > matches all"
+                      + " remaining tokens. Quote them for the shell: 'orders.>'. Cannot be"
+                      + " changed.")
           List<String> subjects,
       @Option(
               names = "--from",
@@ -58,15 +59,16 @@ final class GroupsCommand {
       @Option(
               names = "--unordered",
               description =
-                  "Many workers may hold messages of one subject, in any order. Cannot be changed.")
+                  "Let multiple workers process a subject's messages concurrently, in"
+                      + " any order. Cannot be changed.")
           boolean unordered,
       @Option(
               names = "--fairness-depth",
               paramLabel = "N",
               description =
-                  "Subjects with the same first N tokens are one share: with 2, each jobs.TENANT"
-                      + " gets the same part of the workers. Cannot be changed. Default: 0, the"
-                      + " oldest message goes first.")
+                  "Subjects with the same first N tokens form one share: with 2, each"
+                      + " jobs.TENANT gets equal worker capacity. Cannot be changed."
+                      + " Default: 0 (oldest message first).")
           int fairnessDepth,
       @Option(names = "--paused", description = "Deliver nothing until 'groups resume'.")
           boolean paused,
@@ -84,7 +86,8 @@ final class GroupsCommand {
 
   @Command(
       description =
-          "Lists groups by name, with their backlogs; + means that a group still searches.")
+          "Lists groups by name, with their backlogs; + means that the group is still"
+              + " scanning subjects.")
   void list() {
     parent.print(groups().list(), GroupReport.TITLES, GroupReport::row);
   }
@@ -95,7 +98,7 @@ final class GroupsCommand {
   }
 
   @Command(
-      description = "Lists a group's workers, with the first message of each batch that they hold.")
+      description = "Lists a group's workers, with the first message of each leased batch.")
   void workers(@Mixin Named group) throws InterruptedException {
     var request = ListWorkersRequest.newBuilder().setGroup(group.name).build();
     List<WorkerDescription> workers =
@@ -109,7 +112,7 @@ final class GroupsCommand {
     table.take().forEach(parent.terminal::line);
   }
 
-  @Command(description = "Lists a group's messages that have failed and will be tried again.")
+  @Command(description = "Lists a group's failed messages that will be retried.")
   void retries(@Mixin Named group) {
     var request = ListRetriesRequest.newBuilder().setGroup(group.name);
     parent.print(
@@ -126,8 +129,8 @@ final class GroupsCommand {
 
   @Command(
       description = {
-        "Changes settings of a group and prints its description.",
-        "Settings that are not given do not change."
+        "Updates a group's settings and prints its description.",
+        "Omitted settings are unchanged."
       })
   void update(@Mixin Named group, @Mixin GroupOptions options) throws InterruptedException {
     if (options.settings().build().equals(GroupSettings.getDefaultInstance())) {
@@ -136,22 +139,23 @@ final class GroupsCommand {
     change(group, options.settings());
   }
 
-  @Command(description = "Stops a group's deliveries. Workers can still settle what they hold.")
+  @Command(description = "Pauses delivery for a group. Workers can still settle in-flight messages.")
   void pause(@Mixin Named group) throws InterruptedException {
     change(group, GroupSettings.newBuilder().setPaused(true));
   }
 
-  @Command(description = "Resumes the deliveries of a paused group.")
+  @Command(description = "Resumes delivery for a paused group.")
   void resume(@Mixin Named group) throws InterruptedException {
     change(group, GroupSettings.newBuilder().setPaused(false));
   }
 
   @Command(
       description = {
-        "Moves a group, or one of its subjects, backwards or forwards.",
-        "Backwards, settled messages are delivered again; forwards, messages are skipped. Workers"
-            + " lose their leases there. Dead letters stay. --to also drops the resent ones"
-            + " that still wait, so let the workers finish those first."
+        "Moves a group's cursor backwards or forwards, for all subjects or for one subject.",
+        "Seeking backwards redelivers settled messages; seeking forwards skips"
+            + " messages. Workers lose their leases on the affected subjects. Dead letters"
+            + " are kept, but --to drops resent dead letters that are still pending, so let"
+            + " the workers finish those first."
       })
   void seek(
       @Mixin Named group,
@@ -166,7 +170,7 @@ final class GroupsCommand {
       @Option(
               names = "--id",
               paramLabel = "ID",
-              description = "The next id of --subject to deliver.")
+              description = "The next ID to deliver from --subject.")
           @Nullable Long id)
       throws InterruptedException {
     if (to != null && subject == null && id == null) {
@@ -180,8 +184,8 @@ final class GroupsCommand {
 
   @Command(
       description = {
-        "Removes a group with its dead letters, and ends its workers.",
-        "The subjects keep their messages. Asks for the group's name first."
+        "Deletes a group and its dead letters, and disconnects its workers.",
+        "The subjects keep their messages. Prompts for the group name to confirm."
       })
   void delete(@Mixin Named group, @Mixin Confirmation confirmation)
       throws InterruptedException, IOException {

@@ -21,11 +21,11 @@ final class KeysCommand extends PolicyCommand {
 
   @Command(
       description = {
-        "Creates a key and prints it, this one time. The cluster stores only its hash.",
-        "It has no permissions yet; see 'permissions grant'."
+        "Creates an API key and prints it only once. The cluster stores only its hash.",
+        "A new key has no permissions; see 'permissions grant'."
       })
   void create(
-      @Parameters(paramLabel = "NAME", description = "Its principal is key:NAME.") String name,
+      @Parameters(paramLabel = "NAME", description = "The key name. The principal is key:NAME.") String name,
       @Option(
               names = "--valid",
               paramLabel = "DURATION",
@@ -62,7 +62,7 @@ final class KeysCommand extends PolicyCommand {
                     : Instant.ofEpochMilli(key.getExpiresAtMillis())));
   }
 
-  @Command(description = "Revokes a key, removes its permissions and ends its streams.")
+  @Command(description = "Revokes a key, removes its permissions and closes its streams.")
   void revoke(@Parameters(paramLabel = "NAME", description = "The name of the key.") String name)
       throws InterruptedException {
     remove(ChangeAccessRequest.newBuilder().setRevokeKey(name));

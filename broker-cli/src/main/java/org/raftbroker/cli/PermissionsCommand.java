@@ -14,7 +14,7 @@ import picocli.CommandLine.Parameters;
 /** Manages permissions. */
 @Command(
     name = "permissions",
-    description = "Grants, lists and revokes permissions. What none of them allows is refused.")
+    description = "Grants, lists and revokes permissions. Actions that are not granted are denied.")
 final class PermissionsCommand extends PolicyCommand {
   static final class Actions extends Choice<Action> {
     Actions() {
@@ -47,7 +47,8 @@ final class PermissionsCommand extends PolicyCommand {
         index = "2",
         paramLabel = "PATTERN",
         description =
-            "The subjects: * is one token, > the rest. Quote it for the shell: 'orders.>'.")
+            "The subjects: * matches one token, > matches all remaining tokens. Quote"
+                + " it for the shell: 'orders.>'.")
     String subjects;
 
     Permission permission() {
@@ -66,7 +67,8 @@ final class PermissionsCommand extends PolicyCommand {
 
   @Command(
       description =
-          "Takes back actions that were granted on exactly this pattern, also from open streams.")
+          "Revokes actions that were granted on exactly this pattern. Also applies to"
+              + " open streams.")
   void revoke(@Mixin Arguments given) throws InterruptedException {
     remove(ChangeAccessRequest.newBuilder().setRevoke(given.permission()));
   }

@@ -19,10 +19,10 @@ import picocli.CommandLine.ParentCommand;
 @Command(
     name = "publish",
     description = {
-      "Publishes a message and prints its id.",
-      "The id is printed once a majority of the replicas have the message on disk.",
-      "With - as BODY: one message for each line of standard input, in order; ids are printed one"
-          + " a line, in the same order."
+      "Publishes a message and prints its ID.",
+      "The ID is printed once a majority of the replicas have the message on disk.",
+      "If BODY is -, publishes each line of standard input as a message, in order,"
+          + " and prints one ID per line in the same order."
     })
 final class PublishCommand implements Callable<Integer> {
   @ParentCommand Brokerctl parent;
@@ -40,29 +40,29 @@ final class PublishCommand implements Callable<Integer> {
   @Option(
       names = "--file",
       paramLabel = "FILE",
-      description = "Publish the bytes of a file as one message, instead of BODY.")
+      description = "Publish the contents of a file as one message, instead of BODY.")
   @Nullable Path file;
 
   @Option(
       names = "--expires",
       paramLabel = "DURATION",
-      description = "How long the message stays readable, such as 30s or 7d. Default: for ever.")
+      description = "How long the message stays readable, such as 30s or 7d. Default: no expiration.")
   @Nullable Duration expires;
 
   @Option(
       names = "--header",
       paramLabel = "KEY=VALUE",
-      description = "Delivered with the message; may be given several times.")
+      description = "A message header. May be repeated.")
   Map<String, String> headers = Map.of();
 
   @Option(
       names = "--idempotency-key",
       paramLabel = "KEY",
       description = {
-        "A repeat with the same key returns the first id. Default: a new"
-            + " one, so that retries within --timeout publish once.",
-        "With -, line N gets KEY-N: the whole command can be repeated after a failure, and lines"
-            + " that were published are not published again."
+        "Publishing again with the same key returns the original ID. Default: a"
+            + " generated key, so that retries within --timeout are deduplicated.",
+        "If BODY is -, line N uses KEY-N, so the command can be rerun after a failure"
+            + " without publishing duplicates."
       })
   @Nullable String key;
 
@@ -70,15 +70,16 @@ final class PublishCommand implements Callable<Integer> {
       names = "--expected-last-id",
       paramLabel = "ID",
       description =
-          "Publish only if this is the subject's highest id so far; 0: only as its first message.")
+          "Publish only if this is the subject's highest ID; 0 requires this to be"
+              + " its first message.")
   @Nullable Long expectedLastId;
 
   @Option(
       names = "--deliver-after",
       paramLabel = "DURATION",
       description =
-          "Groups deliver the message no earlier, such as after 5m; at most 366d. Subscribers"
-              + " receive it at once.")
+          "Delay delivery to groups by this duration, such as 5m; at most 366d."
+              + " Subscribers receive the message immediately.")
   Duration deliverAfter = Duration.ZERO;
 
   @Override

@@ -10,18 +10,18 @@ import picocli.CommandLine.ParentCommand;
 @Command(
     name = "reserve",
     aliases = "incidx", // the RPC's name in the API
-    description = "Reserves the next ids of a subject and prints the last of them.")
+    description = "Reserves the next IDs of a subject and prints the last reserved ID.")
 final class ReserveCommand implements Callable<Integer> {
   @ParentCommand Brokerctl parent;
 
-  @Parameters(paramLabel = "SUBJECT", description = "The subject whose ids to reserve.")
+  @Parameters(paramLabel = "SUBJECT", description = "The subject in which to reserve IDs.")
   String subject;
 
   @Option(
       names = "--count",
       paramLabel = "N",
       defaultValue = "1",
-      description = "How many, 1 to 1,000,000. Default: 1.")
+      description = "Number of IDs, 1 to 1,000,000. Default: 1.")
   int count;
 
   @Override

@@ -22,15 +22,16 @@ import picocli.CommandLine.ParentCommand;
 /** Manages retention policies. */
 @Command(
     name = "retention",
-    description = "Manages retention policies: what the subjects of a pattern keep.")
+    description = "Manages retention policies for subject patterns.")
 final class RetentionCommand {
   @ParentCommand Brokerctl parent;
 
   @Command(
       description = {
-        "Sets the policy of a pattern, and replaces its previous one as a whole.",
-        "The limits apply to each subject; a subject's own settings override them. First shows"
-            + " what the policy removes now, and asks for the pattern unless that is nothing."
+        "Sets the retention policy for a pattern, fully replacing any existing policy.",
+        "The limits apply per subject; a subject's own settings override them."
+            + " Previews what the policy would remove now. If it would remove anything,"
+            + " prompts for the pattern to confirm."
       })
   void set(
       @Parameters(
@@ -41,16 +42,17 @@ final class RetentionCommand {
       @Option(
               names = "--remove-settled",
               description =
-                  "Remove a message when every group of its subject has settled it. Subscribers"
-                      + " do not count; without a group, nothing is removed.")
+                  "Remove a message once every matching group has settled it."
+                      + " Subscribers are ignored; if no group matches, nothing is removed.")
           boolean removeSettled,
       @Option(
               names = "--forget-after",
               paramLabel = "DURATION",
               converter = SecondsConverter.class,
               description =
-                  "Forget an empty subject this long after its last publish, such as 1d; at least"
-                      + " limits.idempotencyWindow of the nodes. Default: 0, never.")
+                  "Forget an empty subject this long after its last publish, such as"
+                      + " 1d; at least the limits.idempotencyWindow node setting. Default:"
+                      + " 0, never.")
           int forgetAfterSeconds,
       @Option(names = "--dry-run", description = "Only show what the policy would remove now.")
           boolean dryRun,
@@ -107,7 +109,7 @@ final class RetentionCommand {
         : "the policy covers %s, and %s".formatted(subjects, removal);
   }
 
-  @Command(description = "Lists the policies. A subject follows the first one that matches it.")
+  @Command(description = "Lists the policies. A subject uses the first matching policy.")
   void list() throws InterruptedException {
     ListRetentionResponse retention = current(parent.servers());
     warnIfPaused(retention);
@@ -148,13 +150,13 @@ final class RetentionCommand {
   @Command(
       description = {
         "Deletes the policy of a pattern.",
-        "Its subjects then follow the next policy that matches them. That may remove messages, so"
-            + " this asks for the pattern if such a policy may exist."
+        "Its subjects fall back to the next matching policy, which may remove"
+            + " messages. If such a policy may exist, prompts for the pattern to confirm."
       })
   void delete(
       @Parameters(
               paramLabel = "PATTERN",
-              description = "The pattern, as 'retention list' shows it.")
+              description = "The pattern, as shown by 'retention list'.")
           String pattern,
       @Mixin Confirmation confirmation)
       throws InterruptedException, IOException {

@@ -69,7 +69,8 @@ final class StorageCommand {
   @Command(
       name = "skip-lost",
       description = {
-        "Gives up the lost messages that 'storage check' lists, so that subscribers and groups continue.",
+        "Skips the lost messages that 'storage check' lists, so that subscribers and"
+            + " groups can continue.",
         "This cannot be undone. First try to repair or restore the keyspace."
       })
   void skipLost(

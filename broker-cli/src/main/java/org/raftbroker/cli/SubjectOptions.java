@@ -12,8 +12,7 @@ final class SubjectOptions {
       paramLabel = "DURATION",
       converter = SecondsConverter.class,
       description =
-          "When messages expire that have no expiration of their own, such as after 12h or"
-              + " 7d; 0: never.")
+          "Expiration for messages that do not set their own, such as 12h or 7d; 0: never.")
   @Nullable Integer defaultExpirationSeconds;
 
   @Option(
@@ -21,14 +20,14 @@ final class SubjectOptions {
       paramLabel = "SIZE",
       converter = SizeConverter.class,
       description =
-          "Largest body that is accepted, such as 64KiB; 0: only the limits.maxBodyBytes of the"
-              + " nodes applies.")
+          "Maximum body size, such as 64KiB; 0: only the limits.maxBodyBytes node"
+              + " setting applies.")
   @Nullable Long maxBodyBytes;
 
   @Option(
       names = "--max-messages",
       paramLabel = "N",
-      description = "Keep only the newest N messages; 0: any number.")
+      description = "Keep only the newest N messages; 0: no limit.")
   @Nullable Long maxMessages;
 
   @Option(
@@ -43,8 +42,8 @@ final class SubjectOptions {
       paramLabel = "SIZE",
       converter = SizeConverter.class,
       description =
-          "Keep only the newest messages, about this many bytes in total, such as 10GiB, at"
-              + " least 1MiB; 0: any number.")
+          "Keep only the newest messages, up to approximately this total size, such"
+              + " as 10GiB (at least 1MiB); 0: no limit.")
   @Nullable Long maxBytes;
 
   SubjectSettings settings() {

@@ -28,7 +28,8 @@ import picocli.CommandLine.ParentCommand;
     name = "subjects",
     description = {
       "Lists and removes subjects, and changes their settings and messages.",
-      "Subjects need not be created: publishing to an unknown one creates it without settings."
+      "Creating subjects is optional: the first publish creates a subject with"
+          + " default settings."
     })
 final class SubjectsCommand {
   /** The maximum page size that a node supports. */
@@ -41,7 +42,7 @@ final class SubjectsCommand {
   @Command(
       description = {
         "Creates a subject with the given settings and prints its description.",
-        "Settings that are not given are 0. Fails if the subject exists; see 'subjects update'."
+        "Omitted settings default to 0. Fails if the subject exists; see 'subjects update'."
       })
   void create(
       @Parameters(paramLabel = "SUBJECT", description = "The subject to create.") String subject,
@@ -52,11 +53,11 @@ final class SubjectsCommand {
 
   @Command(
       description = {
-        "Changes settings of a subject and prints its description.",
-        "Settings that are not given do not change; 0 removes a limit."
+        "Updates a subject's settings and prints its description.",
+        "Omitted settings are unchanged; 0 removes a limit."
       })
   void update(
-      @Parameters(paramLabel = "SUBJECT", description = "The subject whose settings to change.")
+      @Parameters(paramLabel = "SUBJECT", description = "The subject to update.")
           String subject,
       @Mixin SubjectOptions options)
       throws InterruptedException {
@@ -69,7 +70,8 @@ final class SubjectsCommand {
 
   @Command(
       description =
-          "Prints a subject's ids, sizes, settings and retention policy, and its groups' positions.")
+          "Prints a subject's IDs, sizes, settings and retention policy, and its"
+              + " groups' positions.")
   void describe(
       @Parameters(paramLabel = "SUBJECT", description = "The subject to describe.") String subject)
       throws InterruptedException {
@@ -114,7 +116,7 @@ final class SubjectsCommand {
     }
   }
 
-  @Command(description = "Lists subjects by name, with ids and settings.")
+  @Command(description = "Lists subjects by name, with IDs and settings.")
   void list(
       @Option(
               names = "--prefix",
@@ -126,7 +128,7 @@ final class SubjectsCommand {
               names = "--limit",
               paramLabel = "N",
               defaultValue = "" + Long.MAX_VALUE,
-              description = "Only the first N. Default: all.")
+              description = "List at most N subjects. Default: all.")
           long limit)
       throws InterruptedException {
     if (limit < 1) {
@@ -160,18 +162,18 @@ final class SubjectsCommand {
 
   @Command(
       description = {
-        "Removes all messages of a subject, or the oldest, and prints the first id that may"
-            + " still exist.",
-        "The subject keeps its settings, and its ids continue after the removed ones. Asks for"
-            + " the subject's name first."
+        "Removes all or only the oldest messages from a subject, and prints the first"
+            + " ID that may still exist.",
+        "The subject keeps its settings, and its IDs are not reused. Prompts for the"
+            + " subject name to confirm."
       })
   void purge(
-      @Parameters(paramLabel = "SUBJECT", description = "The subject whose messages to remove.")
+      @Parameters(paramLabel = "SUBJECT", description = "The subject to purge.")
           String subject,
       @Option(
               names = "--up-to",
               paramLabel = "ID",
-              description = "The last id to remove. Default: all messages.")
+              description = "The last ID to remove. Default: all messages.")
           @Nullable Long upToId,
       @Mixin Confirmation confirmation)
       throws InterruptedException, IOException {
@@ -198,9 +200,9 @@ final class SubjectsCommand {
 
   @Command(
       description = {
-        "Removes a subject with its messages and settings, and prints the next id.",
-        "Its ids are never used again: a message that is published on it later gets the next one."
-            + " Asks for the subject's name first."
+        "Removes a subject with its messages and settings, and prints the next ID.",
+        "IDs are never reused: a later publish to the subject gets the next ID."
+            + " Prompts for the subject name to confirm."
       })
   void delete(
       @Parameters(paramLabel = "SUBJECT", arity = "0..1", description = "The subject to remove.")

@@ -21,10 +21,10 @@ import picocli.CommandLine.ParentCommand;
     name = "subscribe",
     description = {
       "Prints the messages of a subject, in order.",
-      "With a pattern, it prints all matching subjects, each in order. In text, a line then begins"
-          + " with the subject and a tab, except with --raw.",
-      "Runs until --count or Ctrl-C. If the node fails, it resumes at the next --server after the"
-          + " last message."
+      "With a pattern, it prints all matching subjects, each in order. In text"
+          + " output, a line then begins with the subject and a tab, except with --raw.",
+      "Runs until --count or Ctrl-C. If the node fails, it switches to the next"
+          + " --server and resumes after the last message."
     })
 final class SubscribeCommand implements Callable<Integer> {
   @ParentCommand Brokerctl parent;
@@ -32,7 +32,8 @@ final class SubscribeCommand implements Callable<Integer> {
   @Parameters(
       paramLabel = "SUBJECT",
       description =
-          "A subject, or a pattern: * is one token, > the rest. Quote it for the shell: 'orders.>'.")
+          "A subject, or a pattern: * matches one token, > matches all remaining"
+              + " tokens. Quote it for the shell: 'orders.>'.")
   String subject;
 
   @Option(
@@ -41,42 +42,44 @@ final class SubscribeCommand implements Callable<Integer> {
       defaultValue = "new",
       converter = StartAtConverter.class,
       description =
-          "new; earliest; an id (42, id:42); a time (2026-01-31T12:00:00Z, 2026-01-31,"
-              + " milliseconds since 1970 as @1769860800000); a time ago (10m). A pattern has no ids: it resumes after position:P, where P is a position as --output json prints it. Default: new.")
+          "Start position: new; earliest; an ID (42, id:42); a time"
+              + " (2026-01-31T12:00:00Z, 2026-01-31, Unix milliseconds as @1769860800000); a"
+              + " relative time (10m). Patterns do not accept IDs; resume with position:P,"
+              + " where P is a position printed by --output json. Default: new.")
   StartAt from;
 
   @Option(
       names = "--count",
       paramLabel = "N",
-      description = "End after N messages. Default: never.")
+      description = "Exit after N messages. Default: no limit.")
   long count = Long.MAX_VALUE;
 
   @Option(
       names = "--progress",
-      description = "Also show up to which id everything was delivered, at least every 10 s.")
+      description = "Also print the ID up to which all messages have been delivered, at least every 10s.")
   boolean progress;
 
   @Option(
       names = "--with-ids",
-      description = "In text, print the id and a tab before each body (0: a broadcast).")
+      description = "In text output, print the ID and a tab before each body (0: a broadcast).")
   boolean withIds;
 
-  @Option(names = "--raw", description = "In text, write the bodies' bytes without line ends.")
+  @Option(names = "--raw", description = "In text output, write the raw message bodies without newlines.")
   boolean raw;
 
-  @Option(names = "--no-reconnect", description = "End when the connection breaks.")
+  @Option(names = "--no-reconnect", description = "Exit when the connection is lost.")
   boolean noReconnect;
 
   @Option(
       names = "--reconnect-for",
       paramLabel = "DURATION",
       defaultValue = "60s",
-      description = "How long to search for a server after a break. Default: 60s.")
+      description = "How long to keep trying to reconnect. Default: 60s.")
   Duration reconnectFor;
 
   @Option(
       names = {"-q", "--quiet"},
-      description = "No notes on standard error about the connection.")
+      description = "Do not print connection status to standard error.")
   boolean quiet;
 
   @Override

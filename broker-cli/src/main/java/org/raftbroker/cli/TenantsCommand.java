@@ -14,42 +14,42 @@ import picocli.CommandLine.Parameters;
 final class TenantsCommand extends PolicyCommand {
   @Command(
       description = {
-        "Creates or changes a tenant.",
-        "Quotas that are not given do not change; 0 removes one."
+        "Creates or updates a tenant.",
+        "Omitted quotas are unchanged; 0 removes a quota."
       })
   void set(
       @Parameters(paramLabel = "NAME", description = "The name of the tenant.") String name,
       @Option(
               names = "--subjects",
               paramLabel = "PATTERN",
-              description = "Its subjects, such as 'acme.>'. May be repeated.")
+              description = "The tenant's subjects, such as 'acme.>'. May be repeated.")
           @Nullable List<String> subjects,
       @Option(
               names = "--messages-per-second",
               paramLabel = "N",
-              description = "Messages that each node accepts in a second.")
+              description = "Maximum messages per second, per node.")
           Optional<Long> messages,
       @Option(
               names = "--bytes-per-second",
               paramLabel = "SIZE",
               converter = SizeConverter.class,
-              description = "Bytes that each node accepts in a second.")
+              description = "Maximum bytes per second, per node.")
           Optional<Long> bytes,
       @Option(
               names = "--max-stored",
               paramLabel = "SIZE",
               converter = SizeConverter.class,
-              description = "Size of all its messages on the nodes, without their copies.")
+              description = "Maximum total size of the tenant's messages on the nodes, before replication.")
           Optional<Long> stored,
       @Option(
               names = "--max-subjects",
               paramLabel = "N",
-              description = "Number of subjects, up to 100,000.")
+              description = "Maximum number of subjects, up to 100,000.")
           Optional<Long> maxSubjects,
       @Option(
               names = "--max-subscriptions",
               paramLabel = "N",
-              description = "Subscriptions at each node.")
+              description = "Maximum subscriptions per node.")
           Optional<Long> subscriptions)
       throws InterruptedException {
     Tenant.Builder tenant =
@@ -78,7 +78,7 @@ final class TenantsCommand extends PolicyCommand {
                 each.getMaxSubscriptions()));
   }
 
-  @Command(description = "Deletes a tenant. Its subjects stay, without quotas.")
+  @Command(description = "Deletes a tenant. Its subjects are kept, without quotas.")
   void delete(@Parameters(paramLabel = "NAME", description = "The name of the tenant.") String name)
       throws InterruptedException {
     remove(ChangeAccessRequest.newBuilder().setDeleteTenant(name));

@@ -22,10 +22,11 @@ import picocli.CommandLine.ParentCommand;
 @Command(
     name = "verify",
     description = {
-      "Proves that nothing of a subject is missing or altered.",
-      "Reads it from the earliest message to its head, at each --server: every message names the"
-          + " one before it and carries a running CRC-32C. Servers with the same last id must have"
-          + " the same checksum. Expired and removed messages do not count as missing."
+      "Verifies that none of a subject's messages are missing or corrupt.",
+      "Reads the subject from the earliest message to its head on each --server."
+          + " Every message references its predecessor and carries a running CRC-32C."
+          + " Servers with the same last ID must have the same checksum. Expired and removed"
+          + " messages do not count as missing."
     })
 final class VerifyCommand implements Callable<Integer> {
   /** The reasons why a message may be missing without an error. */

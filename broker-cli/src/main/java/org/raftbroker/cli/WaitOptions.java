@@ -14,8 +14,8 @@ final class WaitOptions {
       paramLabel = "DURATION",
       defaultValue = "30m",
       description =
-          "Longest wait for the replicas. After that, the cluster continues by itself, and the exit"
-              + " code is 3. Default: 30m.")
+          "Timeout for the replica moves. On timeout, the command exits with 3 and"
+              + " the moves continue in the background. Default: 30m.")
   Duration timeout;
 
   /** Waits for the goal unless waiting is turned off; returns whether it is reached. */
