@@ -26,13 +26,14 @@ final class DevNode {
   @Option(
       names = "--dev",
       required = true,
-      description = "Run a single node for development, without a file and without security.")
+      description = "Run a single node for development, without a configuration file or security.")
   boolean isChosen;
 
   @Option(
       names = "--data-dir",
       paramLabel = "DIR",
-      description = "Keep the data here. Default: a directory that is deleted when the node stops.")
+      description = "The data directory. Default: a temporary directory that is deleted when the"
+          + " node stops.")
   @Nullable Path keptDirectory;
 
   @Option(
@@ -46,14 +47,14 @@ final class DevNode {
       names = "--port",
       paramLabel = "N",
       converter = Port.class,
-      description = "The port for clients; 0 chooses a free one. Default: 9091.")
+      description = "The client port; 0 chooses a free port. Default: 9091.")
   int grpcPort = DEFAULT_PORT;
 
   @Option(
       names = "--http-port",
       paramLabel = "N",
       converter = Port.class,
-      description = "The port for the console and metrics; 0 chooses a free one. Default: 9391.")
+      description = "The port for the console and metrics; 0 chooses a free port. Default: 9391.")
   int httpPort = 9391;
 
   private @Nullable TemporaryDirectory temporary;

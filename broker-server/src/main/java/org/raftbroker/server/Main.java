@@ -47,9 +47,10 @@ import picocli.CommandLine.UnmatchedArgumentException;
     sortOptions = false,
     footer = {
       "",
-      "Every key of the configuration can be set by an environment variable: BROKER_ and its path in upper case, as in"
-          + " BROKER_NODE_DATADIR. BROKER_LOG_LEVEL and BROKER_LOG_FORMAT=json change the log."
-          + " BROKER_MEMORY, such as 2GiB, says how much of the machine's memory the node may use.",
+      "Every configuration key can be set with an environment variable: BROKER_"
+          + " followed by the key's path in upper case, such as BROKER_NODE_DATADIR."
+          + " BROKER_LOG_LEVEL and BROKER_LOG_FORMAT=json configure logging. BROKER_MEMORY,"
+          + " such as 2GiB, sets how much memory the node may use.",
       "",
       "Exit codes: 0 stopped on request, 1 failed to start or stop, 2 invalid options or settings."
     })
@@ -71,19 +72,20 @@ public final class Main implements Callable<Integer> {
   @Option(
       names = "--config",
       paramLabel = "FILE",
-      description = "The configuration of this node, in YAML.")
+      description = "The node's YAML configuration file.")
   private @Nullable Path configFile;
 
   @Option(
       names = "--show-config",
       description =
-          "Check the configuration, print every setting and where it comes from, and exit.")
+          "Validate the configuration, print every setting and its source, and exit.")
   private boolean showConfig;
 
   @Option(
       names = "--recover-from-archive",
       description =
-          "Use Cassandra and PostgreSQL as a source for a recovery, as the setting restore.fromDatabases does.")
+          "Use Cassandra and PostgreSQL as a recovery source. Equivalent to the"
+              + " restore.fromDatabases setting.")
   private boolean recoverFromArchive;
 
   @Option(

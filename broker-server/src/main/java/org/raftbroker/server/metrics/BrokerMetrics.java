@@ -71,14 +71,14 @@ public final class BrokerMetrics
   private final Counter published =
       counter("broker.messages.published", "Messages that were acknowledged to their publishers");
   private final Counter publishedBytes =
-      counter("broker.publish.bytes", "Bytes of the bodies of acknowledged messages");
+      counter("broker.publish.bytes", "Body bytes of acknowledged messages");
   private final Timer publishDuration =
-      timer("broker.publish.duration", "From the arrival of a publish to its acknowledgement");
-  private final Counter fetched = counter("broker.messages.fetched", "Messages fetched by id");
+      timer("broker.publish.duration", "Publish latency, from arrival to acknowledgement");
+  private final Counter fetched = counter("broker.messages.fetched", "Messages fetched by ID");
   private final Counter fetchedBytes =
-      counter("broker.fetch.bytes", "Encoded bytes of messages fetched by id");
+      counter("broker.fetch.bytes", "Encoded bytes of messages fetched by ID");
   private final Timer fetchDuration =
-      timer("broker.fetch.duration", "From the arrival of a fetch to its message");
+      timer("broker.fetch.duration", "Fetch latency, from arrival to response");
   private final Counter delivered =
       counter("broker.messages.delivered", "Stored messages sent to subscriptions and workers");
   private final Counter deliveredBytes =
@@ -86,31 +86,31 @@ public final class BrokerMetrics
   private final Counter commitRetries =
       counter(
           "broker.commit.retries",
-          "Submissions of this node that were not acknowledged and are tried again");
+          "Unacknowledged submissions that this node retried");
   private final Timer commitDuration =
       timer(
           "broker.commit.duration",
-          "From the submission of a log entry by this node to its acknowledgement");
+          "Commit latency of this node's log entries, from submission to acknowledgement");
   private final DistributionSummary commitMessages =
       summary(
           "broker.commit.batch.messages",
-          "Messages in one log entry of this node",
+          "Messages per log entry submitted by this node",
           BATCH_MESSAGES_BUCKETS);
   private final DistributionSummary commitBytes =
       summary(
           "broker.commit.batch.bytes",
-          "Encoded size of one log entry of this node",
+          "Encoded size of log entries submitted by this node",
           BATCH_BYTES_BUCKETS);
   private final Counter archived =
       counter("broker.messages.archived", "Messages that this node has copied to the archive");
   private final Counter archivedBytes =
-      counter("broker.archived.bytes", "Encoded bytes of those messages");
+      counter("broker.archived.bytes", "Encoded bytes that this node has copied to the archive");
   private final Counter archiveFailures =
-      counter("broker.archive.failures", "Failed steps of this node's archivers; tried again");
+      counter("broker.archive.failures", "Failed archiver steps on this node; failed steps are retried");
   private final Timer archiveStepDuration =
       timer(
           "broker.archive.step.duration",
-          "From the beginning of a step of an archiver to its entry in the log");
+          "Time from the start of an archiver step until it is recorded in the log");
   private final ErrorCounters errors =
       new ErrorCounters(
           registry,
@@ -127,7 +127,7 @@ public final class BrokerMetrics
     String version = BrokerMetrics.class.getPackage().getImplementationVersion();
     gauge(
         "broker.build.info",
-        "Always 1; the labels say what runs",
+        "Always 1; the labels identify the broker and Java versions",
         () -> 1,
         "version",
         version == null ? "unpackaged" : version,
@@ -154,20 +154,20 @@ public final class BrokerMetrics
   public void watchPatterns(IntSupplier subscriptions) {
     gauge(
         "broker.pattern.subscriptions",
-        "Running subscriptions of patterns",
+        "Active pattern subscriptions",
         subscriptions::getAsInt);
   }
 
   /** Adds the metrics of this node's subscriptions. Call once. */
   public void watch(Delivery delivery) {
-    gauge("broker.subscriptions", "Running subscriptions", delivery::subscriptions);
+    gauge("broker.subscriptions", "Active subscriptions", delivery::subscriptions);
     gauge(
         "broker.subscription.lag.max.messages",
-        "How far the slowest subscription is behind the head of its subject",
+        "Lag of the slowest subscription, in messages",
         () -> delivery.lag().max());
     gauge(
         "broker.subscription.lag.messages",
-        "How far all subscriptions together are behind the heads of their subjects",
+        "Total lag of all subscriptions, in messages",
         () -> delivery.lag().total());
   }
 
@@ -176,7 +176,7 @@ public final class BrokerMetrics
     for (Presence presence : Presence.values()) {
       gauge(
           "broker.members",
-          "Members as this node sees them, itself included, by state",
+          "Members known to this node, including itself, by state",
           () -> membership.members().stream().filter(m -> m.presence() == presence).count(),
           "state",
           presence.name().toLowerCase(Locale.ROOT));
@@ -190,16 +190,16 @@ public final class BrokerMetrics
   public void watch(Path dataDir, long reserveBytes) {
     gauge(
         "broker.disk.reserve.bytes",
-        "Free bytes on the disk of node.dataDir below which publishes are refused",
+        "Free space on the node.dataDir disk below which publishes are rejected",
         () -> reserveBytes);
     File disk = dataDir.toFile();
     gauge(
         "broker.disk.free.bytes",
-        "Bytes that this node may still write to the disk of node.dataDir",
+        "Space available to this node on the node.dataDir disk",
         () -> bytes(disk, disk.getUsableSpace()));
     gauge(
         "broker.disk.total.bytes",
-        "Size of the disk of node.dataDir",
+        "Size of the node.dataDir disk",
         () -> bytes(disk, disk.getTotalSpace()));
   }
 
@@ -215,7 +215,7 @@ public final class BrokerMetrics
   public void watchClock(LongSupplier skewMillis) {
     gauge(
         "broker.clock.skew.seconds",
-        "How far this node's clock is ahead of the cluster time; 0 while it is right",
+        "How far this node's clock is ahead of the cluster time; 0 if the clock is in sync",
         () -> skewMillis.getAsLong() / 1e3);
   }
 
@@ -223,7 +223,7 @@ public final class BrokerMetrics
   public void watchForeignNodes(IntSupplier count) {
     gauge(
         "broker.foreign.nodes",
-        "Nodes with another cluster ID that recently contacted this node",
+        "Nodes with a different cluster ID that recently contacted this node",
         count::getAsInt);
   }
 
@@ -232,7 +232,7 @@ public final class BrokerMetrics
       Supplier<List<ArchiveStatus>> shards, BooleanSupplier isUnderReplicated) {
     gauge(
         "broker.archive.lost.messages",
-        "Evicted messages that Cassandra does not return, as far as this node has found them",
+        "Evicted messages that this node has found to be missing from Cassandra",
         () -> shards.get().stream().mapToLong(ArchiveStatus::lostMessages).sum());
     gauge(
         "broker.archive.resynchronizing.shards",
@@ -240,7 +240,7 @@ public final class BrokerMetrics
         () -> shards.get().stream().filter(shard -> shard.resync() != null).count());
     gauge(
         "broker.archive.under.replicated",
-        "1 if the keyspace keeps too few copies for local ones to be evicted",
+        "1 if the keyspace has too few replicas to allow eviction of local copies",
         () -> isUnderReplicated.getAsBoolean() ? 1 : 0);
   }
 
@@ -248,7 +248,7 @@ public final class BrokerMetrics
   public void watchBackup(LongSupplier untilMillis) {
     gauge(
         "broker.backup.timestamp.seconds",
-        "The latest time that a backup can restore, since 1970; 0 without one",
+        "Latest restorable point in time, as Unix time; 0 if there is no backup",
         () -> untilMillis.getAsLong() / 1e3);
   }
 
@@ -256,11 +256,11 @@ public final class BrokerMetrics
   public void watchUpgrade(LongSupplier level, LongSupplier finalizeAtMillis) {
     gauge(
         "broker.feature.level",
-        "The cluster's feature level; 0 while this node does not know it",
+        "The cluster's feature level; 0 if unknown to this node",
         () -> (double) level.getAsLong());
     gauge(
         "broker.finalize.timestamp.seconds",
-        "When the cluster will finalize an upgrade by itself, since 1970; 0 if that is not planned",
+        "Unix time at which the upgrade will be finalized automatically; 0 if not scheduled",
         () -> finalizeAtMillis.getAsLong() / 1e3);
   }
 
@@ -268,7 +268,7 @@ public final class BrokerMetrics
   public void watchCertificate(Supplier<Instant> expires) {
     gauge(
         "broker.certificate.expiry.timestamp.seconds",
-        "When this node's certificate expires, since 1970; far ahead without one",
+        "Unix time at which this node's certificate expires; far in the future if it has none",
         () -> expires.get().getEpochSecond());
   }
 
@@ -276,7 +276,7 @@ public final class BrokerMetrics
   public void watchUnread(LongSupplier bytes) {
     gauge(
         "broker.unread.bytes",
-        "Large answers in memory that clients have not read",
+        "Bytes of large buffered responses that clients have not read",
         bytes::getAsLong);
   }
 
@@ -288,7 +288,7 @@ public final class BrokerMetrics
     gauge("broker.connections", "Open connections", open::getAsLong, "port", port);
     // Micrometer only keeps a weak reference to the object, so pass one that stays alive.
     FunctionCounter.builder("broker.connections.refused", this, metrics -> refused.getAsLong())
-        .description("Connections that were closed because there were too many")
+        .description("Connections closed because a connection limit was reached")
         .tag("port", port)
         .register(registry);
   }

@@ -32,7 +32,7 @@ final class ErrorCounters {
     counters =
         Counter.builder("broker.errors")
             .description(
-                "Calls, or messages of a batch or stream, that were answered with an error")
+                "Calls, or messages in a batch or stream, that received an error response")
             .withRegistry(registry);
     methods =
         services.stream()

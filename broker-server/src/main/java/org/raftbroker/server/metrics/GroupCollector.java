@@ -38,11 +38,11 @@ record GroupCollector(Dispatchers dispatchers) implements MultiCollector {
               state -> state.getGroup().getBacklog()),
           new Series(
               "broker_group_oldest_age_seconds",
-              "For how long the oldest of them has been due",
+              "How long the oldest unsettled message has been due",
               state -> state.getOldest().getAgeMillis() / 1000.0),
           new Series(
               "broker_group_in_flight_messages",
-              "Messages that workers hold",
+              "Messages leased to workers",
               GroupState::getInFlight),
           new Series(
               "broker_group_dead_letters",
@@ -54,7 +54,7 @@ record GroupCollector(Dispatchers dispatchers) implements MultiCollector {
               state -> state.getGroup().getStoppedSubjects()),
           new Series(
               "broker_group_workers",
-              "Connected workers; each shard has all of them",
+              "Connected workers; every shard reports all workers",
               GroupState::getWorkers),
           new Series(
               "broker_group_paused",

@@ -29,7 +29,7 @@ final class ProcessMetrics implements AutoCloseable {
       // The heap is the smaller part of the memory usage, because store and network buffers are
       // off-heap.
       Gauge.builder("process.resident.memory.bytes", STATUS, ProcessMetrics::residentBytes)
-          .description("Memory of the process that is in RAM")
+          .description("Resident memory size of the process")
           .register(registry);
     }
   }

@@ -25,24 +25,24 @@ record ShardCollector(Shards shards) implements MultiCollector {
               status -> status.role() == ReplicaStatus.Role.LEADER ? 1 : 0),
           new Metric(
               "broker_shard_leader_known",
-              "1 if this node knows who leads the shard, else 0: publishes to it wait",
+              "1 if this node knows the shard leader, else 0 (publishes wait)",
               status -> status.leaderId() == null ? 0 : 1),
           new Metric("broker_shard_term", "Raft term of the replica", ReplicaStatus::term),
           new Metric(
               "broker_shard_commit_index",
-              "Highest log entry known to be on a majority; -1 if none",
+              "Highest log index known to be committed; -1 if none",
               ReplicaStatus::commitIndex),
           new Metric(
               "broker_shard_applied_index",
-              "Highest log entry that is in the store; -1 if none",
+              "Highest log index applied to the store; -1 if none",
               ReplicaStatus::appliedIndex),
           new Metric(
               "broker_shard_snapshot_index",
-              "Highest log entry that the newest snapshot covers; -1 if none",
+              "Highest log index that the newest snapshot covers; -1 if none",
               ReplicaStatus::snapshotIndex),
           new Metric(
               "broker_shard_problem",
-              "1 if the replica is out of service or cannot keep up, else 0; /readyz says why",
+              "1 if the replica is out of service or cannot keep up, else 0; /readyz shows the reason",
               status -> status.problem() == null ? 0 : 1),
           new Metric(
               "broker_store_bytes", "Size of the shard's store on disk", ReplicaStatus::storeBytes),
@@ -50,15 +50,15 @@ record ShardCollector(Shards shards) implements MultiCollector {
               "broker_store_subjects", "Subjects in the shard's store", ReplicaStatus::subjects),
           new Metric(
               "broker_archive_backlog_messages",
-              "Messages of the shard that are to be archived; 0 without an archive",
+              "Messages waiting to be archived; 0 without an archive",
               status -> status.archive().backlogMessages()),
           new Metric(
               "broker_archive_backlog_bytes",
-              "Encoded bytes of those messages; archive.maxBacklogBytes bounds them",
+              "Encoded bytes waiting to be archived; limited by archive.maxBacklogBytes",
               status -> status.archive().backlogBytes()),
           new Metric(
               "broker_archived_index",
-              "Highest log entry up to which everything is archived; -1 if none",
+              "Highest log index up to which everything is archived; -1 if none",
               status -> status.archive().archivedIndex()));
 
   private record Metric(String name, String help, ToDoubleFunction<ReplicaStatus> value) {

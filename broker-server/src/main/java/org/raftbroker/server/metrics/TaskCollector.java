@@ -24,7 +24,7 @@ record TaskCollector(BackgroundTasks tasks) implements MultiCollector {
     return MetricSnapshots.of(
         gauge(
             "broker_task_last_success_timestamp_seconds",
-            "When the background task last succeeded, since 1970",
+            "Unix time at which the background task last succeeded",
             lastSuccess),
         gauge(
             "broker_task_problem",
