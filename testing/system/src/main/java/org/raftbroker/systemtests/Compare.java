@@ -30,9 +30,9 @@ import picocli.CommandLine.Option;
     showDefaultValues = true,
     sortOptions = false,
     description = {
-      "Measures RaftBroker and other brokers in turns on this machine, and writes"
-          + " docs/design/performance.md, its charts, and performance.jsonl.",
-      "A turn takes nine minutes and about 15 GB of disk."
+      "Benchmarks RaftBroker and other brokers one at a time on this machine, and"
+          + " writes docs/design/performance.md, its charts, and performance.jsonl.",
+      "Each system takes nine minutes per round and about 15 GB of disk space."
     })
 public final class Compare implements Callable<Integer> {
   private static final Path DOCS =
@@ -48,7 +48,7 @@ public final class Compare implements Callable<Integer> {
       names = "--rounds",
       paramLabel = "N",
       defaultValue = "3",
-      description = "Turns of each system.")
+      description = "Number of runs per system.")
   private int rounds;
 
   @Option(
@@ -66,10 +66,10 @@ public final class Compare implements Callable<Integer> {
 
   @Option(
       names = "--short",
-      description = "One round that takes a tenth of the time; writes no files.")
+      description = "Runs one round in a tenth of the usual time; writes no files.")
   private boolean isShort;
 
-  @Option(names = "--help", usageHelp = true, description = "Prints this text.")
+  @Option(names = "--help", usageHelp = true, description = "Prints this help message.")
   boolean help;
 
   /**

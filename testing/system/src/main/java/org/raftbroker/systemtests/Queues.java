@@ -48,7 +48,7 @@ import picocli.CommandLine.Option;
     name = "testing/queues",
     showDefaultValues = true,
     sortOptions = false,
-    description = "Measures the speed of groups and patterns on three nodes.")
+    description = "Benchmarks groups and patterns on three nodes.")
 public final class Queues implements Callable<Integer> {
   private static final ByteString BODY = ByteString.copyFromUtf8("x".repeat(100));
   private static final Duration BOUND = Duration.ofMinutes(5);
@@ -63,7 +63,7 @@ public final class Queues implements Callable<Integer> {
       paramLabel = "N",
       defaultValue = "5",
       converter = PositiveNumber.class,
-      description = "How often each figure is measured, after two rounds of warm-up.")
+      description = "Number of measured rounds, after two warm-up rounds.")
   private int rounds;
 
   @Option(
@@ -71,7 +71,7 @@ public final class Queues implements Callable<Integer> {
       paramLabel = "N",
       defaultValue = "1000000",
       converter = PositiveNumber.class,
-      description = "Subjects for the last two figures.")
+      description = "Number of subjects for the last two benchmarks.")
   private int manySubjects;
 
   @Option(
@@ -80,16 +80,17 @@ public final class Queues implements Callable<Integer> {
       converter = PositiveNumber.class,
       showDefaultValue = CommandLine.Help.Visibility.NEVER,
       description =
-          "Instead, fails so many messages of one group, and measures how that delays another. A million take five minutes.")
+          "Only measures how N failed messages in one group delay another group. A"
+              + " million failures take five minutes.")
   private int failures;
 
   @Option(
       names = "--reminders",
       description =
-          "Instead, measures how late reminders are beside so many settled subjects as --subjects says.")
+          "Only measures reminder lateness; --subjects sets the number of settled subjects.")
   private boolean reminders;
 
-  @Option(names = "--help", usageHelp = true, description = "Prints this text.")
+  @Option(names = "--help", usageHelp = true, description = "Prints this help message.")
   boolean help;
 
   private final PrintStream out = System.out;

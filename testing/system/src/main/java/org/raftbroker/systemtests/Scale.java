@@ -58,7 +58,7 @@ public final class Scale implements Callable<Integer> {
       paramLabel = "N",
       defaultValue = "9",
       converter = PositiveNumber.class,
-      description = "Nodes, 3 to 40. Each needs half a gibibyte of memory.")
+      description = "Number of nodes, 3 to 40. Each needs 512 MiB of memory.")
   private int nodes;
 
   @Option(
@@ -66,7 +66,7 @@ public final class Scale implements Callable<Integer> {
       paramLabel = "N",
       defaultValue = "24",
       converter = PositiveNumber.class,
-      description = "Shards, 1 to 64.")
+      description = "Number of shards, 1 to 64.")
   private int shards;
 
   @Option(
@@ -74,7 +74,7 @@ public final class Scale implements Callable<Integer> {
       paramLabel = "N",
       defaultValue = "100000",
       converter = PositiveNumber.class,
-      description = "Subjects; one message is published on each.")
+      description = "Number of subjects, with one message each.")
   private int subjects;
 
   @Option(
@@ -82,7 +82,7 @@ public final class Scale implements Callable<Integer> {
       paramLabel = "N",
       defaultValue = "10000",
       converter = PositiveNumber.class,
-      description = "Subscribers over all nodes, each to another subject.")
+      description = "Number of subscribers across all nodes, each on a different subject.")
   private int subscribers;
 
   @Option(
@@ -98,10 +98,10 @@ public final class Scale implements Callable<Integer> {
       paramLabel = "N",
       defaultValue = "4",
       converter = PositiveNumber.class,
-      description = "Shards that may move replicas at the same time.")
+      description = "Maximum number of shards that move replicas concurrently.")
   private int maxMoves;
 
-  @Option(names = "--help", usageHelp = true, description = "Prints this text.")
+  @Option(names = "--help", usageHelp = true, description = "Prints this help message.")
   boolean help;
 
   @Spec private CommandSpec spec;

@@ -31,7 +31,7 @@ import picocli.CommandLine.Option;
     name = "testing/shards",
     showDefaultValues = true,
     sortOptions = false,
-    description = "Measures rate and capacity with three nodes for each shard. Needs root.")
+    description = "Measures throughput and capacity with three nodes per shard. Requires root.")
 public final class ShardScaling implements Callable<Integer> {
   private static final int NODES_OF_A_SHARD = 3;
   private static final int WARM_UP_SECONDS = 15;
@@ -45,7 +45,7 @@ public final class ShardScaling implements Callable<Integer> {
       split = ",",
       defaultValue = "1,2,4",
       converter = PositiveNumber.class,
-      description = "The clusters to compare. Each shard needs 1.5 GiB of memory.")
+      description = "The shard counts to compare. Each shard needs 1.5 GiB of memory.")
   private List<Integer> shardCounts = List.of();
 
   @Option(
@@ -53,7 +53,7 @@ public final class ShardScaling implements Callable<Integer> {
       paramLabel = "N",
       defaultValue = "3",
       converter = PositiveNumber.class,
-      description = "How often to measure each cluster; they take turns.")
+      description = "Number of interleaved runs per cluster.")
   private int rounds;
 
   @Option(
@@ -61,7 +61,7 @@ public final class ShardScaling implements Callable<Integer> {
       paramLabel = "N",
       defaultValue = "60",
       converter = PositiveNumber.class,
-      description = "How long to measure the rate.")
+      description = "How long to measure throughput.")
   private int seconds;
 
   @Option(
@@ -77,13 +77,13 @@ public final class ShardScaling implements Callable<Integer> {
       paramLabel = "N",
       defaultValue = "2048",
       converter = PositiveNumber.class,
-      description = "How fast each node may write. Keep it so low that processors are idle.")
+      description = "Disk write limit per node. Keep it low enough that the CPUs have idle time.")
   private int diskKibPerSecond;
 
   @Option(
       names = "--cpu-percent",
       paramLabel = "N",
-      description = "Each node's share of one processor; 0 for no limit.")
+      description = "CPU limit per node, as a percentage of one CPU; 0 for no limit.")
   private int cpuPercent;
 
   @Option(
@@ -91,7 +91,7 @@ public final class ShardScaling implements Callable<Integer> {
       paramLabel = "N",
       defaultValue = "1024",
       converter = PositiveNumber.class,
-      description = "The size of a message while the rate is measured.")
+      description = "Message size for the throughput measurement.")
   private int bodyBytes;
 
   @Option(
@@ -99,13 +99,13 @@ public final class ShardScaling implements Callable<Integer> {
       paramLabel = "N",
       defaultValue = "512",
       converter = PositiveNumber.class,
-      description = "Most unanswered messages of a client. Each node has one client.")
+      description = "Maximum in-flight messages per client. Each node has one client.")
   private int window;
 
-  @Option(names = "--rate-only", description = "Does not fill the disks; use it for large ones.")
+  @Option(names = "--rate-only", description = "Skips filling the disks; use this with large disks.")
   private boolean rateOnly;
 
-  @Option(names = "--help", usageHelp = true, description = "Prints this text.")
+  @Option(names = "--help", usageHelp = true, description = "Prints this help message.")
   boolean help;
 
   private final PrintStream out = System.out;

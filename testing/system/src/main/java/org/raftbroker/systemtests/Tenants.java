@@ -31,7 +31,7 @@ import picocli.CommandLine.Option;
     name = "testing/tenants",
     showDefaultValues = true,
     sortOptions = false,
-    description = "Measures how much a tenant at ten times its quota slows another one.")
+    description = "Measures how much a tenant at ten times its quota slows another tenant.")
 public final class Tenants implements Callable<Integer> {
   private static final int QUOTA = 200;
   private static final int MODEST_RATE = 150;
@@ -48,7 +48,7 @@ public final class Tenants implements Callable<Integer> {
       paramLabel = "N",
       defaultValue = "9",
       converter = PositiveNumber.class,
-      description = "Pairs of turns: one within the quota, one at ten times the quota.")
+      description = "Number of pairs of runs: one within the quota, one at ten times the quota.")
   private int pairs;
 
   @Option(
@@ -56,10 +56,10 @@ public final class Tenants implements Callable<Integer> {
       paramLabel = "N",
       defaultValue = "6",
       converter = PositiveNumber.class,
-      description = "How long each turn takes.")
+      description = "Duration of each run.")
   private int seconds;
 
-  @Option(names = "--help", usageHelp = true, description = "Prints this text.")
+  @Option(names = "--help", usageHelp = true, description = "Prints this help message.")
   boolean help;
 
   private final PrintStream out = System.out;

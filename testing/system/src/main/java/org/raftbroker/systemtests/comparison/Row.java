@@ -13,7 +13,7 @@ enum Row {
   P99_OF_LARGE("500/s of 16 KiB, p99", "%.1f ms", false),
   WRITTEN("500/s of 16 KiB, bytes that a server writes for one", "%.1f", false),
   P99_WHEN_COLD("1,000/s at new servers, p99 of the first 40 s", "%,.0f ms", false),
-  CALLERS("30 callers that wait for each answer, 24 subjects", "%,.0f/s", true),
+  CALLERS("30 synchronous publishers, 24 subjects", "%,.0f/s", true),
   OUTSTANDING_512("512 outstanding", "%,.0f/s", true),
   DELIVERED("512 outstanding, delivered to 3 subscribers", "%,.0f/s", true),
   BODIES_16_KIB("512 outstanding, 16 KiB", "%,.0f/s", true),
@@ -21,7 +21,7 @@ enum Row {
   BODIES_1_KIB("4,096 outstanding, 1 KiB", "%,.0f/s", true),
   RANDOM_KEYS("4,096 outstanding, UUIDs as idempotency keys", "%,.0f/s", true),
   MANY_SUBJECTS("4,096 outstanding, 1,000 subjects", "%,.0f/s", true),
-  CPU("processor time of the servers for a million messages", "%.0f s", false),
+  CPU("server CPU time per million messages", "%.0f s", false),
   MEMORY("resident memory of the largest server", "%,.0f MiB", false);
 
   final String title;

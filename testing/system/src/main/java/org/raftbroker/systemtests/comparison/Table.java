@@ -63,7 +63,7 @@ public final class Table {
     return String.format(
         Locale.ROOT,
         """
-        Medians of all rounds, %s. Three servers and the load shared %d processors and %d GiB of memory; 4 KiB were durable in %.2f ms (median).
+        Medians of all rounds, %s. Three servers and the load shared %d CPUs and %d GiB of memory; 4 KiB were durable in %.2f ms (median).
         After %d s of warm-up, each fixed rate was measured for %d s, and each other row for %d s. The last column says how many times as good
         RaftBroker is: **below 1 it loses**.%s
         """,

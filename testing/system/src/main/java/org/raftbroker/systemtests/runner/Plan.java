@@ -60,7 +60,8 @@ final class Plan {
       split = ",",
       arity = "0..1",
       description =
-          "${COMPLETION-CANDIDATES}. Repeat a name to inject it more often; give no name for none.")
+          "${COMPLETION-CANDIDATES}. Repeat a name to inject it more often; omit the"
+              + " value to inject no faults.")
   List<Fault> faults = List.of();
 
   @Option(
@@ -98,7 +99,7 @@ final class Plan {
       names = "--cassandra-nodes",
       paramLabel = "N",
       converter = PositiveNumber.class,
-      description = "Also the replication factor. Default: 1.")
+      description = "Number of Cassandra nodes, which is also the replication factor. Default: 1.")
   int cassandraNodes = 1;
 
   @Option(
@@ -111,7 +112,7 @@ final class Plan {
       names = "--shards",
       paramLabel = "N",
       converter = PositiveNumber.class,
-      description = "Initial shards. Default: 3.")
+      description = "Initial shard count. Default: 3.")
   int shards = 3;
 
   @Option(
@@ -124,21 +125,21 @@ final class Plan {
       names = "--seconds",
       paramLabel = "N",
       converter = PositiveNumber.class,
-      description = "Limits the time. Default: " + DEFAULT_SECONDS + " if there is no other limit.")
+      description = "Time limit. Default: " + DEFAULT_SECONDS + " if there is no other limit.")
   @Nullable Integer seconds;
 
   @Option(
       names = "--rounds",
       paramLabel = "N",
       converter = PositiveNumber.class,
-      description = "Limits the rounds.")
+      description = "Maximum number of rounds.")
   @Nullable Integer rounds;
 
   @Option(
       names = "--jobs",
       paramLabel = "N",
       converter = PositiveNumber.class,
-      description = "Limits the jobs of the retention workload; 5000000 are 20 GiB.")
+      description = "Maximum number of jobs in the retention workload; 5000000 jobs are 20 GiB.")
   @Nullable Integer jobs;
 
   @Option(
@@ -164,7 +165,8 @@ final class Plan {
       names = "--rate",
       paramLabel = "N",
       converter = PositiveNumber.class,
-      description = "Maximum messages per second per publisher; publish has nine. Default: 10.")
+      description = "Maximum messages per second per publisher; the publish workload has nine"
+          + " publishers. Default: 10.")
   int rate = 10;
 
   @Option(
@@ -207,14 +209,16 @@ final class Plan {
       names = "--leak-chart",
       paramLabel = "FILE",
       description =
-          "Runs the nodes on disks of 1 GiB, and charts their disk, heap, threads and open files. Growth fails a run of about 15 minutes or more. Needs root.")
+          "Runs the nodes on 1 GiB disks, and charts their disk, heap, threads and"
+              + " open files. Runs of about 15 minutes or more fail if usage grows. Needs"
+              + " root.")
   @Nullable Path leakChart;
 
   @Option(
       names = "--seed",
       paramLabel = "N",
       converter = PositiveNumber.class,
-      description = "Repeats the choices of an earlier run, but not the timing of processes.")
+      description = "Repeats the random choices of an earlier run, but not the timing of processes.")
   int seed = 1 + new Random().nextInt(Integer.MAX_VALUE);
 
   /** Returns a constant's spelling on the command line. */

@@ -22,17 +22,19 @@ import picocli.CommandLine.Spec;
     sortOptions = false,
     usageHelpWidth = 100,
     description = {
-      "Starts a cluster, runs workloads while it injects faults and performs operations, and checks"
-          + " that nothing is lost, duplicated or reordered, and that health reports are truthful.",
-      "Each round has every listed fault and operation once, in an order that the seed decides. The"
-          + " run ends with the round in which it reaches --seconds, --rounds or --jobs.",
+      "Starts a cluster, runs workloads while it injects faults and performs"
+          + " operations, and checks that nothing is lost, duplicated or reordered, and that"
+          + " health reports are accurate.",
+      "Each round runs every listed fault and operation once, in an order determined"
+          + " by the seed. The run ends after the round in which it reaches --seconds,"
+          + " --rounds or --jobs.",
       "Exit code: 0 passed, 1 failed, 2 invalid option, 3 this machine lacks a prerequisite."
     })
 public final class Runner implements Callable<Integer> {
   @Mixin private final Plan plan = new Plan();
   @Spec private CommandSpec command;
 
-  @Option(names = "--help", usageHelp = true, description = "Prints this text.")
+  @Option(names = "--help", usageHelp = true, description = "Prints this help message.")
   boolean help;
 
   private Runner() {}

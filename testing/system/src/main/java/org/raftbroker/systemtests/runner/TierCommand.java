@@ -29,7 +29,7 @@ public final class TierCommand {
       names = "--help",
       usageHelp = true,
       scope = ScopeType.INHERIT,
-      description = "Prints this text.")
+      description = "Prints this help message.")
   boolean help;
 
   private final Report report = new Report(System.out);
@@ -51,7 +51,7 @@ public final class TierCommand {
               paramLabel = "N",
               defaultValue = "1024",
               converter = PositiveNumber.class,
-              description = "Data in the embedded cluster.")
+              description = "Amount of data in embedded storage.")
           int mebibytes)
       throws Exception {
     measure(
@@ -67,7 +67,7 @@ public final class TierCommand {
               paramLabel = "N",
               defaultValue = "200000",
               converter = PositiveNumber.class,
-              description = "Jobs, with one subject each.")
+              description = "Number of jobs, with one subject each.")
           int jobs)
       throws Exception {
     JobCost cost = new JobCost(jobs);
@@ -83,7 +83,7 @@ public final class TierCommand {
               paramLabel = "N",
               defaultValue = "200000",
               converter = PositiveNumber.class,
-              description = "Messages per figure and round.")
+              description = "Messages per benchmark per round.")
           int messages)
       throws Exception {
     measure(
