@@ -41,8 +41,7 @@ final class BenchCommand {
               paramLabel = "stream|unary",
               completionCandidates = Modes.class,
               defaultValue = "stream",
-              description =
-                  "Use the streaming publisher, or one RPC per message. Default: stream.")
+              description = "Use the streaming publisher, or one RPC per message. Default: stream.")
           PublishMode mode) {
     return show(workloads(options).publish(mode, outstanding));
   }
@@ -86,7 +85,8 @@ final class BenchCommand {
   }
 
   @Command(
-      description = "Publishes to many subscribers; a message counts once every subscriber has received it.")
+      description =
+          "Publishes to many subscribers; a message counts once every subscriber has received it.")
   int fanout(
       @Mixin BenchOptions options,
       @Option(

@@ -58,7 +58,8 @@ final class BenchOptions {
   @Option(
       names = "--probe-dir",
       paramLabel = "DIR",
-      description = "Directory in which to measure local fsync latency. Default: the temporary directory.")
+      description =
+          "Directory in which to measure local fsync latency. Default: the temporary directory.")
   @Nullable Path probeDir;
 
   BenchSettings settings(Brokerctl brokerctl) {

@@ -65,7 +65,8 @@ final class CertsCommand implements Runnable {
   @Option(
       names = "--proxy",
       paramLabel = "NAME[=HOST,...]",
-      description = "Create a certificate for a proxy, such as Envoy, that may forward client certificates.")
+      description =
+          "Create a certificate for a proxy, such as Envoy, that may forward client certificates.")
   List<String> proxies = new ArrayList<>();
 
   @Option(

@@ -59,8 +59,7 @@ final class ClusterCommand implements Callable<Integer> {
   }
 
   @Command(
-      description =
-          "Transfers a shard's leadership to another member and prints the new leader.")
+      description = "Transfers a shard's leadership to another member and prints the new leader.")
   void transfer(
       @Parameters(paramLabel = "SHARD", description = SHARD) int shard,
       @Option(
@@ -249,8 +248,7 @@ final class ClusterCommand implements Callable<Integer> {
       @Option(
               names = "--to",
               paramLabel = "N",
-              description =
-                  "The target shard count. Makes the command idempotent.")
+              description = "The target shard count. Makes the command idempotent.")
           @Nullable Integer to,
       @Mixin WaitOptions wait)
       throws InterruptedException {

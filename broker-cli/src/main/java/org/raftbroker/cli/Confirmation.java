@@ -7,7 +7,8 @@ import picocli.CommandLine.Option;
 final class Confirmation {
   @Option(
       names = "--yes",
-      description = "Skip the confirmation prompt. Required in non-interactive use, such as scripts.")
+      description =
+          "Skip the confirmation prompt. Required in non-interactive use, such as scripts.")
   boolean yes;
 
   /**

@@ -41,7 +41,9 @@ final class ConsumeCommand implements Callable<Integer>, WorkerListener {
       description = "Exit after N messages. Default: no limit.")
   long count = Long.MAX_VALUE;
 
-  @Option(names = "--with-ids", description = "In text output, print the ID and a tab before each body.")
+  @Option(
+      names = "--with-ids",
+      description = "In text output, print the ID and a tab before each body.")
   boolean withIds;
 
   @Option(names = "--raw", description = "In text output, write only the raw message bodies.")

@@ -53,7 +53,8 @@ final class CredentialOptions {
       names = "--token-file",
       scope = ScopeType.INHERIT,
       paramLabel = "FILE",
-      description = "A file containing an API key or a JWT. Default: the token in $$BROKERCTL_TOKEN.")
+      description =
+          "A file containing an API key or a JWT. Default: the token in $$BROKERCTL_TOKEN.")
   @Nullable Path tokenFile;
 
   ChannelCredentials load() {

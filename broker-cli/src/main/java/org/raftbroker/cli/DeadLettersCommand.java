@@ -61,7 +61,11 @@ final class DeadLettersCommand {
         description = "The dead letter's subject.")
     @Nullable String subject;
 
-    @Parameters(index = "2", arity = "0..1", paramLabel = "ID", description = "The dead letter's message ID.")
+    @Parameters(
+        index = "2",
+        arity = "0..1",
+        paramLabel = "ID",
+        description = "The dead letter's message ID.")
     @Nullable Long id;
 
     @Option(
@@ -96,7 +100,8 @@ final class DeadLettersCommand {
       @Mixin Named group,
       @Parameters(index = "1", paramLabel = "SUBJECT", description = "The dead letter's subject.")
           String subject,
-      @Parameters(index = "2", paramLabel = "ID", description = "The dead letter's message ID.") long id,
+      @Parameters(index = "2", paramLabel = "ID", description = "The dead letter's message ID.")
+          long id,
       @Option(names = "--raw", description = "Write only the raw body, without a trailing newline.")
           boolean raw)
       throws InterruptedException {

@@ -61,7 +61,9 @@ final class DevCommand {
               paramLabel = "FILE",
               description = "Create the cluster with these additional YAML settings.")
           @Nullable Path settings,
-      @Option(names = "--recover-from-archive", description = "Same as 'broker-server --recover-from-archive'.")
+      @Option(
+              names = "--recover-from-archive",
+              description = "Same as 'broker-server --recover-from-archive'.")
           boolean recover,
       @Option(
               names = "--restore",

@@ -19,14 +19,16 @@ final class GroupOptions {
   @Option(
       names = "--lease",
       paramLabel = "DURATION",
-      description = "How long a worker may take to process a message: 100ms to 24h. Default for a"
-          + " new group: 30s.")
+      description =
+          "How long a worker may take to process a message: 100ms to 24h. Default for a"
+              + " new group: 30s.")
   @Nullable Duration lease;
 
   @Option(
       names = "--max-attempts",
       paramLabel = "N",
-      description = "After N failed attempts, a message becomes a dead letter. Default for a new group: 10.")
+      description =
+          "After N failed attempts, a message becomes a dead letter. Default for a new group: 10.")
   @Nullable Integer maxAttempts;
 
   @Option(

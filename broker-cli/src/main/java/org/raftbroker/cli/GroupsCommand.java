@@ -97,8 +97,7 @@ final class GroupsCommand {
     print(groups().describe(group.name));
   }
 
-  @Command(
-      description = "Lists a group's workers, with the first message of each leased batch.")
+  @Command(description = "Lists a group's workers, with the first message of each leased batch.")
   void workers(@Mixin Named group) throws InterruptedException {
     var request = ListWorkersRequest.newBuilder().setGroup(group.name).build();
     List<WorkerDescription> workers =
@@ -139,7 +138,8 @@ final class GroupsCommand {
     change(group, options.settings());
   }
 
-  @Command(description = "Pauses delivery for a group. Workers can still settle in-flight messages.")
+  @Command(
+      description = "Pauses delivery for a group. Workers can still settle in-flight messages.")
   void pause(@Mixin Named group) throws InterruptedException {
     change(group, GroupSettings.newBuilder().setPaused(true));
   }

@@ -25,7 +25,8 @@ final class KeysCommand extends PolicyCommand {
         "A new key has no permissions; see 'permissions grant'."
       })
   void create(
-      @Parameters(paramLabel = "NAME", description = "The key name. The principal is key:NAME.") String name,
+      @Parameters(paramLabel = "NAME", description = "The key name. The principal is key:NAME.")
+          String name,
       @Option(
               names = "--valid",
               paramLabel = "DURATION",

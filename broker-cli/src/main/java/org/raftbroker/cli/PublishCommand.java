@@ -46,7 +46,8 @@ final class PublishCommand implements Callable<Integer> {
   @Option(
       names = "--expires",
       paramLabel = "DURATION",
-      description = "How long the message stays readable, such as 30s or 7d. Default: no expiration.")
+      description =
+          "How long the message stays readable, such as 30s or 7d. Default: no expiration.")
   @Nullable Duration expires;
 
   @Option(

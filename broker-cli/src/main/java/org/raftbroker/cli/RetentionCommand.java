@@ -20,9 +20,7 @@ import picocli.CommandLine.Parameters;
 import picocli.CommandLine.ParentCommand;
 
 /** Manages retention policies. */
-@Command(
-    name = "retention",
-    description = "Manages retention policies for subject patterns.")
+@Command(name = "retention", description = "Manages retention policies for subject patterns.")
 final class RetentionCommand {
   @ParentCommand Brokerctl parent;
 

@@ -57,8 +57,7 @@ final class SubjectsCommand {
         "Omitted settings are unchanged; 0 removes a limit."
       })
   void update(
-      @Parameters(paramLabel = "SUBJECT", description = "The subject to update.")
-          String subject,
+      @Parameters(paramLabel = "SUBJECT", description = "The subject to update.") String subject,
       @Mixin SubjectOptions options)
       throws InterruptedException {
     SubjectSettings settings = options.settings();
@@ -168,8 +167,7 @@ final class SubjectsCommand {
             + " subject name to confirm."
       })
   void purge(
-      @Parameters(paramLabel = "SUBJECT", description = "The subject to purge.")
-          String subject,
+      @Parameters(paramLabel = "SUBJECT", description = "The subject to purge.") String subject,
       @Option(
               names = "--up-to",
               paramLabel = "ID",

@@ -56,7 +56,8 @@ final class SubscribeCommand implements Callable<Integer> {
 
   @Option(
       names = "--progress",
-      description = "Also print the ID up to which all messages have been delivered, at least every 10s.")
+      description =
+          "Also print the ID up to which all messages have been delivered, at least every 10s.")
   boolean progress;
 
   @Option(
@@ -64,7 +65,9 @@ final class SubscribeCommand implements Callable<Integer> {
       description = "In text output, print the ID and a tab before each body (0: a broadcast).")
   boolean withIds;
 
-  @Option(names = "--raw", description = "In text output, write the raw message bodies without newlines.")
+  @Option(
+      names = "--raw",
+      description = "In text output, write the raw message bodies without newlines.")
   boolean raw;
 
   @Option(names = "--no-reconnect", description = "Exit when the connection is lost.")

@@ -39,7 +39,8 @@ final class TenantsCommand extends PolicyCommand {
               names = "--max-stored",
               paramLabel = "SIZE",
               converter = SizeConverter.class,
-              description = "Maximum total size of the tenant's messages on the nodes, before replication.")
+              description =
+                  "Maximum total size of the tenant's messages on the nodes, before replication.")
           Optional<Long> stored,
       @Option(
               names = "--max-subjects",

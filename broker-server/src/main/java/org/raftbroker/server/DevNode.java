@@ -32,8 +32,9 @@ final class DevNode {
   @Option(
       names = "--data-dir",
       paramLabel = "DIR",
-      description = "The data directory. Default: a temporary directory that is deleted when the"
-          + " node stops.")
+      description =
+          "The data directory. Default: a temporary directory that is deleted when the"
+              + " node stops.")
   @Nullable Path keptDirectory;
 
   @Option(

@@ -77,8 +77,7 @@ public final class Main implements Callable<Integer> {
 
   @Option(
       names = "--show-config",
-      description =
-          "Validate the configuration, print every setting and its source, and exit.")
+      description = "Validate the configuration, print every setting and its source, and exit.")
   private boolean showConfig;
 
   @Option(

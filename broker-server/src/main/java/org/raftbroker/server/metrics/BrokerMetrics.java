@@ -84,9 +84,7 @@ public final class BrokerMetrics
   private final Counter deliveredBytes =
       counter("broker.delivered.bytes", "Encoded bytes sent to subscriptions and workers");
   private final Counter commitRetries =
-      counter(
-          "broker.commit.retries",
-          "Unacknowledged submissions that this node retried");
+      counter("broker.commit.retries", "Unacknowledged submissions that this node retried");
   private final Timer commitDuration =
       timer(
           "broker.commit.duration",
@@ -106,7 +104,9 @@ public final class BrokerMetrics
   private final Counter archivedBytes =
       counter("broker.archived.bytes", "Encoded bytes that this node has copied to the archive");
   private final Counter archiveFailures =
-      counter("broker.archive.failures", "Failed archiver steps on this node; failed steps are retried");
+      counter(
+          "broker.archive.failures",
+          "Failed archiver steps on this node; failed steps are retried");
   private final Timer archiveStepDuration =
       timer(
           "broker.archive.step.duration",
@@ -152,10 +152,7 @@ public final class BrokerMetrics
 
   /** Adds the number of this node's pattern subscriptions. Call once. */
   public void watchPatterns(IntSupplier subscriptions) {
-    gauge(
-        "broker.pattern.subscriptions",
-        "Active pattern subscriptions",
-        subscriptions::getAsInt);
+    gauge("broker.pattern.subscriptions", "Active pattern subscriptions", subscriptions::getAsInt);
   }
 
   /** Adds the metrics of this node's subscriptions. Call once. */

@@ -31,8 +31,7 @@ final class ErrorCounters {
   ErrorCounters(MeterRegistry registry, List<ServiceDescriptor> services) {
     counters =
         Counter.builder("broker.errors")
-            .description(
-                "Calls, or messages in a batch or stream, that received an error response")
+            .description("Calls, or messages in a batch or stream, that received an error response")
             .withRegistry(registry);
     methods =
         services.stream()

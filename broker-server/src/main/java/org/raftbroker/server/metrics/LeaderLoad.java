@@ -39,8 +39,9 @@ final class LeaderLoad {
 
   private Counter register(int shard) {
     return Counter.builder("broker.shard.busy.seconds")
-        .description("Time that this node, as leader, spent committing entries that were at least"
-            + " half full")
+        .description(
+            "Time that this node, as leader, spent committing entries that were at least"
+                + " half full")
         .tag("shard", Integer.toString(shard))
         .register(registry);
   }

@@ -102,7 +102,9 @@ public final class ShardScaling implements Callable<Integer> {
       description = "Maximum in-flight messages per client. Each node has one client.")
   private int window;
 
-  @Option(names = "--rate-only", description = "Skips filling the disks; use this with large disks.")
+  @Option(
+      names = "--rate-only",
+      description = "Skips filling the disks; use this with large disks.")
   private boolean rateOnly;
 
   @Option(names = "--help", usageHelp = true, description = "Prints this help message.")

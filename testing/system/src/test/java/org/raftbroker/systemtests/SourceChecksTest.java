@@ -37,19 +37,28 @@ class SourceChecksTest {
     }
   }
 
-  @Test void documentationUsesStandardTerms() throws Exception {
- Program.requireOrSkip("testing/install-tools", "vale");
- List<String> pages = Repository.files().stream().map(file -> Repository.ROOT.relativize(file).toString()).filter(name -> name.endsWith(".md")).toList();
+  @Test
+  void documentationUsesStandardTerms() throws Exception {
+    Program.requireOrSkip("testing/install-tools", "vale");
+    List<String> pages =
+        Repository.files().stream()
+            .map(file -> Repository.ROOT.relativize(file).toString())
+            .filter(name -> name.endsWith(".md"))
+            .toList();
 
- assertThat(pages).contains("README.md");
- Shell.run("vale --config .vale/vale.ini --output line " + String.join(" ", pages)); }
+    assertThat(pages).contains("README.md");
+    Shell.run("vale --config .vale/vale.ini --output line " + String.join(" ", pages));
+  }
 
- @Test void actionlintAcceptsTheWorkflows() throws Exception {
- Program.requireOrSkip("testing/install-tools", "actionlint");
+  @Test
+  void actionlintAcceptsTheWorkflows() throws Exception {
+    Program.requireOrSkip("testing/install-tools", "actionlint");
 
- Shell.run("actionlint .github/workflows/*.yml"); }
+    Shell.run("actionlint .github/workflows/*.yml");
+  }
 
- @Test void theApiReferenceMatchesTheContract() throws Exception {
+  @Test
+  void theApiReferenceMatchesTheContract() throws Exception {
     Program.requireOrSkip("apt-get install python3", "python3");
 
     Shell.run("proto/api-reference --check");

@@ -165,8 +165,9 @@ final class Plan {
       names = "--rate",
       paramLabel = "N",
       converter = PositiveNumber.class,
-      description = "Maximum messages per second per publisher; the publish workload has nine"
-          + " publishers. Default: 10.")
+      description =
+          "Maximum messages per second per publisher; the publish workload has nine"
+              + " publishers. Default: 10.")
   int rate = 10;
 
   @Option(
@@ -218,7 +219,8 @@ final class Plan {
       names = "--seed",
       paramLabel = "N",
       converter = PositiveNumber.class,
-      description = "Repeats the random choices of an earlier run, but not the timing of processes.")
+      description =
+          "Repeats the random choices of an earlier run, but not the timing of processes.")
   int seed = 1 + new Random().nextInt(Integer.MAX_VALUE);
 
   /** Returns a constant's spelling on the command line. */

@@ -39,7 +39,7 @@ class ResultsTest {
   void tableHasOneColumnPerSystemAndListsMissingSystems() {
     assertThat(Table.markdown(TWO_SYSTEMS))
         .contains("|  | RaftBroker 1.0 | NATS JetStream 1.0 | RaftBroker : NATS with fsync |\n")
-        .contains("| 4,096 outstanding | 20/s | 40/s | 0.50 |\n")
+        .contains("| 4,096 in flight | 20/s | 40/s | 0.50 |\n")
         .contains("| 100/s, p50 | 20.0 ms | 40.0 ms | 2.00 |\n")
         .contains("| rounds | 3 | 1 |  |\n")
         .contains(
@@ -93,7 +93,7 @@ class ResultsTest {
     Results alone = new Results(List.of(turn(Contender.RAFTBROKER, 1)));
 
     assertThat(alone.ratio(Row.P50_AT_100)).isEmpty();
-    assertThat(Table.markdown(alone)).contains("| 4,096 outstanding | 1/s |  |\n");
+    assertThat(Table.markdown(alone)).contains("| 4,096 in flight | 1/s |  |\n");
     assertThatThrownBy(() -> Chart.svg(alone)).hasMessage("RaftBroker or NATS was not measured");
   }
 
