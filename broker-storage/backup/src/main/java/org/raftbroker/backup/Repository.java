@@ -22,6 +22,7 @@ import java.util.NavigableSet;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.UUID;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -239,17 +240,20 @@ public final class Repository implements AutoCloseable {
   }
 
   /**
-   * Fails if an object that a restore to a point in time needs is missing or truncated. Reads no
-   * content.
+   * Fails if an object that a restore needs is missing or truncated. Reads only the parts that the
+   * listing does not show with the expected size.
    */
   public void requireComplete(Backup backup, Instant until) throws IOException {
     var unused = backup.logUntil(until);
-    Set<String> missing = new TreeSet<>(partNames(backup.manifest()));
-    missing.removeAll(completeParts(backup.manifest()));
-    if (!missing.isEmpty()) {
-      throw new BackupException.Damaged(
-          "%s/%s%s is missing or truncated, so backup %s cannot be restored; \"brokerctl backup verify\" shows the intact backups"
-              .formatted(location, FILES, missing.iterator().next(), backup.time()));
+    leases.acquire(UUID.randomUUID().toString());
+    try {
+      Set<String> suspects = new TreeSet<>(partNames(backup.manifest()));
+      suspects.removeAll(completeParts(backup.manifest()));
+      for (String part : suspects) {
+        get(FILES + part); // fails with the reason
+      }
+    } finally {
+      leases.release();
     }
   }
 
