@@ -87,7 +87,9 @@
               <!-- Maven resolves this jar even if it compiles no tests. -->
               <skip>false</skip>
               <includes>
-                <include>**/LeaderOfOne.class</include>
+                <include>**/TestShard*.class</include>
+                <include>**/EventLoop*.class</include>
+                <include>**/ReceivingClient*.class</include>
               </includes>
             </configuration>
           </execution>

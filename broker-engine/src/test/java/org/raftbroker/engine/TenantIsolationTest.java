@@ -57,7 +57,7 @@ final class TenantIsolationTest {
   private static final Share ACME = new Share(List.of(SubjectPattern.of("acme.>")));
   private static final Share OTHER = new Share(List.of(SubjectPattern.of("other.>")));
 
-  private final LeaderOfOne leader;
+  private final TestShard leader;
   private final Dispatchers dispatchers;
   private final Sweepers sweepers;
   private final Groups groups;
@@ -65,7 +65,7 @@ final class TenantIsolationTest {
   private final AtomicInteger mostUpdatesPerEntry = new AtomicInteger();
 
   TenantIsolationTest(@TempDir Path directory) {
-    leader = new LeaderOfOne(directory, 1 << 20);
+    leader = new TestShard(directory);
     dispatchers = new Dispatchers(leader.shards, leader, leader.timer, 1 << 20);
     sweepers = new Sweepers(leader.shards, leader, leader.timer);
     Leaders leaders = new Leaders("n1", leader.shards, dispatchers, leader, leader.timer);

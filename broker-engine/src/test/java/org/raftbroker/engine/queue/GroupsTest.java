@@ -5,10 +5,11 @@ import static org.awaitility.Awaitility.await;
 
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.InstantSource;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.raftbroker.engine.LeaderOfOne;
+import org.raftbroker.engine.TestShard;
 import org.raftbroker.engine.queue.dispatch.Dispatchers;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Progress;
@@ -25,8 +26,8 @@ final class GroupsTest {
   @Test
   void repairsStaleGroupCopiesAfterANodeCrash(@TempDir Path directory) {
 
-    try (LeaderOfOne original = new LeaderOfOne(directory.resolve("0"), 1 << 20);
-        LeaderOfOne copy = new LeaderOfOne(directory.resolve("1"), 1 << 20, 1)) {
+    try (TestShard original = new TestShard(directory.resolve("0"));
+        TestShard copy = new TestShard(directory.resolve("1"), 1, InstantSource.system())) {
       var shards = new ReplicatedShards(Layout.of(2), List.of(original.shard, copy.shard)::get);
       Dispatchers dispatchers = new Dispatchers(shards, original, original.timer, 1 << 20);
       Group changed = group("changed", 1);
@@ -57,7 +58,7 @@ final class GroupsTest {
         Progress.NONE);
   }
 
-  private static void store(LeaderOfOne leader, List<Group> groups) {
+  private static void store(TestShard leader, List<Group> groups) {
     groups.forEach(
         group ->
             leader.shard.propose(new ReplaceGroup(group.name(), Group.NO_REVISION, group)).join());

@@ -11,7 +11,7 @@ import java.util.function.Consumer;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
-import org.raftbroker.engine.LeaderOfOne;
+import org.raftbroker.engine.TestShard;
 import org.raftbroker.engine.queue.dispatch.Dispatchers;
 import org.raftbroker.engine.queue.dispatch.Link;
 import org.raftbroker.engine.queue.dispatch.RemoteDispatchers;
@@ -40,7 +40,7 @@ class LeadersTest {
   }
 
   private GroupResponse askLeaderThatRefusesOnce(Reason reason) {
-    try (LeaderOfOne n1 = new LeaderOfOne(directory, 1 << 20);
+    try (TestShard n1 = new TestShard(directory);
         Dispatchers own = new Dispatchers(n1.shards, n1, n1.timer, 1 << 20)) {
 
       return new Leaders("n2", n1.shards, own, new RefusesOnce(reason), n1.timer)

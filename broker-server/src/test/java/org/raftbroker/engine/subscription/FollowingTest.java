@@ -10,7 +10,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.CompletionException;
-import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
@@ -21,6 +20,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
+import org.raftbroker.engine.TestShard;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Reason;
@@ -29,7 +29,6 @@ import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.SubjectBounds;
-import org.raftbroker.server.ReplicaOfOne;
 import org.raftbroker.server.grpc.TestNode;
 import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.peer.PeerConfig;
@@ -55,8 +54,8 @@ final class FollowingTest {
 
   @BeforeEach
   void start() {
-    first = TestNode.of(directory, "n1", members, PeerConfig.DEFAULT, UnaryOperator.identity());
-    second = TestNode.of(directory, "n2", members, PeerConfig.DEFAULT, UnaryOperator.identity());
+    first = TestNode.of(directory, "n1", members, PeerConfig.DEFAULT);
+    second = TestNode.of(directory, "n2", members, PeerConfig.DEFAULT);
     outside = new OutsideNode(directory, "n3", members, List.of("n1", "n2"), SHARDS);
   }
 
@@ -113,7 +112,7 @@ final class FollowingTest {
     TestNode left = followed(ORDERS);
     TestNode other = left == first ? second : first;
 
-    replica(left, ORDERS).loseTouch();
+    replica(left, ORDERS).knowsLeader = false;
     publish(other, ORDERS, 1);
 
     client.awaitReceived(2);
@@ -135,7 +134,7 @@ final class FollowingTest {
     ReceivingClient client =
         ReceivingClient.fast(loop).subscribe(outside.delivery, ORDERS, new Start.New(), true);
     for (TestNode node : List.of(first, second)) {
-      replica(node, ORDERS).reserve(ORDERS, 7).join();
+      replica(node, ORDERS).shard.reserve(ORDERS, 7).join();
     }
 
     ReceivingClient.awaitUntil(
@@ -203,8 +202,11 @@ final class FollowingTest {
     publish(ORDERS, 5);
     Shard shard = outside.shards.of(ORDERS);
     for (TestNode node : List.of(first, second)) {
-      replica(node, ORDERS).update(ORDERS, new SettingsChange(null, 10, 100L, null, null)).join();
-      replica(node, ORDERS).reserve(ORDERS, 2).join();
+      replica(node, ORDERS)
+          .shard
+          .update(ORDERS, new SettingsChange(null, 10, 100L, null, null))
+          .join();
+      replica(node, ORDERS).shard.reserve(ORDERS, 2).join();
     }
 
     StoredMessage third = shard.fetch(ORDERS, 3).join();
@@ -218,7 +220,7 @@ final class FollowingTest {
     assertThat(run.completeTo()).isEqualTo(2);
     assertThat(shard.firstIdAtOrAfter(ORDERS, 0).join()).isEqualTo(1);
     assertThat(shard.firstIdAtOrAfter(ORDERS, Long.MAX_VALUE).join())
-        .isEqualTo(replica(first, ORDERS).firstIdAtOrAfter(ORDERS, Long.MAX_VALUE).join());
+        .isEqualTo(replica(first, ORDERS).shard.firstIdAtOrAfter(ORDERS, Long.MAX_VALUE).join());
     KnownSubject known = shard.describe(ORDERS).join();
     assertThat(known).isNotNull();
     assertThat(known.settings().maxBodyBytes()).isEqualTo(10);
@@ -270,7 +272,7 @@ final class FollowingTest {
     }
   }
 
-  private ReplicaOfOne replica(TestNode node, Subject subject) {
+  private TestShard replica(TestNode node, Subject subject) {
     return node.replicas.get(outside.shards.of(subject).number());
   }
 
@@ -281,7 +283,7 @@ final class FollowingTest {
 
   private void publish(TestNode node, Subject subject, int count) {
     List<NewMessage> messages = IntStream.range(0, count).mapToObj(i -> message(subject)).toList();
-    replica(node, subject).publish(messages).join();
+    replica(node, subject).shard.publish(messages).join();
   }
 
   private void apply(int count) {
@@ -291,11 +293,11 @@ final class FollowingTest {
   }
 
   private byte[] frame(TestNode node, long id) {
-    return replica(node, ORDERS).fetch(ORDERS, id).join().frame();
+    return replica(node, ORDERS).shard.fetch(ORDERS, id).join().frame();
   }
 
   private Object state(TestNode node) {
-    KnownSubject known = replica(node, ORDERS).describe(ORDERS).join();
+    KnownSubject known = replica(node, ORDERS).shard.describe(ORDERS).join();
     return known == null ? "unknown" : known.state();
   }
 

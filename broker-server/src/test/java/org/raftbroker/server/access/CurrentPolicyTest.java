@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.engine.TestShard;
 import org.raftbroker.engine.policy.Policy;
 import org.raftbroker.engine.policy.PolicyChange;
 import org.raftbroker.proto.admin.AccessPolicy;
@@ -15,7 +16,6 @@ import org.raftbroker.proto.admin.Action;
 import org.raftbroker.proto.admin.ChangeAccessRequest;
 import org.raftbroker.proto.admin.Permission;
 import org.raftbroker.raft.placement.ClusterMap;
-import org.raftbroker.server.ReplicaOfOne;
 import org.raftbroker.server.cluster.CurrentMap;
 import org.raftbroker.server.cluster.MapEditor;
 
@@ -36,8 +36,9 @@ class CurrentPolicyTest {
 
   @Test
   void aPolicyWithAnUnknownFieldAllowsNothing(@TempDir Path directory) throws Exception {
-    try (ReplicaOfOne shard = new ReplicaOfOne(directory)) {
-      MapEditor editor = new MapEditor(new CurrentMap(ClusterMap.of(1, 1, List.of())), shard);
+    try (TestShard replica = new TestShard(directory)) {
+      MapEditor editor =
+          new MapEditor(new CurrentMap(ClusterMap.of(1, 1, List.of())), replica.shard);
       CurrentPolicy policy = new CurrentPolicy(editor);
       editor.change(map -> map.withAccessPolicy(with(KNOWN).toByteString())).join();
       assertThat(policy.get().stored()).isEqualTo(with(KNOWN));

@@ -8,10 +8,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.engine.TestShard;
 import org.raftbroker.raft.placement.ClusterMap;
 import org.raftbroker.raft.placement.ClusterMember;
 import org.raftbroker.raft.placement.Levels;
-import org.raftbroker.server.ReplicaOfOne;
 
 class MapEditorTest {
   private static final ClusterMember RETURNING =
@@ -26,16 +26,16 @@ class MapEditorTest {
   @Test
   void appliesAChangeToTheLatestMapEvenIfAStaleMapContainsIt(@TempDir Path directory)
       throws Exception {
-    try (ReplicaOfOne shard = new ReplicaOfOne(directory)) {
+    try (TestShard replica = new TestShard(directory)) {
       CurrentMap elsewhere = new CurrentMap(WITH);
-      MapEditor others = new MapEditor(elsewhere, shard);
+      MapEditor others = new MapEditor(elsewhere, replica.shard);
       others.change(map -> map).get(10, TimeUnit.SECONDS);
       CurrentMap here = new CurrentMap(WITHOUT);
       here.offer(elsewhere.get().version(), WITH);
       others.change(map -> WITHOUT).get(10, TimeUnit.SECONDS);
 
       CompletableFuture<ClusterMap> added =
-          new MapEditor(here, shard).change(map -> map.withMember(RETURNING));
+          new MapEditor(here, replica.shard).change(map -> map.withMember(RETURNING));
       here.offer(elsewhere.get().version(), WITHOUT);
 
       assertThat(added.get(10, TimeUnit.SECONDS)).isEqualTo(WITH);
@@ -45,10 +45,10 @@ class MapEditorTest {
 
   @Test
   void doesNotChangeAMapWithAnUnsupportedFeatureLevel(@TempDir Path directory) throws Exception {
-    try (ReplicaOfOne shard = new ReplicaOfOne(directory)) {
+    try (TestShard replica = new TestShard(directory)) {
       CurrentMap finalized = new CurrentMap(WITHOUT.withLevels(new Levels(1, 99, 0, 0)));
 
-      assertThat(new MapEditor(finalized, shard).change(map -> map.withMember(RETURNING)))
+      assertThat(new MapEditor(finalized, replica.shard).change(map -> map.withMember(RETURNING)))
           .failsWithin(10, TimeUnit.SECONDS)
           .withThrowableThat()
           .withMessageContaining("the cluster has feature level 99");

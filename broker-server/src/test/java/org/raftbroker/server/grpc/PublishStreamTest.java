@@ -22,14 +22,15 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.engine.TestShard;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Layout;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.PublishResult;
 import org.raftbroker.proto.PublishStreamRequest;
 import org.raftbroker.proto.PublishStreamResponse;
-import org.raftbroker.server.FixedShards;
 
 /** Tests publish streams with a real client. */
 @Tag("integration")
@@ -38,12 +39,11 @@ final class PublishStreamTest {
   private static final ByteString KIB = ByteString.copyFrom(new byte[1024]);
 
   @TempDir Path directory;
-  private final List<HeldShard> held = new ArrayList<>();
+
   private @Nullable TestNode started;
 
   @AfterEach
   void stop() {
-    held.forEach(HeldShard::release);
     node().close();
   }
 
@@ -113,7 +113,7 @@ final class PublishStreamTest {
 
   @Test
   void unaryPublishTimesOutAtItsDeadline() {
-    started = nodeWithHeldShards(LimitsConfig.DEFAULT);
+    started = TestNode.alone(directory).holdPublishes();
     PublishRequest request = PublishRequest.newBuilder().setSubject("orders").build();
 
     // The node responds 100 ms before the deadline, which a busy machine may miss.
@@ -128,12 +128,15 @@ final class PublishStreamTest {
 
   @Test
   void shardFailureReturnsRetryableErrorsInOrder() throws Exception {
-    started = nodeWithHeldShards(LimitsConfig.DEFAULT);
+    started = TestNode.alone(directory).holdPublishes();
     Received<PublishStreamRequest, PublishStreamResponse> answers = Received.all();
     ClientCallStreamObserver<PublishStreamRequest> requests = open(answers);
     requests.onNext(frame("orders"));
-    Awaitility.await().atMost(10, TimeUnit.SECONDS).until(() -> heldMessages() == 1);
-    held.forEach(shard -> shard.fail(new BrokerException(Reason.NO_QUORUM, "no majority")));
+    Awaitility.await().atMost(10, TimeUnit.SECONDS).until(() -> node().heldMessages() == 1);
+    node()
+        .replicas
+        .forEach(
+            shard -> shard.failPublishes(new BrokerException(Reason.NO_QUORUM, "no majority")));
 
     Refusal refusal = Refusal.of(take(answers, 1).get(0).getError());
 
@@ -181,7 +184,9 @@ final class PublishStreamTest {
 
   @Test
   void serverStopsReadingWhileTooManyMessagesAreInFlight() throws Exception {
-    started = nodeWithHeldShards(TestLimits.with(Map.of("maxUnansweredMessages", 100)));
+    started =
+        TestNode.alone(directory, TestLimits.with(Map.of("maxUnansweredMessages", 100)))
+            .holdPublishes();
     Received<PublishStreamRequest, PublishStreamResponse> answers = Received.all();
     ClientCallStreamObserver<PublishStreamRequest> requests = open(answers);
     int messages = 10_000;
@@ -192,14 +197,14 @@ final class PublishStreamTest {
               .build());
     }
     // The client sends 10 MB, which is far more than the connection's flow-control windows allow.
-    Awaitility.await().atMost(10, TimeUnit.SECONDS).until(() -> heldMessages() >= 100);
+    Awaitility.await().atMost(10, TimeUnit.SECONDS).until(() -> node().heldMessages() >= 100);
     Awaitility.await()
         .during(300, TimeUnit.MILLISECONDS)
         .atMost(10, TimeUnit.SECONDS)
-        .until(() -> heldMessages() == 100);
+        .until(() -> node().heldMessages() == 100);
     assertThat(requests.isReady()).isFalse();
 
-    held.forEach(HeldShard::release);
+    node().releasePublishes();
     requests.onCompleted();
 
     List<PublishResult> results = take(answers, messages);
@@ -211,7 +216,9 @@ final class PublishStreamTest {
 
   @Test
   void serverStopsReadingWhileTooManyBytesAreInFlight() throws Exception {
-    started = nodeWithHeldShards(TestLimits.with(Map.of("maxUnansweredBytes", 64 * 1024)));
+    started =
+        TestNode.alone(directory, TestLimits.with(Map.of("maxUnansweredBytes", 64 * 1024)))
+            .holdPublishes();
     Received<PublishStreamRequest, PublishStreamResponse> answers = Received.all();
     ClientCallStreamObserver<PublishStreamRequest> requests = open(answers);
     for (int i = 0; i < 1000; i++) {
@@ -221,13 +228,13 @@ final class PublishStreamTest {
               .build());
     }
 
-    Awaitility.await().atMost(10, TimeUnit.SECONDS).until(() -> heldMessages() > 50);
+    Awaitility.await().atMost(10, TimeUnit.SECONDS).until(() -> node().heldMessages() > 50);
     Awaitility.await()
         .during(300, TimeUnit.MILLISECONDS)
         .atMost(10, TimeUnit.SECONDS)
-        .until(() -> heldMessages() <= 64);
+        .until(() -> node().heldMessages() <= 64);
 
-    held.forEach(HeldShard::release);
+    node().releasePublishes();
     assertThat(take(answers, 1000)).extracting(PublishResult::getId).doesNotContain(0L);
     requests.onCompleted();
     assertThat(answers.end()).isNull();
@@ -261,16 +268,16 @@ final class PublishStreamTest {
 
   @Test
   void halfClosedStreamSendsAllResponsesBeforeClosing() throws Exception {
-    started = nodeWithHeldShards(LimitsConfig.DEFAULT);
+    started = TestNode.alone(directory).holdPublishes();
     Received<PublishStreamRequest, PublishStreamResponse> answers = Received.all();
     ClientCallStreamObserver<PublishStreamRequest> requests = open(answers);
     requests.onNext(frame("orders"));
     requests.onNext(frame("invoices"));
     requests.onCompleted();
-    Awaitility.await().atMost(10, TimeUnit.SECONDS).until(() -> heldMessages() == 2);
+    Awaitility.await().atMost(10, TimeUnit.SECONDS).until(() -> node().heldMessages() == 2);
     assertThat(answers.hasEnded()).isFalse();
 
-    held.forEach(HeldShard::release);
+    node().releasePublishes();
 
     assertThat(take(answers, 2)).extracting(PublishResult::getId).containsExactly(1L, 1L);
     assertThat(answers.end()).isNull();
@@ -278,7 +285,7 @@ final class PublishStreamTest {
 
   @Test
   void frameResponseWaitsForThePreviousFrame() throws Exception {
-    started = nodeWithHeldShards(LimitsConfig.DEFAULT);
+    started = TestNode.alone(directory).holdPublishes();
     Received<PublishStreamRequest, PublishStreamResponse> answers = Received.all();
     ClientCallStreamObserver<PublishStreamRequest> requests = open(answers);
     String[] subjects = subjectsOfDifferentShards();
@@ -288,14 +295,14 @@ final class PublishStreamTest {
             .addMessages(message(subjects[1]))
             .addMessages(message("bad subject"))
             .build());
-    Awaitility.await().atMost(10, TimeUnit.SECONDS).until(() -> heldMessages() == 2);
+    Awaitility.await().atMost(10, TimeUnit.SECONDS).until(() -> node().heldMessages() == 2);
 
-    shardOf(subjects[1]).release();
+    shardOf(subjects[1]).releasePublishes();
     Awaitility.await()
         .during(200, TimeUnit.MILLISECONDS)
         .atMost(10, TimeUnit.SECONDS)
         .until(() -> answers.waiting() == 0);
-    shardOf(subjects[0]).release();
+    shardOf(subjects[0]).releasePublishes();
 
     List<PublishResult> results = take(answers, 3);
     assertThat(results).extracting(PublishResult::getId).containsExactly(1L, 1L, 0L);
@@ -305,13 +312,15 @@ final class PublishStreamTest {
 
   @Test
   void cancelledStreamIsReleased() throws Exception {
-    started = nodeWithHeldShards(TestLimits.with(Map.of("maxStreamsPerConnection", 1)));
+    started =
+        TestNode.alone(directory, TestLimits.with(Map.of("maxStreamsPerConnection", 1)))
+            .holdPublishes();
     Received<PublishStreamRequest, PublishStreamResponse> answers = Received.all();
     open(answers).onNext(frame("orders"));
-    Awaitility.await().atMost(10, TimeUnit.SECONDS).until(() -> heldMessages() == 1);
+    Awaitility.await().atMost(10, TimeUnit.SECONDS).until(() -> node().heldMessages() == 1);
 
     answers.cancel();
-    held.forEach(HeldShard::release);
+    node().releasePublishes();
 
     assertThat(Refusal.of(answers.end()).code()).isEqualTo(Code.CANCELLED);
     // The node accepts another stream only after the first one has ended.
@@ -330,14 +339,14 @@ final class PublishStreamTest {
 
   @Test
   void stoppingNodeRespondsToReceivedFramesAndClosesTheStream() throws Exception {
-    started = nodeWithHeldShards(LimitsConfig.DEFAULT);
+    started = TestNode.alone(directory).holdPublishes();
     Received<PublishStreamRequest, PublishStreamResponse> answers = Received.all();
     open(answers).onNext(frame("orders"));
-    Awaitility.await().atMost(10, TimeUnit.SECONDS).until(() -> heldMessages() == 1);
+    Awaitility.await().atMost(10, TimeUnit.SECONDS).until(() -> node().heldMessages() == 1);
 
     node().server.drain();
     assertThat(answers.hasEnded()).isFalse();
-    held.forEach(HeldShard::release);
+    node().releasePublishes();
 
     assertThat(take(answers, 1).get(0).getId()).isEqualTo(1);
     Refusal end = Refusal.of(answers.end());
@@ -353,21 +362,6 @@ final class PublishStreamTest {
     return started;
   }
 
-  private TestNode nodeWithHeldShards(LimitsConfig limits) {
-    return TestNode.alone(
-        directory,
-        limits,
-        shard -> {
-          HeldShard around = new HeldShard(shard);
-          held.add(around);
-          return around;
-        });
-  }
-
-  private int heldMessages() {
-    return held.stream().mapToInt(HeldShard::heldMessages).sum();
-  }
-
   /** Returns subjects that belong to different shards, found by trying successive names. */
   private String[] subjectsOfDifferentShards() {
     String first = "a0";
@@ -378,8 +372,9 @@ final class PublishStreamTest {
     }
   }
 
-  private HeldShard shardOf(String subject) {
-    return (HeldShard) new FixedShards(held).of(new Subject(subject));
+  private TestShard shardOf(String subject) {
+    List<TestShard> replicas = node().replicas;
+    return replicas.get(Layout.of(replicas.size()).shardOf(new Subject(subject)));
   }
 
   private ClientCallStreamObserver<PublishStreamRequest> open(

@@ -37,6 +37,7 @@ import org.raftbroker.proto.admin.SubjectDescription;
 import org.raftbroker.proto.admin.SubjectSettings;
 import org.raftbroker.proto.admin.UpdateSubjectRequest;
 import org.raftbroker.raft.Shard;
+import org.raftbroker.raft.command.Command.Expire;
 
 /** Tests subject operations and their effects on clients. */
 @Tag("integration")
@@ -95,29 +96,14 @@ final class SubjectAdminTest {
   }
 
   @Test
-  void laggingReplicaListsAcknowledgedSubjects() {
-    node.close();
-    node =
-        TestNode.alone(directory.resolve("behind"), LimitsConfig.DEFAULT, SubjectAdminTest::behind);
-    publish("orders", "a");
+  void laggingReplicaListsAcknowledgedSubjects() { publish("orders", "a"); node.replicas.forEach(replica -> replica.isStale = true);
 
     assertThat(admin().listSubjects(ListSubjectsRequest.getDefaultInstance()).getSubjectsList())
         .extracting(SubjectDescription::getSubject)
         .containsExactly("orders");
   }
 
-  /** Returns a shard that knows no subjects before its first read barrier. */
-  private static Shard behind(Shard shard) {
-    AtomicBoolean hasCaughtUp = new AtomicBoolean();
-    return Reflection.newProxy(
-        Shard.class,
-        (proxy, method, arguments) -> {
-          hasCaughtUp.compareAndSet(false, method.getName().equals("readBarrier"));
-          return method.getName().equals("subjects") && !hasCaughtUp.get()
-              ? CompletableFuture.completedFuture(List.of())
-              : method.invoke(shard, arguments);
-        });
-  }
+  
 
   @ParameterizedTest
   @CsvSource({"1", "2", "100"})
@@ -231,7 +217,7 @@ final class SubjectAdminTest {
     update("orders", settings(1));
     assertThat(replay("orders")).containsExactly("m5");
 
-    node.replicas.forEach(replica -> replica.expire(100).join());
+    node.replicas.forEach(replica -> replica.apply(new Expire(100)));
     assertThat(describe("orders").getStoredMessages()).isEqualTo(1);
   }
 
@@ -319,7 +305,7 @@ final class SubjectAdminTest {
     assertThat(delete("orders")).isEqualTo(1);
 
     assertThat(node.replicas)
-        .allSatisfy(replica -> assertThat(replica.subjects("", "", 1).join()).isEmpty());
+        .allSatisfy(replica -> assertThat(replica.shard.subjects("", "", 1).join()).isEmpty());
     create("orders", NONE);
     assertThat(publish("orders", "a")).isEqualTo(1);
     assertThat(replay("orders")).containsExactly("a");

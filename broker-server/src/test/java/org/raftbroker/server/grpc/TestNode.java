@@ -11,16 +11,14 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
 import org.raftbroker.config.Address;
-import org.raftbroker.engine.LeaderOfOne;
+import org.raftbroker.engine.TestShard;
 import org.raftbroker.engine.queue.Groups;
 import org.raftbroker.engine.queue.Leaders;
 import org.raftbroker.engine.queue.dispatch.Dispatchers;
 import org.raftbroker.engine.quota.Quotas;
 import org.raftbroker.engine.retention.RetentionPolicies;
-import org.raftbroker.engine.subscription.Alone;
 import org.raftbroker.engine.subscription.CursorDelivery;
 import org.raftbroker.engine.subscription.DeliveryConfig;
 import org.raftbroker.engine.subscription.pattern.Matches;
@@ -32,13 +30,10 @@ import org.raftbroker.proto.cluster.BootstrapResponse;
 import org.raftbroker.proto.cluster.ClockReading;
 import org.raftbroker.proto.cluster.DiskReport;
 import org.raftbroker.raft.ForwardedSubmissions;
-import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.raft.command.Command.AppendBatch;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.raft.placement.ClusterMap;
-import org.raftbroker.server.FixedShards;
-import org.raftbroker.server.ReplicaOfOne;
 import org.raftbroker.server.access.Access;
 import org.raftbroker.server.access.CurrentPolicy;
 import org.raftbroker.server.access.Tokens;
@@ -70,12 +65,12 @@ public final class TestNode implements AutoCloseable {
 
   public final EventLoops loops = new EventLoops(2);
   public final RecordedRequests requests = new RecordedRequests();
-  public final List<ReplicaOfOne> replicas = new ArrayList<>();
+  public final List<TestShard> replicas = new ArrayList<>();
   public final CursorDelivery delivery;
   public final PeerConnections peers;
   public final PeerService peerService;
   public final GrpcServer server;
-  private final LeaderOfOne unused;
+  private final TestShard unused;
   private final int port;
   private final ManagedChannel channel;
 
@@ -85,59 +80,36 @@ public final class TestNode implements AutoCloseable {
   }
 
   public static TestNode alone(Path directory, LimitsConfig limits) {
-    return alone(directory, limits, UnaryOperator.identity());
+    return new TestNode(directory, "n1", List.of(member("n1")), limits, PeerConfig.DEFAULT);
   }
 
-  /**
-   * Starts the only member of a cluster.
-   *
-   * @param around wraps each shard
-   */
-  public static TestNode alone(Path directory, LimitsConfig limits, UnaryOperator<Shard> around) {
-    return new TestNode(directory, "n1", List.of(member("n1")), limits, PeerConfig.DEFAULT, around);
-  }
-
-  /**
-   * Starts one of several members.
-   *
-   * @param around wraps each shard
-   */
-  public static TestNode of(
-      Path directory,
-      String id,
-      List<Member> members,
-      PeerConfig config,
-      UnaryOperator<Shard> around) {
-    return new TestNode(directory, id, members, LimitsConfig.DEFAULT, config, around);
+  /** Starts one of several members. */
+  public static TestNode of(Path directory, String id, List<Member> members, PeerConfig config) {
+    return new TestNode(directory, id, members, LimitsConfig.DEFAULT, config);
   }
 
   private TestNode(
-      Path directory,
-      String id,
-      List<Member> members,
-      LimitsConfig limits,
-      PeerConfig peerConfig,
-      UnaryOperator<Shard> around) {
+      Path directory, String id, List<Member> members, LimitsConfig limits, PeerConfig peerConfig) {
     for (int number = 0; number < SHARDS; number++) {
       replicas.add(
-          new ReplicaOfOne(number, directory.resolve(id + "-" + number), InstantSource.system()));
+          new TestShard(directory.resolve(id + "-" + number), number, InstantSource.system()));
     }
     Member self = members.stream().filter(m -> m.id().equals(id)).findFirst().orElseThrow();
     this.port = self.grpc().port();
     var membership = StaticMembership.of(self, members);
-    var shards = new FixedShards(replicas.stream().map(around).toList());
+    var shards = TestShard.combine(replicas);
     this.peers = new PeerConnections(membership, CREDENTIALS, peerConfig, loops);
     this.delivery =
         new CursorDelivery(
             shards,
-            Alone.FEEDS,
+            TestShard.NO_FEEDS,
             DeliveryConfig.DEFAULT,
             InstantSource.system(),
             SystemScheduler.create("timer", 1),
             (messages, bytes) -> {});
-    replicas.forEach(replica -> replica.listen(delivery));
+    replicas.forEach(replica -> replica.deliverTo(delivery));
     delivery.start();
-    unused = new LeaderOfOne(directory.resolve(id + "-unused"), 1 << 20);
+    unused = new TestShard(directory.resolve(id + "-unused"));
     // Groups and patterns need replicated shards, so here only their requests are checked.
     var scheduler = new SystemScheduler(loops.next());
     var dispatchers = new Dispatchers(unused.shards, InstantSource.system(), scheduler, 1 << 20);
@@ -219,6 +191,20 @@ public final class TestNode implements AutoCloseable {
     return new Member(id, address, address, address);
   }
 
+  /** Makes publishes wait on all shards, and returns this node. */
+  public TestNode holdPublishes() {
+    replicas.forEach(TestShard::holdPublishes);
+    return this;
+  }
+
+  public void releasePublishes() {
+    replicas.forEach(TestShard::releasePublishes);
+  }
+
+  public int heldMessages() {
+    return replicas.stream().mapToInt(TestShard::heldMessages).sum();
+  }
+
   public int port() {
     return port;
   }
@@ -251,7 +237,7 @@ public final class TestNode implements AutoCloseable {
       peers.close();
       server.close(Duration.ofMillis(100));
       delivery.close();
-      replicas.forEach(ReplicaOfOne::close);
+      replicas.forEach(TestShard::close);
       unused.close();
       loops.close(Duration.ofSeconds(5));
     } catch (InterruptedException e) {

@@ -6,7 +6,9 @@ import com.sun.management.ThreadMXBean;
 import io.grpc.Status;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
@@ -15,11 +17,11 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.raftbroker.config.Address;
+import org.raftbroker.engine.TestShard;
 import org.raftbroker.engine.subscription.Lag;
 import org.raftbroker.proto.admin.Activity;
 import org.raftbroker.proto.admin.DurationBucket;
 import org.raftbroker.raft.ReplicaStatus;
-import org.raftbroker.server.FixedShards;
 import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
@@ -29,6 +31,8 @@ import org.raftbroker.storage.Incarnation;
 
 /** Checks the text that Prometheus scrapes after known calls. */
 class BrokerMetricsTest {
+  @TempDir private Path directory;
+  private final List<TestShard> shards = new ArrayList<>();
   private static final long MILLISECOND = 1_000_000;
 
   private final BrokerMetrics metrics = new BrokerMetrics();
@@ -171,37 +175,39 @@ class BrokerMetricsTest {
 
   @Test
   void exportsReplicaMetricsPerShard() {
-    metrics.watch(
-        new FixedShards(
-            List.of(
-                new ScriptedShard(
-                    new ReplicaStatus(
-                        0,
-                        ReplicaStatus.Role.LEADER,
-                        "n1",
-                        7,
-                        120,
-                        119,
-                        100,
-                        4096,
-                        3,
-                        null,
-                        new ArchiveState(new Incarnation(1, 7), true, 90, 12, 13, 3_000, false),
-                        false)),
-                new ScriptedShard(
-                    new ReplicaStatus(
-                        1,
-                        ReplicaStatus.Role.QUARANTINED,
-                        null,
-                        6,
-                        -1,
-                        -1,
-                        -1,
-                        0,
-                        0,
-                        "damaged",
-                        ArchiveState.NONE,
-                        false)))));
+    TestShard leader = newShard();
+    TestShard damaged = newShard();
+    leader.status =
+        () ->
+            new ReplicaStatus(
+                0,
+                ReplicaStatus.Role.LEADER,
+                "n1",
+                7,
+                120,
+                119,
+                100,
+                4096,
+                3,
+                null,
+                new ArchiveState(new Incarnation(1, 7), true, 90, 12, 13, 3_000, false),
+                false);
+    damaged.status =
+        () ->
+            new ReplicaStatus(
+                1,
+                ReplicaStatus.Role.QUARANTINED,
+                null,
+                6,
+                -1,
+                -1,
+                -1,
+                0,
+                0,
+                "damaged",
+                ArchiveState.NONE,
+                false);
+    metrics.watch(TestShard.combine(shards));
 
     assertThat(lines("broker_archive_backlog_messages{"))
         .containsExactly(
@@ -235,27 +241,31 @@ class BrokerMetricsTest {
 
   @Test
   void scrapeQueriesEachShardOnce() {
-    ScriptedShard shard =
-        new ScriptedShard(
-            new ReplicaStatus(
-                0,
-                ReplicaStatus.Role.FOLLOWER,
-                "n2",
-                1,
-                1,
-                1,
-                -1,
-                0,
-                0,
-                null,
-                ArchiveState.NONE,
-                false));
-    metrics.watch(new FixedShards(List.of(shard)));
-    int before = shard.asked();
+    TestShard shard = newShard();
+    ReplicaStatus status = shard.status();
+    AtomicInteger queries = new AtomicInteger();
+    shard.status =
+        () -> {
+          queries.incrementAndGet();
+          return status;
+        };
+    metrics.watch(shard.shards);
+    queries.set(0);
 
     scrape();
 
-    assertThat(shard.asked() - before).isEqualTo(1);
+    assertThat(queries).hasValue(1);
+  }
+
+  private TestShard newShard() {
+    var shard = new TestShard(directory.resolve("shard-" + shards.size()));
+    shards.add(shard);
+    return shard;
+  }
+
+  @AfterEach
+  void closeShards() {
+    shards.forEach(TestShard::close);
   }
 
   @Test

@@ -15,7 +15,7 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.config.Address;
-import org.raftbroker.engine.LeaderOfOne;
+import org.raftbroker.engine.TestShard;
 import org.raftbroker.engine.queue.dispatch.Dispatchers;
 import org.raftbroker.engine.subscription.Lag;
 import org.raftbroker.group.Group;
@@ -23,21 +23,14 @@ import org.raftbroker.group.Progress;
 import org.raftbroker.proto.log.LogGroupSettings;
 import org.raftbroker.proto.peer.GetGroupQuery;
 import org.raftbroker.proto.peer.GroupRequest;
-import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
-import org.raftbroker.server.FixedShards;
 import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.StaticMembership;
-import org.raftbroker.storage.ArchiveState;
 
 /** {@code docs/reference/metrics.md} must explain every metric of the broker, and no others. */
 class MetricsPageTest {
   private static final Pattern EXPOSED = Pattern.compile("# TYPE (broker_[a-z0-9_]+) [a-z]+");
   private static final Pattern EXPLAINED = Pattern.compile("`(broker_[a-z0-9_]+)`");
-
-  private static final ReplicaStatus FOLLOWER =
-      new ReplicaStatus(
-          0, ReplicaStatus.Role.FOLLOWER, "n2", 1, 1, 1, -1, 0, 0, null, ArchiveState.NONE, false);
 
   private static final Address ANYWHERE = new Address("127.0.0.1", 1);
   private static final Member ALONE = new Member("n1", ANYWHERE, ANYWHERE, ANYWHERE);
@@ -46,7 +39,7 @@ class MetricsPageTest {
   void explainsEveryMetric(@TempDir Path directory) throws IOException {
     String page = Files.readString(Path.of("../docs/reference/metrics.md"));
     try (BrokerMetrics metrics = new BrokerMetrics();
-        LeaderOfOne leader = new LeaderOfOne(directory, 1 << 20);
+        TestShard leader = new TestShard(directory);
         Dispatchers dispatchers = new Dispatchers(leader.shards, leader, leader.timer, 1 << 20)) {
       Group group =
           new Group("g", LogGroupSettings.getDefaultInstance(), 1, 1, 1, 1, 0, Progress.NONE);
@@ -62,7 +55,7 @@ class MetricsPageTest {
       metrics.watch(dispatchers);
       metrics.watch(leader.timer.tasks());
       metrics.watchPatterns(() -> 0);
-      metrics.watch(new FixedShards(List.of(new ScriptedShard(FOLLOWER))));
+      metrics.watch(leader.shards);
       metrics.watch(new ScriptedDelivery(1, new Lag(0, 0)));
       metrics.watch(StaticMembership.of(ALONE, List.of()));
       metrics.watch(Path.of("."), 1 << 20);

@@ -14,7 +14,6 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
-import java.util.function.UnaryOperator;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -27,10 +26,8 @@ import org.raftbroker.proto.BroadcastResponse;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.SubscribeRequest;
-import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.command.Command.AppendBatch;
 import org.raftbroker.raft.command.Submission;
-import org.raftbroker.server.grpc.HeldShard;
 import org.raftbroker.server.grpc.TestNode;
 import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.Membership;
@@ -49,23 +46,23 @@ final class PeerConnectionsTest {
   private final Member first = TestNode.member("n1");
   private final Member second = TestNode.member("n2");
   private final List<TestNode> nodes = new ArrayList<>();
-  private final List<HeldShard> held = new ArrayList<>();
+  private int starts;
   private TestNode here;
 
   @BeforeEach
   void startOne() {
-    here = start("n1", PeerConfig.DEFAULT, UnaryOperator.identity());
+    here = start("n1", PeerConfig.DEFAULT);
   }
 
   @AfterEach
   void stop() {
-    held.forEach(HeldShard::release);
+
     nodes.forEach(TestNode::close);
   }
 
   @Test
   void forwardedSubmissionsCompleteInOrder() throws Exception {
-    start("n2", PeerConfig.DEFAULT, UnaryOperator.identity());
+    start("n2", PeerConfig.DEFAULT);
     List<CompletableFuture<List<Outcome>>> answers = new ArrayList<>();
     for (int i = 0; i < 1000; i++) {
       answers.add(here.peers.forward("n2", 0, List.of(submission("a" + i), submission("b" + i))));
@@ -81,7 +78,7 @@ final class PeerConnectionsTest {
 
   @Test
   void forwardingOutlivesTheOriginatingClientCall() throws Exception {
-    start("n2", PeerConfig.DEFAULT, UnaryOperator.identity());
+    start("n2", PeerConfig.DEFAULT);
     Context.CancellableContext call = Context.current().withCancellation();
     get(call.call(() -> here.peers.forward("n2", 0, List.of(submission("a")))));
     call.cancel(null);
@@ -92,7 +89,7 @@ final class PeerConnectionsTest {
 
   @Test
   void peerRejectionFailsOnlyThatCall() throws Exception {
-    start("n2", PeerConfig.DEFAULT, UnaryOperator.identity());
+    start("n2", PeerConfig.DEFAULT);
     CompletableFuture<List<Outcome>> bad = here.peers.forward("n2", 99, List.of(submission("a")));
     CompletableFuture<List<Outcome>> good = here.peers.forward("n2", 0, List.of(submission("a")));
 
@@ -104,7 +101,7 @@ final class PeerConnectionsTest {
   void failsFastWhileAPeerIsDownAndReconnectsPromptly() throws Exception {
     assertThatThrownBy(() -> get(here.peers.forward("n2", 0, List.of(submission("a")))))
         .hasMessageContaining("UNAVAILABLE");
-    start("n2", PeerConfig.DEFAULT, UnaryOperator.identity());
+    start("n2", PeerConfig.DEFAULT);
 
     Awaitility.await()
         .atMost(2, TimeUnit.SECONDS)
@@ -120,17 +117,17 @@ final class PeerConnectionsTest {
   @Test
   void earlierConnectionFailureDoesNotFailAMapRequest() throws Exception {
     assertThatThrownBy(() -> get(here.peers.awaitMap("n2", 0))).hasMessageContaining("UNAVAILABLE");
-    start("n2", PeerConfig.DEFAULT, UnaryOperator.identity());
+    start("n2", PeerConfig.DEFAULT);
 
     assertThat(get(here.peers.awaitMapOnceConnected("n2", 0))).isNotNull();
   }
 
   @Test
   void brokenConnectionFailsInFlightCalls() throws Exception {
-    TestNode there = start("n2", PeerConfig.DEFAULT, this::hold);
+    TestNode there = start("n2", PeerConfig.DEFAULT).holdPublishes();
     CompletableFuture<List<Outcome>> one = here.peers.forward("n2", 0, List.of(submission("a")));
     CompletableFuture<List<Outcome>> two = here.peers.forward("n2", 1, List.of(submission("a")));
-    Awaitility.await().atMost(10, TimeUnit.SECONDS).until(() -> heldMessages() == 2);
+    Awaitility.await().atMost(10, TimeUnit.SECONDS).until(() -> there.heldMessages() == 2);
 
     there.server.close(Duration.ZERO);
 
@@ -143,10 +140,10 @@ final class PeerConnectionsTest {
    */
   @Test
   void callsRacingWithStreamCancellationFailLikeOtherCalls() throws Exception {
-    TestNode impatient = start("n2", IMPATIENT, UnaryOperator.identity());
+    TestNode impatient = start("n2", IMPATIENT);
     here.close();
     nodes.remove(here);
-    here = start("n1", PeerConfig.DEFAULT, this::hold);
+    here = start("n1", PeerConfig.DEFAULT).holdPublishes();
     long end = System.nanoTime() + 3 * IMPATIENT.forwardTimeout().toNanos();
     List<CompletableFuture<List<Outcome>>> calls = new ArrayList<>();
     while (System.nanoTime() < end) {
@@ -160,10 +157,10 @@ final class PeerConnectionsTest {
 
   @Test
   void timesOutUnresponsivePeer() throws Exception {
-    TestNode impatient = start("n2", IMPATIENT, UnaryOperator.identity());
+    TestNode impatient = start("n2", IMPATIENT);
     here.close();
     nodes.remove(here);
-    here = start("n1", PeerConfig.DEFAULT, this::hold);
+    here = start("n1", PeerConfig.DEFAULT).holdPublishes();
     CompletableFuture<List<Outcome>> call =
         impatient.peers.forward("n1", 0, List.of(submission("a")));
 
@@ -171,7 +168,7 @@ final class PeerConnectionsTest {
     // The next call uses a new stream. Its response may be too late, too, so only its arrival
     // counts.
     var unused = impatient.peers.forward("n1", 0, List.of(submission("b"), submission("c")));
-    Awaitility.await().until(() -> heldMessages() >= 2);
+    Awaitility.await().until(() -> here.heldMessages() >= 2);
   }
 
   @Test
@@ -185,7 +182,7 @@ final class PeerConnectionsTest {
 
   @Test
   void reachesMovedPeerAtItsNewAddress() throws Exception {
-    TestNode there = start("n2", PeerConfig.DEFAULT, UnaryOperator.identity());
+    TestNode there = start("n2", PeerConfig.DEFAULT);
     Membership membership = StaticMembership.of(first, List.of());
     PeerConnections peers =
         new PeerConnections(membership, TestNode.CREDENTIALS, PeerConfig.DEFAULT, here.loops);
@@ -206,7 +203,7 @@ final class PeerConnectionsTest {
 
   @Test
   void broadcastReachesAllNodesAndCountsUnreachableNodes() throws Exception {
-    TestNode there = start("n2", PeerConfig.DEFAULT, UnaryOperator.identity());
+    TestNode there = start("n2", PeerConfig.DEFAULT);
     LinkedBlockingQueue<MessageResponse> received = new LinkedBlockingQueue<>();
     subscribe(here, received);
     subscribe(there, received);
@@ -242,7 +239,7 @@ final class PeerConnectionsTest {
    */
   @Test
   void stoppingNodeDoesNotWaitForItsPeers() throws Exception {
-    TestNode there = start("n2", PeerConfig.DEFAULT, UnaryOperator.identity());
+    TestNode there = start("n2", PeerConfig.DEFAULT);
     get(there.peers.forward("n1", 0, List.of(submission("a"))));
 
     here.peerService.endStreams();
@@ -250,21 +247,11 @@ final class PeerConnectionsTest {
     assertThat(here.server.close(Duration.ofSeconds(10))).as("ended by themselves").isTrue();
   }
 
-  private TestNode start(String id, PeerConfig config, UnaryOperator<Shard> around) {
-    Path own = directory.resolve("start" + nodes.size() + held.size());
-    TestNode node = TestNode.of(own, id, List.of(first, second), config, around);
+  private TestNode start(String id, PeerConfig config) {
+    Path own = directory.resolve("start" + ++starts);
+    TestNode node = TestNode.of(own, id, List.of(first, second), config);
     nodes.add(node);
     return node;
-  }
-
-  private Shard hold(Shard shard) {
-    HeldShard around = new HeldShard(shard);
-    held.add(around);
-    return around;
-  }
-
-  private int heldMessages() {
-    return held.stream().mapToInt(HeldShard::heldMessages).sum();
   }
 
   private static void subscribe(TestNode node, LinkedBlockingQueue<MessageResponse> received) {

@@ -36,7 +36,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.raftbroker.engine.LeaderOfOne;
+import org.raftbroker.engine.TestShard;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Progress;
@@ -77,7 +77,7 @@ final class DispatcherTest {
   private static final Duration BOUND = Duration.ofSeconds(30);
   private static final long GROUP_ID = 7;
 
-  private final LeaderOfOne leader;
+  private final TestShard leader;
   private final Dispatcher dispatcher;
   private final Scheduler counting = SystemScheduler.create("counting", 1);
   private final AtomicLong skippedNanos = new AtomicLong();
@@ -86,7 +86,7 @@ final class DispatcherTest {
   private long sessions;
 
   DispatcherTest(@TempDir Path directory) {
-    leader = new LeaderOfOne(directory, 1 << 20);
+    leader = new TestShard(directory);
     dispatcher =
         new Dispatcher(
             leader.shard,

@@ -18,7 +18,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.raftbroker.engine.LeaderOfOne;
+import org.raftbroker.engine.TestShard;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
@@ -34,12 +34,12 @@ import org.raftbroker.storage.JournalPosition;
 final class MatchesTest {
   private static final int JOURNAL_BYTES = 32 << 10;
 
-  private final LeaderOfOne leader;
+  private final TestShard leader;
   private final Matches matches;
   private ShardPosition position = ShardPosition.getDefaultInstance();
 
   MatchesTest(@TempDir Path directory) {
-    leader = new LeaderOfOne(directory, JOURNAL_BYTES);
+    leader = new TestShard(directory, JOURNAL_BYTES);
     matches = new Matches(leader.shards, leader.timer);
     leader.listen(changes -> matches.onApplied(0, changes.messages()));
   }

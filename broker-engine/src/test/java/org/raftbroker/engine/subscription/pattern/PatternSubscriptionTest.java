@@ -19,7 +19,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.raftbroker.engine.LeaderOfOne;
+import org.raftbroker.engine.TestShard;
 import org.raftbroker.engine.subscription.Outbound;
 import org.raftbroker.engine.subscription.Start;
 import org.raftbroker.message.BrokerException;
@@ -41,7 +41,7 @@ final class PatternSubscriptionTest {
    */
   @Test
   void positionsNameOnlyMatchingSubjects(@TempDir Path directory) {
-    try (LeaderOfOne leader = new LeaderOfOne(directory, 1 << 20);
+    try (TestShard leader = new TestShard(directory);
         Matches matches = new Matches(leader.shards, leader.timer)) {
       leader.publish(IntStream.range(0, 1_000).mapToObj(i -> "payroll." + i));
       leader.publish(Stream.of("a.public", "z.public"));
@@ -76,7 +76,7 @@ final class PatternSubscriptionTest {
   /** A position with more shards than the restored cluster used to be rejected as invalid. */
   @Test
   void resumesAtTheEarlierHalfOfAnUndoneSplit(@TempDir Path directory) {
-    try (LeaderOfOne leader = new LeaderOfOne(directory, 1 << 20);
+    try (TestShard leader = new TestShard(directory);
         Matches matches = new Matches(leader.shards, leader.timer)) {
       leader.publish(Stream.of("orders.unread"));
       Client client = new Client(leader.timer, new CopyOnWriteArrayList<>());
@@ -113,7 +113,7 @@ final class PatternSubscriptionTest {
   @Test
   void reportsARollbackOnceAndOnlyIfAReceivedMessageWasLost(@TempDir Path directory)
       throws IOException {
-    try (LeaderOfOne leader = new LeaderOfOne(directory, 1 << 20)) {
+    try (TestShard leader = new TestShard(directory)) {
       leader.publish(Stream.of("orders.kept"));
       long point = leader.shard.reader().lastTimeMillis();
       leader.moveClock(Duration.ofHours(1));
@@ -137,7 +137,7 @@ final class PatternSubscriptionTest {
   }
 
   /** Resumes from a position, and returns the rollback notices up to the message of orders.new. */
-  private static List<MessageResponse> notices(LeaderOfOne leader, ByteString position)
+  private static List<MessageResponse> notices(TestShard leader, ByteString position)
       throws IOException {
     Client client = new Client(leader.timer, new CopyOnWriteArrayList<>());
     try (Matches matches = new Matches(leader.shards, leader.timer)) {

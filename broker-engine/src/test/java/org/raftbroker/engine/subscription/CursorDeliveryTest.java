@@ -25,12 +25,12 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.engine.TestShard;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
-import org.raftbroker.server.FixedShards;
-import org.raftbroker.server.ReplicaOfOne;
+import org.raftbroker.raft.command.Command.Expire;
 import org.raftbroker.time.SystemScheduler;
 
 @Timeout(120)
@@ -44,20 +44,20 @@ final class CursorDeliveryTest {
   private final AtomicLong nowMillis = new AtomicLong(1_000_000);
   private final AtomicLong delivered = new AtomicLong();
   private final EventLoop loop = new EventLoop();
-  private ReplicaOfOne shard;
+  private TestShard replica;
   private CursorDelivery delivery;
 
   @BeforeEach
   void start() {
     InstantSource clock = () -> Instant.ofEpochMilli(nowMillis.get());
-    shard = new ReplicaOfOne(0, directory, clock);
+    replica = new TestShard(directory, 0, clock);
     delivery = delivery(DeliveryConfig.DEFAULT, clock);
   }
 
   @AfterEach
   void stop() {
     delivery.close();
-    shard.close();
+    replica.close();
     loop.close();
   }
 
@@ -94,7 +94,7 @@ final class CursorDeliveryTest {
   void subscriptionsWaitingForTheArchiveDoNotBlockOthers() {
     publish(ORDERS, 5);
     publish(INVOICES, 5);
-    shard.hang(ORDERS);
+    replica.hangingSubjects.add(ORDERS);
     for (int i = 0; i < 20; i++) {
       ReceivingClient.fast(loop).subscribe(delivery, ORDERS, new Start.Earliest());
     }
@@ -174,7 +174,8 @@ final class CursorDeliveryTest {
     ReceivingClient invoices =
         ReceivingClient.fast(loop).subscribe(delivery, INVOICES, new Start.New());
 
-    shard
+    replica
+        .shard
         .publish(
             List.of(
                 message(ORDERS, 10),
@@ -192,17 +193,17 @@ final class CursorDeliveryTest {
   @Test
   void reservedIdsAreSkippedAtTheHeadInTheTailAndInTheStore() {
     publish(ORDERS, 2);
-    shard.reserve(ORDERS, 10).join();
+    replica.shard.reserve(ORDERS, 10).join();
     publish(ORDERS, 1);
 
     ReceivingClient client =
         ReceivingClient.fast(loop).subscribe(delivery, ORDERS, new Start.FromId(4));
     client.awaitReceived(1);
     publish(ORDERS, 1);
-    shard.reserve(ORDERS, 5).join();
+    replica.shard.reserve(ORDERS, 5).join();
     publish(ORDERS, 1);
     client.awaitReceived(3);
-    shard.reserve(ORDERS, 1).join();
+    replica.shard.reserve(ORDERS, 1).join();
     publish(ORDERS, 1);
 
     client.awaitReceived(4);
@@ -223,7 +224,7 @@ final class CursorDeliveryTest {
         ReceivingClient.fast(loop).subscribe(delivery, ORDERS, new Start.Earliest());
     slow.awaitReceived(2);
     fromStore.awaitReceived(2);
-    shard.expire(100).join();
+    replica.apply(new Expire(100));
     ReceivingClient afterRemoval =
         ReceivingClient.fast(loop).subscribe(delivery, ORDERS, new Start.Earliest());
     afterRemoval.awaitReceived(2);
@@ -241,7 +242,7 @@ final class CursorDeliveryTest {
         ReceivingClient.fast(loop).subscribe(delivery, ORDERS, new Start.New());
 
     publish(ORDERS, 2);
-    shard.publish(List.of(message(ORDERS, 3 * 1024 * KIB))).join();
+    replica.shard.publish(List.of(message(ORDERS, 3 * 1024 * KIB))).join();
     publish(ORDERS, 2);
 
     client.awaitReceived(5);
@@ -351,7 +352,7 @@ final class CursorDeliveryTest {
   @Test
   void longRunYieldsToOtherEventLoopTasks() {
     var client = new ReceivingClient(loop, 0).subscribe(delivery, ORDERS, new Start.New());
-    shard.publish(Collections.nCopies(5000, message(ORDERS, 10))).join();
+    replica.shard.publish(Collections.nCopies(5000, message(ORDERS, 10))).join();
     loop.call(() -> null);
 
     int sentBeforeTheNextTask =
@@ -384,7 +385,7 @@ final class CursorDeliveryTest {
     assertThat(client.progress()).isEmpty();
     client.allow(ReceivingClient.ALL);
     awaitUntil(() -> client.progress().size() >= 3);
-    shard.reserve(ORDERS, 7).join();
+    replica.shard.reserve(ORDERS, 7).join();
     awaitUntil(() -> lastProgress(client).headId() == 107);
     publish(ORDERS, 1);
     awaitUntil(() -> lastProgress(client).headId() == 108);
@@ -412,9 +413,9 @@ final class CursorDeliveryTest {
     publish(ORDERS, 3);
     client.awaitReceived(3);
 
-    shard.skipAhead(List.of(message(ORDERS, 10), message(ORDERS, 10))).join();
+    replica.skipAhead(List.of(message(ORDERS, 10), message(ORDERS, 10))).join();
     client.awaitReceived(5);
-    shard.skipAhead(List.of(message(ORDERS, 10))).join();
+    replica.skipAhead(List.of(message(ORDERS, 10))).join();
     publish(ORDERS, 1);
 
     client.awaitReceived(7);
@@ -432,7 +433,7 @@ final class CursorDeliveryTest {
     upToDate.awaitReceived(200);
     behind.awaitReceived(1);
 
-    shard.startEmpty(other);
+    replica.startEmpty(other);
     behind.allow(1);
     BrokerException end = behind.awaitEnd();
     publish(ORDERS, 200);
@@ -507,7 +508,7 @@ final class CursorDeliveryTest {
     var client = new ReceivingClient(loop, 1).subscribe(delivery, ORDERS, new Start.Earliest());
     client.awaitReceived(1);
 
-    shard.closeStore();
+    replica.closeStore();
     client.allow(ReceivingClient.ALL);
 
     BrokerException end = client.awaitEnd();
@@ -518,17 +519,14 @@ final class CursorDeliveryTest {
 
   @Test
   void failedSubscribeLeaksNoState() {
-    shard.close();
+    replica.closeStore();
 
     CompletableFuture<Subscription> inPlace =
         delivery.subscribe(ORDERS, new Start.New(), false, ReceivingClient.fast(loop));
 
-    assertThat(reasonOf(inPlace)).isEqualTo(Reason.SHUTTING_DOWN);
-    assertThat(delivery.subscribedSubjects()).isZero();
-  }
+    assertThat(reasonOf(inPlace)).isEqualTo(Reason.REPLICA_UNAVAILABLE); assertThat(delivery.subscribedSubjects()).isZero(); }
 
-  @Test
-  void tailExistsWhileItHasSubscribers() {
+ @Test void tailExistsWhileItHasSubscribers() {
     publish(ORDERS, 10);
     assertThat(delivery.tailBytes()).isZero();
 
@@ -598,7 +596,8 @@ final class CursorDeliveryTest {
     @Override
     public void run() {
       while (!over) {
-        shard
+        replica
+            .shard
             .publish(
                 List.of(
                     message(new Subject("orders.0"), 10),
@@ -626,13 +625,13 @@ final class CursorDeliveryTest {
   private CursorDelivery delivery(DeliveryConfig config, InstantSource clock) {
     var made =
         new CursorDelivery(
-            new FixedShards(List.of(shard)),
-            Alone.FEEDS,
+            TestShard.combine(List.of(replica)),
+            TestShard.NO_FEEDS,
             config,
             clock,
             SystemScheduler.create("timer", 1),
             (messages, frameBytes) -> delivered.addAndGet(messages));
-    shard.listen(made);
+    replica.deliverTo(made);
     return made;
   }
 
@@ -646,12 +645,15 @@ final class CursorDeliveryTest {
   }
 
   private void publish(Subject subject, int count) {
-    shard.publish(IntStream.range(0, count).mapToObj(i -> message(subject, KIB)).toList()).join();
+    replica
+        .shard
+        .publish(IntStream.range(0, count).mapToObj(i -> message(subject, KIB)).toList())
+        .join();
   }
 
   private void publishExpiring(Subject subject, int seconds) {
     ByteString body = ByteString.copyFromUtf8("soon gone");
-    shard.publish(List.of(new NewMessage(subject, body, seconds, Map.of(), null))).join();
+    replica.shard.publish(List.of(new NewMessage(subject, body, seconds, Map.of(), null))).join();
   }
 
   private static NewMessage message(Subject subject, int bodyBytes) {

@@ -25,10 +25,9 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.raftbroker.engine.TestShard;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
-import org.raftbroker.server.FixedShards;
-import org.raftbroker.server.ReplicaOfOne;
 import org.raftbroker.time.SystemScheduler;
 
 /**
@@ -69,20 +68,20 @@ final class DeliveryUnderLoadTest {
             (1 + random.nextInt(16)) * KIB,
             1 + random.nextInt(2),
             Duration.ofMillis(100));
-    try (var shard = new ReplicaOfOne(directory);
+    try (var replica = new TestShard(directory);
         var delivery =
             new CursorDelivery(
-                new FixedShards(List.of(shard)),
-                Alone.FEEDS,
+                TestShard.combine(List.of(replica)),
+                TestShard.NO_FEEDS,
                 config,
                 InstantSource.system(),
                 SystemScheduler.create("timer", 1),
                 (count, bytes) -> {});
         var loop1 = new EventLoop();
         var loop2 = new EventLoop()) {
-      shard.listen(delivery);
+      replica.deliverTo(delivery);
       delivery.start();
-      var publisher = new Publisher(shard, new Random(random.nextLong()));
+      var publisher = new Publisher(replica, new Random(random.nextLong()));
       publisher.start();
       List<Reader> readers = new ArrayList<>();
       while (publisher.isAlive()) {
@@ -106,7 +105,7 @@ final class DeliveryUnderLoadTest {
 
   /** Submits entries sequentially, so that it knows the IDs in advance. */
   private static final class Publisher extends Thread {
-    private final ReplicaOfOne shard;
+    private final TestShard replica;
     private final Random random;
     private volatile boolean succeeded;
     // Written by this thread; other threads read them after it has ended.
@@ -119,8 +118,8 @@ final class DeliveryUnderLoadTest {
       private final AtomicLong acknowledged = new AtomicLong();
     }
 
-    Publisher(ReplicaOfOne shard, Random random) {
-      this.shard = shard;
+    Publisher(TestShard replica, Random random) {
+      this.replica = replica;
       this.random = random;
       for (Subject subject : SUBJECTS) {
         idsBySubject.put(subject, new ArrayList<>());
@@ -146,7 +145,7 @@ final class DeliveryUnderLoadTest {
         Subject subject = anySubject();
         int count = 1 + random.nextInt(5);
         progress(subject).asked.addAndGet(count);
-        return shard.reserve(subject, count);
+        return replica.shard.reserve(subject, count);
       }
       List<NewMessage> messages = new ArrayList<>();
       int count = 1 + random.nextInt(60);
@@ -156,7 +155,7 @@ final class DeliveryUnderLoadTest {
       Map<Subject, Long> asked = new HashMap<>();
       SUBJECTS.forEach(subject -> asked.put(subject, progress(subject).asked.get()));
       CompletableFuture<?> done =
-          random.nextInt(30) == 0 ? shard.skipAhead(messages) : shard.publish(messages);
+          random.nextInt(30) == 0 ? replica.skipAhead(messages) : replica.shard.publish(messages);
       return done.thenRun(() -> asked.forEach((s, id) -> progress(s).acknowledged.set(id)));
     }
 
