@@ -1,5 +1,5 @@
 /**
- * The benchmark commands, such as {@code testing/compare} and {@code testing/scale}, and the disks
+ * The benchmark commands, such as {@code testing/compare} and {@code testing/shards}, and the disks
  * that they share with the fault runner. Like any test, they use only the public classes of
  * clusters, load and histories.
  */

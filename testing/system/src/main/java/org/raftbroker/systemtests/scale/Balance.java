@@ -21,9 +21,9 @@ import org.raftbroker.systemtests.cluster.GrowingCluster;
  *
  * @param replicas how many replicas each node has
  * @param leads how many of them lead
- * @param subjects total number of subjects that the leaders know
+ 
  */
-public record Balance(List<Integer> replicas, List<Integer> leads, long subjects) {
+public record Balance(List<Integer> replicas, List<Integer> leads) {
   private static final Duration DEADLINE = Duration.ofSeconds(5);
   private static final Duration BOUND = Duration.ofMinutes(6);
   private static final Duration POLL = Duration.ofMillis(250);
@@ -39,7 +39,7 @@ public record Balance(List<Integer> replicas, List<Integer> leads, long subjects
 
   /** Returns an empty balance if replicas or leaders are still moving. */
   private static Balance settled(GrowingCluster cluster) {
-    Balance unsettled = new Balance(List.of(), List.of(), 0);
+    Balance unsettled = new Balance(List.of(), List.of());
     ClusterDescription map = map(cluster);
     if (map.getMembersCount() < cluster.size() || map.getMisplacedCount() > 0) {
       return unsettled;
@@ -58,25 +58,13 @@ public record Balance(List<Integer> replicas, List<Integer> leads, long subjects
         .describeCluster(DescribeClusterRequest.newBuilder().build());
   }
 
-  /**
-   * Returns the number of replicas that have moved from the initial members to nodes that joined
-   * later.
-   */
-  public static int moved(GrowingCluster cluster, int founders) {
-    Set<String> old = new TreeSet<>();
-    IntStream.rangeClosed(1, founders).forEach(n -> old.add(cluster.node(n).id()));
-    return (int)
-        map(cluster).getShardsList().stream()
-            .flatMap(shard -> shard.getReplicasList().stream())
-            .filter(id -> !old.contains(id))
-            .count();
-  }
+  
 
   /** Returns what the nodes report now. */
   public static Balance now(GrowingCluster cluster) {
     List<Integer> replicas = new ArrayList<>();
     List<Integer> leads = new ArrayList<>();
-    long subjects = 0;
+    
     for (int n = 1; n <= cluster.size(); n++) {
       List<Replica> here =
           cluster
@@ -87,9 +75,9 @@ public record Balance(List<Integer> replicas, List<Integer> leads, long subjects
       List<Replica> led = here.stream().filter(r -> r.getRole() == Role.LEADER).toList();
       replicas.add(here.size());
       leads.add(led.size());
-      subjects += led.stream().mapToLong(Replica::getSubjects).sum();
+      
     }
-    return new Balance(List.copyOf(replicas), List.copyOf(leads), subjects);
+    return new Balance(List.copyOf(replicas), List.copyOf(leads));
   }
 
   /** Returns the difference between the highest and the lowest count. */

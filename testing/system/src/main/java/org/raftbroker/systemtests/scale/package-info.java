@@ -1,7 +1,5 @@
 /**
- * The workloads and measurements of {@code testing/scale}: many subjects, many subscribers, and
- * node resource usage. Uses only the public cluster classes and Linux process and connection
- * statistics.
+ * The workload of {@code testing/shards}, and measurements of replica balance and node resource usage. Uses only the public cluster classes and Linux process statistics.
  */
 @NullMarked
 package org.raftbroker.systemtests.scale;
