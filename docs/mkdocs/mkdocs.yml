@@ -50,6 +50,7 @@ nav:
       - Go: getting-started/go.md
       - Python: getting-started/python.md
       - Node.js: getting-started/node.md
+      - repository/examples/README.md
   - Guides:
       - guides/delivery-guarantees.md
       - guides/groups.md

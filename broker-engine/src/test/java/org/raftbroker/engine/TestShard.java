@@ -117,9 +117,10 @@ public final class TestShard
   /** Whether the replica never reaches the commit index. */
   public volatile boolean isLagging;
 
-  /** Whether the shard lists no subjects until its next read barrier. */ public volatile boolean isStale;
+  /** Whether the shard lists no subjects until its next read barrier. */
+  public volatile boolean isStale;
 
-/** Subjects whose reads never complete, as with an unresponsive archive. */
+  /** Subjects whose reads never complete, as with an unresponsive archive. */
   public final Set<Subject> hangingSubjects = ConcurrentHashMap.newKeySet();
 
   public volatile Supplier<ReplicaStatus> status = this::storeStatus;
@@ -208,8 +209,8 @@ public final class TestShard
             case "read" -> hangs ? new CompletableFuture<>() : method.invoke(shard, args);
             case "isStoredHere" -> !hangs && (boolean) method.invoke(shard, args);
             case "subjects" -> isStale ? completedFuture(List.of()) : method.invoke(shard, args);
-case "readBarrier" -> shard.readBarrier().thenRun(() -> isStale = false);
-default -> method.invoke(shard, args);
+            case "readBarrier" -> shard.readBarrier().thenRun(() -> isStale = false);
+            default -> method.invoke(shard, args);
           };
         });
   }

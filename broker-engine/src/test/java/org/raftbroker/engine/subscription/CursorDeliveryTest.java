@@ -524,9 +524,12 @@ final class CursorDeliveryTest {
     CompletableFuture<Subscription> inPlace =
         delivery.subscribe(ORDERS, new Start.New(), false, ReceivingClient.fast(loop));
 
-    assertThat(reasonOf(inPlace)).isEqualTo(Reason.REPLICA_UNAVAILABLE); assertThat(delivery.subscribedSubjects()).isZero(); }
+    assertThat(reasonOf(inPlace)).isEqualTo(Reason.REPLICA_UNAVAILABLE);
+    assertThat(delivery.subscribedSubjects()).isZero();
+  }
 
- @Test void tailExistsWhileItHasSubscribers() {
+  @Test
+  void tailExistsWhileItHasSubscribers() {
     publish(ORDERS, 10);
     assertThat(delivery.tailBytes()).isZero();
 

@@ -2,15 +2,12 @@ package org.raftbroker.server.grpc;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.google.common.reflect.Reflection;
 import com.google.protobuf.ByteString;
 import io.grpc.Status.Code;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -36,7 +33,6 @@ import org.raftbroker.proto.admin.PurgeSubjectRequest;
 import org.raftbroker.proto.admin.SubjectDescription;
 import org.raftbroker.proto.admin.SubjectSettings;
 import org.raftbroker.proto.admin.UpdateSubjectRequest;
-import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.command.Command.Expire;
 
 /** Tests subject operations and their effects on clients. */
@@ -96,14 +92,14 @@ final class SubjectAdminTest {
   }
 
   @Test
-  void laggingReplicaListsAcknowledgedSubjects() { publish("orders", "a"); node.replicas.forEach(replica -> replica.isStale = true);
+  void laggingReplicaListsAcknowledgedSubjects() {
+    publish("orders", "a");
+    node.replicas.forEach(replica -> replica.isStale = true);
 
     assertThat(admin().listSubjects(ListSubjectsRequest.getDefaultInstance()).getSubjectsList())
         .extracting(SubjectDescription::getSubject)
         .containsExactly("orders");
   }
-
-  
 
   @ParameterizedTest
   @CsvSource({"1", "2", "100"})

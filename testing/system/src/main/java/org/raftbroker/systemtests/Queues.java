@@ -1,50 +1,23 @@
 package org.raftbroker.systemtests;
 
-import picocli.CommandLine.Parameters;
-import com.google.protobuf.ByteString;
 import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
-import java.util.Objects;
-import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.Callable;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
-import java.util.function.IntFunction;
 import java.util.stream.IntStream;
-import org.jspecify.annotations.Nullable;
 import org.raftbroker.client.BrokerClient;
-import org.raftbroker.client.BrokerClientException;
-import org.raftbroker.client.Groups;
-import org.raftbroker.client.MessageHandler;
-import org.raftbroker.client.Publisher;
-import org.raftbroker.client.StartAt;
-import org.raftbroker.client.Subscription;
-import org.raftbroker.client.Worker;
-import org.raftbroker.client.WorkerListener;
-import org.raftbroker.client.WorkerOptions;
-import org.raftbroker.proto.Settlement;
-import org.raftbroker.proto.admin.GroupSettings;
-import org.raftbroker.proto.admin.RetentionPolicy;
 import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.DirectoryTree;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
 
-/**
- * Runs a large consumer group scenario on three nodes. Implements {@code
- * testing/queues}.
- */
+/** Runs a large consumer group scenario on three nodes. Implements {@code testing/queues}. */
 @Command(
     name = "testing/queues",
     showDefaultValues = true,
@@ -53,27 +26,38 @@ import picocli.CommandLine.Option;
 public final class Queues implements Callable<Integer> {
   private static final int WORKERS = 8;
 
-enum Scenario { FAILURES, REMINDERS }
+  enum Scenario {
+    FAILURES,
+    REMINDERS
+  }
 
-@Parameters(paramLabel = "SCENARIO", defaultValue = "failures", description = {"failures: N failed messages must not delay another group.", "reminders: N settled subjects must not delay due messages."})
-private Scenario scenario = Scenario.FAILURES;
+  @Parameters(
+      paramLabel = "SCENARIO",
+      defaultValue = "failures",
+      description = {
+        "failures: N failed messages must not delay another group.",
+        "reminders: N settled subjects must not delay due messages."
+      })
+  private Scenario scenario = Scenario.FAILURES;
 
-@Option(names = "--count", paramLabel = "N", defaultValue = "1000000", converter = PositiveNumber.class, description = "Number of failed messages or settled subjects.")
-private int count;
+  @Option(
+      names = "--count",
+      paramLabel = "N",
+      defaultValue = "1000000",
+      converter = PositiveNumber.class,
+      description = "Number of failed messages or settled subjects.")
+  private int count;
 
   @Option(names = "--help", usageHelp = true, description = "Prints this help message.")
   boolean help;
 
   private final PrintStream out = System.out;
   private final List<BrokerClient> clients = new ArrayList<>();
-  
 
-  /**
-   * Exits with code 0 if the scenario passes, 1 otherwise, and 2 if an option is
-   * invalid.
-   */
+  /** Exits with code 0 if the scenario passes, 1 otherwise, and 2 if an option is invalid. */
   public static void main(String[] args) {
-    System.exit(new CommandLine(new Queues()).setCaseInsensitiveEnumValuesAllowed(true).execute(args));
+    System.exit(
+        new CommandLine(new Queues()).setCaseInsensitiveEnumValuesAllowed(true).execute(args));
   }
 
   @Override
@@ -95,12 +79,15 @@ private int count;
         clients.add(BrokerClient.connect(nodes.toArray(String[]::new)));
         Collections.rotate(nodes, 1);
       }
-      passed = switch (scenario) { case FAILURES -> new FailingGroup(cluster, clients, out).passes(count); case REMINDERS -> new Reminders(cluster, clients.get(WORKERS), out).passes(count); };
+      passed =
+          switch (scenario) {
+            case FAILURES -> new FailingGroup(cluster, clients, out).passes(count);
+            case REMINDERS -> new Reminders(cluster, clients.get(WORKERS), out).passes(count);
+          };
     } finally {
       clients.forEach(BrokerClient::close);
       DirectoryTree.delete(directory);
     }
     return passed ? 0 : 1;
   }
-
-  }
+}

@@ -19,8 +19,6 @@ class CommandsTest {
     assertRejected(Runner.commandLine(), "'0' is not a whole number", "--jobs", "0");
     assertRejected(Runner.commandLine(), "Unknown option: '--cut=3'", "--cut=3");
     assertRejected(Runner.commandLine(), "need --storage databases", "--faults=kill-cassandra");
-    assertRejected(new Scale(), "2 nodes and 24 shards: needs 3 to 40 nodes", "--nodes", "2");
-    assertRejected(new Scale(), "10000 subscribers, but only 10 subjects", "--subjects", "10");
     assertRejected(Compare.commandLine(), "known: [raftbroker, nats, ", "--only", "rabbit");
   }
 
@@ -29,9 +27,7 @@ class CommandsTest {
     Runner.commandLine().parseArgs("--seed", String.valueOf(Integer.MAX_VALUE));
   }
 
-  private static void assertRejected(Object command, String reason, String... arguments) {
-    assertRejected(new CommandLine(command), reason, arguments);
-  }
+  
 
   private static void assertRejected(CommandLine line, String reason, String... arguments) {
     StringWriter errors = new StringWriter();

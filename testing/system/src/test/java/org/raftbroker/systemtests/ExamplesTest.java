@@ -13,6 +13,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.ResourceLock;
+import org.raftbroker.localservers.LocalPostgres;
 
 /** Runs the {@linkplain Example examples} of the tutorial and the guides as they are written. */
 @Tag("system")
@@ -32,7 +33,7 @@ class ExamplesTest {
   @BeforeEach
   void linkThePrograms() throws IOException {
     FixedPorts.requireOrSkip();
-    for (String name : List.of("bin", "broker-cli")) {
+    for (String name : List.of("bin", "broker-cli", "examples")) {
       Files.createSymbolicLink(directory.resolve(name), Repository.ROOT.resolve(name));
     }
   }
@@ -45,9 +46,7 @@ class ExamplesTest {
     Files.writeString(directory.resolve("Mailer.java"), Example.code("java", tutorial));
 
     try (Shell node = Shell.start(NODE)) {
-      await()
-          .atMost(Duration.ofMinutes(2))
-          .untilAsserted(() -> assertThat(node.printed()).contains("RaftBroker is ready"));
+      awaitReady(node);
 
       check(tutorial.substring(0, tutorial.indexOf(CLUSTER)));
       for (String guide : GUIDES) {
@@ -66,6 +65,32 @@ class ExamplesTest {
     } finally {
       Shell.run("bin/brokerctl dev down --dir '" + directory.resolve("data") + "'");
     }
+  }
+
+  @Test
+  void exampleApplicationsPrintTheDocumentedOutput(@TempDir Path database) throws Exception {
+    String page = page("../examples/README.md");
+    // Other tests may be using the client, so it must not be built a second time.
+    ClientProgram.build("python");
+    Files.createSymbolicLink(directory.resolve("clients"), Repository.ROOT.resolve("clients"));
+    new Example(Example.code("sh", page).replace("clients/build python", ""), "").check(directory);
+    try (Shell node = Shell.start(NODE);
+        LocalPostgres postgres = LocalPostgres.start(database, 0)) {
+      awaitReady(node);
+      LocalPostgres.Account account = postgres.account();
+      String environment =
+          "export PGHOST=127.0.0.1 PGPORT=%d PGDATABASE=%s PGUSER=%s PGPASSWORD=%s%n"
+              .formatted(postgres.port(), account.database(), account.user(), account.password());
+      for (Example example : Example.allIn(page)) {
+        new Example(environment + example.command(), example.output()).check(directory);
+      }
+    }
+  }
+
+  private static void awaitReady(Shell node) {
+    await()
+        .atMost(Duration.ofMinutes(2))
+        .untilAsserted(() -> assertThat(node.printed()).contains("RaftBroker is ready"));
   }
 
   private void check(String text) throws IOException, InterruptedException {

@@ -5,9 +5,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
-import java.util.Set;
-import java.util.TreeSet;
-import java.util.stream.IntStream;
 import org.awaitility.Awaitility;
 import org.raftbroker.proto.admin.ClusterDescription;
 import org.raftbroker.proto.admin.DescribeClusterRequest;
@@ -21,7 +18,6 @@ import org.raftbroker.systemtests.cluster.GrowingCluster;
  *
  * @param replicas how many replicas each node has
  * @param leads how many of them lead
- 
  */
 public record Balance(List<Integer> replicas, List<Integer> leads) {
   private static final Duration DEADLINE = Duration.ofSeconds(5);
@@ -58,13 +54,11 @@ public record Balance(List<Integer> replicas, List<Integer> leads) {
         .describeCluster(DescribeClusterRequest.newBuilder().build());
   }
 
-  
-
   /** Returns what the nodes report now. */
   public static Balance now(GrowingCluster cluster) {
     List<Integer> replicas = new ArrayList<>();
     List<Integer> leads = new ArrayList<>();
-    
+
     for (int n = 1; n <= cluster.size(); n++) {
       List<Replica> here =
           cluster
@@ -75,7 +69,6 @@ public record Balance(List<Integer> replicas, List<Integer> leads) {
       List<Replica> led = here.stream().filter(r -> r.getRole() == Role.LEADER).toList();
       replicas.add(here.size());
       leads.add(led.size());
-      
     }
     return new Balance(List.copyOf(replicas), List.copyOf(leads));
   }
