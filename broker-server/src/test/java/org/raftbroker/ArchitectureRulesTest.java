@@ -72,7 +72,7 @@ final class ArchitectureRulesTest {
     wrong("command", "raft.command", "org.raftbroker.raft.Shard shard;");
     wrong("apply", "raft.apply", "org.raftbroker.raft.Shard shard;");
     wrong("placement", "raft.placement", "org.raftbroker.raft.Shard shard;");
-    wrong("cluster", "server.cluster", "org.raftbroker.server.grpc.RequestObserver observer;");
+    wrong("cluster", "server.cluster", "org.raftbroker.server.grpc.call.RequestObserver observer;");
     wrong("applyIsPure", "raft.apply", "long now() { return System.currentTimeMillis(); }");
     wrong(
         "applyReadsThroughTheViewOnly", "raft.apply", "org.raftbroker.storage.ShardReader reader;");
@@ -96,7 +96,7 @@ final class ArchitectureRulesTest {
     wrong("dispatch", "engine.queue.dispatch", "io.grpc.Status status;");
     wrong("groups", "engine.queue", "org.raftbroker.storage.ShardReader reader;");
     wrong("transport", "server.transport", "org.raftbroker.raft.Shard shard;");
-    wrong("peer", "server.peer", "org.raftbroker.server.grpc.RequestObserver observer;");
+    wrong("peer", "server.peer", "org.raftbroker.server.grpc.call.RequestObserver observer;");
     wrong("policy", "engine.policy", "org.slf4j.Logger log;");
     wrong("access", "server.access", "io.grpc.Status status;");
     wrong("quota", "engine.quota", "io.grpc.Status status;");

@@ -465,7 +465,7 @@ final class ArchitectureTest {
   @ArchTest
   static final ArchRule grpc =
       mayDependOn(
-          "server.grpc",
+          "server.grpc..",
           ours("raft.archive"),
           ours("server.access"),
           ours("engine.queue"),
@@ -538,7 +538,7 @@ final class ArchitectureTest {
   static final ArchRule tracing =
       mayDependOn(
           "server.tracing",
-          ours("server.grpc"),
+          ours("server.grpc.."),
           ours("engine.subscription"),
           ours("storage"),
           ours("message"),
@@ -556,7 +556,7 @@ final class ArchitectureTest {
           "server.metrics",
           ours("engine.subscription"),
           ours("engine.queue.dispatch"),
-          ours("server.grpc"),
+          ours("server.grpc.."),
           ours("server.membership"),
           ours("raft"),
           ours("raft.archive"),
@@ -591,7 +591,7 @@ final class ArchitectureTest {
           ours("engine.subscription"),
           ours("server.peer"),
           ours("server.cluster"),
-          ours("server.grpc"),
+          ours("server.grpc.."),
           ours("server.http"),
           ours("server.console"),
           ours("server.tracing"),
@@ -662,7 +662,7 @@ final class ArchitectureTest {
                       "engine.policy",
                       "server.access",
                       "engine.quota",
-                      "server.grpc",
+                      "server.grpc..",
                       "server.http",
                       "server.console",
                       "server.tracing",

@@ -1,34 +1,53 @@
 package org.raftbroker.cli;
 
-import com.google.protobuf.Message;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Comparator;
-import java.util.Iterator;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Function;
 import java.util.logging.Level;
 import java.util.logging.Logger;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 import org.raftbroker.backup.BackupException;
 import org.raftbroker.bench.BenchException;
 import org.raftbroker.bench.PublishMode;
+import org.raftbroker.cli.backup.BackupCommand;
+import org.raftbroker.cli.bench.BenchCommand;
+import org.raftbroker.cli.cluster.ClusterCommand;
+import org.raftbroker.cli.cluster.StorageCommand;
+import org.raftbroker.cli.common.CommandContext;
+import org.raftbroker.cli.common.DurationConverter;
+import org.raftbroker.cli.common.ExitCode;
+import org.raftbroker.cli.common.Failure;
+import org.raftbroker.cli.common.Output;
+import org.raftbroker.cli.common.Terminal;
+import org.raftbroker.cli.dev.DevCommand;
+import org.raftbroker.cli.groups.ConsumeCommand;
+import org.raftbroker.cli.groups.DeadLettersCommand;
+import org.raftbroker.cli.groups.GroupsCommand;
+import org.raftbroker.cli.messages.BroadcastCommand;
+import org.raftbroker.cli.messages.FetchCommand;
+import org.raftbroker.cli.messages.PublishCommand;
+import org.raftbroker.cli.messages.ReserveCommand;
+import org.raftbroker.cli.messages.SubscribeCommand;
+import org.raftbroker.cli.messages.VerifyCommand;
+import org.raftbroker.cli.security.CanICommand;
+import org.raftbroker.cli.security.CertsCommand;
+import org.raftbroker.cli.security.KeysCommand;
+import org.raftbroker.cli.security.PermissionsCommand;
+import org.raftbroker.cli.security.TenantsCommand;
+import org.raftbroker.cli.subjects.RetentionCommand;
+import org.raftbroker.cli.subjects.SubjectsCommand;
 import org.raftbroker.client.BrokerClientException;
 import org.raftbroker.config.EditDistance;
-import org.raftbroker.proto.MessageResponse;
 import picocli.AutoComplete;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.IVersionProvider;
-import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.ParentCommand;
 import picocli.CommandLine.ScopeType;
@@ -53,7 +72,7 @@ import picocli.CommandLine.UnmatchedArgumentException;
       "4:no such message, subject, policy, group or member",
       "130:interrupted"
     })
-public final class Brokerctl {
+public final class Brokerctl extends CommandContext {
   private static final List<Class<?>> COMMANDS =
       List.of(
           PublishCommand.class,
@@ -81,8 +100,6 @@ public final class Brokerctl {
 
   private static final char REPLACEMENT_CHARACTER = 0xFFFD;
 
-  private static final int ROWS_AT_A_TIME = 1000;
-
   private static final Duration FLUSH_ON_INTERRUPT = Duration.ofMillis(500);
 
   /**
@@ -91,44 +108,13 @@ public final class Brokerctl {
    */
   private static final Logger ROOT_LOGGER = Logger.getLogger("");
 
-  @Option(
-      names = "--server",
-      scope = ScopeType.INHERIT,
-      split = ",",
-      paramLabel = "HOST:PORT",
-      defaultValue = "${env:BROKERCTL_SERVER:-127.0.0.1:9091}",
-      description =
-          "Node to connect to, or a comma-separated list of nodes for failover."
-              + " Default: $$BROKERCTL_SERVER or 127.0.0.1:9091.")
-  List<String> addresses;
-
-  @Option(
-      names = "--output",
-      scope = ScopeType.INHERIT,
-      paramLabel = "text|json",
-      completionCandidates = Output.Names.class,
-      defaultValue = "text",
-      description =
-          "Output format. json prints one value per line, with 64-bit numbers as"
-              + " strings and bodies in Base64. Default: text.")
-  Output output;
-
-  @Option(
-      names = "--timeout",
-      scope = ScopeType.INHERIT,
-      paramLabel = "DURATION",
-      defaultValue = "10s",
-      description = "Request timeout, including retries. Default: 10s.")
-  Duration timeout;
-
-  @Mixin CredentialOptions credentials;
-
-  final Terminal terminal;
-
-  private @Nullable Servers servers;
-
   Brokerctl(Terminal terminal) {
-    this.terminal = terminal;
+    super(terminal);
+  }
+
+  @Override
+  public int runNested(Terminal nested, String... args) {
+    return run(nested, args);
   }
 
   /** Runs a command and exits with its exit code. */
@@ -158,9 +144,7 @@ public final class Brokerctl {
     }
     Brokerctl brokerctl = new Brokerctl(terminal);
     int exitCode = commandLine(brokerctl, args).execute(withHelpAsOption(args));
-    if (brokerctl.servers != null) {
-      brokerctl.servers.close();
-    }
+    brokerctl.closeServers();
     terminal.flush();
     Optional<IOException> loss = terminal.out().loss();
     loss.ifPresent(e -> terminal.note("error: OUTPUT the output is incomplete: " + e.getMessage()));
@@ -215,65 +199,6 @@ public final class Brokerctl {
     public void run() {
       parent.terminal.out().print(AutoComplete.bash("brokerctl", commandLine(parent)));
     }
-  }
-
-  /** Returns the servers to use. They are closed after the command. */
-  Servers servers() {
-    if (servers == null) {
-      servers = new Servers(addresses, timeout, credentials.load());
-    }
-    return servers;
-  }
-
-  boolean json() {
-    return output == Output.JSON;
-  }
-
-  void print(String text, Map<String, Object> json) {
-    terminal.line(json() ? Json.line(json) : text);
-  }
-
-  void print(String text, Message json) {
-    terminal.line(json() ? Json.line(json) : text);
-  }
-
-  /**
-   * Prints the items as a table or as JSON. Output is incremental, so the list need not fit in
-   * memory.
-   */
-  <T extends Message> void print(Stream<T> items, String titles, Function<T, List<?>> cells) {
-    TextTable table = new TextTable(titles);
-    Iterator<T> left = items.iterator();
-    do {
-      for (int i = 0; i < ROWS_AT_A_TIME && left.hasNext(); i++) {
-        if (json()) {
-          terminal.line(Json.line(left.next()));
-        } else {
-          table.row(cells.apply(left.next()).toArray());
-        }
-      }
-      if (!json()) {
-        table.take().forEach(terminal::line);
-      }
-    } while (terminal.flush() && left.hasNext());
-  }
-
-  /**
-   * Prints a message. In text format, {@code raw} omits the newline. The subject and ID precede the
-   * body, separated by tabs.
-   */
-  void print(MessageResponse message, boolean raw, boolean withSubject, boolean withId) {
-    if (json()) {
-      terminal.line(Json.line(message));
-      return;
-    }
-    if (withSubject) {
-      terminal.out().print(message.getSubject() + "\t");
-    }
-    if (withId) {
-      terminal.out().print(message.getId() + "\t");
-    }
-    terminal.body(message.getBody(), raw);
   }
 
   private static int usage(Terminal terminal, ParameterException e) {

@@ -1,7 +1,6 @@
 /**
- * {@code brokerctl}, the command-line tool. Each command has a class. {@code Servers} (which nodes
- * to use, through the Java client) and {@code Failure} (the error and the exit code) are shared. It
- * only uses the public API and no server internals.
+ * {@code brokerctl}, the command-line tool. Each command has a class, in the subpackage for its
+ * feature. It only uses the public API and no server internals.
  */
 @NullMarked
 package org.raftbroker.cli;

@@ -9,19 +9,21 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.PrintStream;
 import java.util.List;
+import org.raftbroker.cli.common.StandardOutput;
+import org.raftbroker.cli.common.Terminal;
 
 /** One run of brokerctl: its exit code and its output. */
-record Ctl(int exitCode, ByteString outBytes, String err) {
-  static Ctl run(String... args) {
+public record Ctl(int exitCode, ByteString outBytes, String err) {
+  public static Ctl run(String... args) {
     return withInput("", args);
   }
 
-  static Ctl withInput(String input, String... args) {
+  public static Ctl withInput(String input, String... args) {
     return run(new ByteArrayInputStream(input.getBytes(UTF_8)), false, args);
   }
 
   /** Runs brokerctl like a user at a terminal who types this text. */
-  static Ctl atTerminal(String typed, String... args) {
+  public static Ctl atTerminal(String typed, String... args) {
     return run(new ByteArrayInputStream(typed.getBytes(UTF_8)), true, args);
   }
 
@@ -32,7 +34,7 @@ record Ctl(int exitCode, ByteString outBytes, String err) {
     return new Ctl(exitCode, ByteString.copyFrom(out.toByteArray()), err.toString(UTF_8));
   }
 
-  static int run(
+  public static int run(
       InputStream in,
       OutputStream out,
       ByteArrayOutputStream err,
@@ -43,11 +45,11 @@ record Ctl(int exitCode, ByteString outBytes, String err) {
         args);
   }
 
-  String out() {
+  public String out() {
     return outBytes.toStringUtf8();
   }
 
-  List<String> lines() {
+  public List<String> lines() {
     return out().lines().toList();
   }
 }

@@ -64,12 +64,12 @@ import org.raftbroker.proto.admin.TransferLeadershipResponse;
 import org.raftbroker.proto.admin.UpdateSubjectRequest;
 
 /** A broker node without Raft, with its own port, that can simulate failures. */
-final class MemoryBroker implements AutoCloseable {
+public final class MemoryBroker implements AutoCloseable {
   private final MemoryStore store;
   private final Server server;
-  final List<RetentionPolicy> policies = new CopyOnWriteArrayList<>();
-  final List<Position> positions = new CopyOnWriteArrayList<>();
-  volatile SetRetentionResponse dryRun = SetRetentionResponse.getDefaultInstance();
+  public final List<RetentionPolicy> policies = new CopyOnWriteArrayList<>();
+  public final List<Position> positions = new CopyOnWriteArrayList<>();
+  public volatile SetRetentionResponse dryRun = SetRetentionResponse.getDefaultInstance();
 
   private final String address;
   private final List<StreamObserver<?>> openStreams = new CopyOnWriteArrayList<>();
@@ -82,7 +82,7 @@ final class MemoryBroker implements AutoCloseable {
   private volatile String id = "";
   private volatile @Nullable Runnable untilAnswerIsLost;
 
-  MemoryBroker(MemoryStore store) throws IOException {
+  public MemoryBroker(MemoryStore store) throws IOException {
     this(store, InsecureServerCredentials.create());
   }
 
@@ -100,7 +100,7 @@ final class MemoryBroker implements AutoCloseable {
     address = "127.0.0.1:" + server.getPort();
   }
 
-  String address() {
+  public String address() {
     return address;
   }
 
@@ -109,12 +109,12 @@ final class MemoryBroker implements AutoCloseable {
   }
 
   /** Returns the number of calls that arrived, including rejected ones. */
-  int calls() {
+  public int calls() {
     return calls.get();
   }
 
   /** Rejects the next unary calls with NO_QUORUM. */
-  void rejectNext(int count) {
+  public void rejectNext(int count) {
     refusals.set(count);
   }
 
@@ -126,7 +126,7 @@ final class MemoryBroker implements AutoCloseable {
     answersUntilBreak.set(answers);
   }
 
-  void describedAs(NodeDescription node) {
+  public void describedAs(NodeDescription node) {
     description = node;
   }
 
@@ -140,11 +140,11 @@ final class MemoryBroker implements AutoCloseable {
    * Drops the response to the next cluster change. The change is applied, followed by {@code
    * meanwhile}.
    */
-  void loseNextChange(Runnable meanwhile) {
+  public void loseNextChange(Runnable meanwhile) {
     untilAnswerIsLost = meanwhile;
   }
 
-  String transferredTo() {
+  public String transferredTo() {
     return transferredTo;
   }
 

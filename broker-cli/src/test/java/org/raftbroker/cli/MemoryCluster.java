@@ -22,8 +22,8 @@ import org.raftbroker.proto.admin.ShardPlacement;
 /**
  * A cluster map, and replicas that follow it step by step under the test's control. Thread-safe.
  */
-final class MemoryCluster {
-  static final int REPLICAS = 3;
+public final class MemoryCluster {
+  public static final int REPLICAS = 3;
   static final long COMMITTED = 100;
 
   /** Entries that a learner has not applied yet. */
@@ -39,14 +39,14 @@ final class MemoryCluster {
   private long version = 1;
   private boolean paused;
 
-  synchronized void join(String id, MemoryBroker node) {
+  public synchronized void join(String id, MemoryBroker node) {
     addressById.put(id, node.address());
     stateById.put(id, State.ACTIVE);
     node.partOf(this, id);
   }
 
   /** Adds a shard with voting replicas; the first replica is the leader. */
-  synchronized void place(String... ids) {
+  public synchronized void place(String... ids) {
     placements.add(new ArrayList<>(List.of(ids)));
     SortedMap<String, Role> roles = new TreeMap<>();
     for (String id : ids) {
@@ -56,22 +56,22 @@ final class MemoryCluster {
   }
 
   /** Hides a member: it is in the map, but no node lists it. */
-  synchronized void hide(String id) {
+  public synchronized void hide(String id) {
     unseen.add(id);
   }
 
   /** Makes every node list a member, even if it is not in the map. */
-  synchronized void configure(String id) {
+  public synchronized void configure(String id) {
     configured.add(id);
   }
 
   /** Isolates a node, so that it does not learn of later changes. */
-  synchronized void cutOff(String id) {
+  public synchronized void cutOff(String id) {
     oldMapById.put(id, describe(id));
   }
 
   /** Removes a replica, as if its disk was lost. */
-  synchronized void lose(int shard, String id) {
+  public synchronized void lose(int shard, String id) {
     roleByMember.get(shard).remove(id);
   }
 
@@ -143,7 +143,7 @@ final class MemoryCluster {
   }
 
   /** Makes the next necessary change. */
-  synchronized void step() {
+  public synchronized void step() {
     for (int shard = 0; shard < placements.size(); shard++) {
       if (follow(shard)) {
         return;
@@ -168,17 +168,17 @@ final class MemoryCluster {
     throw new AssertionError("nothing is left to happen");
   }
 
-  synchronized void steps(int count) {
+  public synchronized void steps(int count) {
     for (int i = 0; i < count; i++) {
       step();
     }
   }
 
-  synchronized boolean isMember(String id) {
+  public synchronized boolean isMember(String id) {
     return stateById.containsKey(id);
   }
 
-  synchronized State state(String id) {
+  public synchronized State state(String id) {
     return Objects.requireNonNull(stateById.get(id));
   }
 

@@ -8,12 +8,13 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import org.raftbroker.cli.messages.Chain;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.admin.SubjectSettings;
 
 /** The subjects that several {@link MemoryBroker}s share, like replicas. Thread-safe. */
-final class MemoryStore {
+public final class MemoryStore {
   private final NavigableMap<String, Log> logs = new TreeMap<>();
   private final MemorySubjects subjects = new MemorySubjects(this);
 
@@ -36,11 +37,11 @@ final class MemoryStore {
   }
 
   /** Returns the admin operations. */
-  MemorySubjects subjects() {
+  public MemorySubjects subjects() {
     return subjects;
   }
 
-  synchronized long publish(PublishRequest request) {
+  public synchronized long publish(PublishRequest request) {
     check(request.getSubject());
     Log log = log(request.getSubject());
     String key = request.getIdempotencyKey();
@@ -72,7 +73,7 @@ final class MemoryStore {
     return id;
   }
 
-  synchronized MessageResponse fetch(String subject, long id) {
+  public synchronized MessageResponse fetch(String subject, long id) {
     check(subject);
     Log log = log(subject);
     MessageResponse message = log.messages.get(id);
@@ -93,7 +94,7 @@ final class MemoryStore {
             "id " + id + " of \"" + subject + "\" has not been published, the head is " + log.head);
   }
 
-  synchronized long reserve(String subject, int count) {
+  public synchronized long reserve(String subject, int count) {
     check(subject);
     Log log = log(subject);
     log.head += count;
@@ -148,15 +149,15 @@ final class MemoryStore {
   }
 
   /** Replaces a message, which a real broker must never do. */
-  synchronized void replace(String subject, long id, MessageResponse message) {
+  public synchronized void replace(String subject, long id, MessageResponse message) {
     log(subject).messages.put(id, message);
   }
 
-  synchronized void lose(String subject, long id) {
+  public synchronized void lose(String subject, long id) {
     log(subject).messages.remove(id);
   }
 
-  synchronized void expire(String subject, long id) {
+  public synchronized void expire(String subject, long id) {
     lose(subject, id);
     log(subject).expired.add(id);
   }

@@ -19,8 +19,8 @@ import org.raftbroker.proto.admin.UpdateSubjectRequest;
  * The admin operations on the subjects of a {@link MemoryStore}, under its lock. Settings are
  * stored, but have no effect.
  */
-final class MemorySubjects {
-  static final SubjectSettings NO_SETTINGS =
+public final class MemorySubjects {
+  public static final SubjectSettings NO_SETTINGS =
       SubjectSettings.newBuilder()
           .setDefaultExpirationSeconds(0)
           .setMaxBodyBytes(0)
@@ -35,7 +35,7 @@ final class MemorySubjects {
     this.store = store;
   }
 
-  SubjectDescription create(CreateSubjectRequest request) {
+  public SubjectDescription create(CreateSubjectRequest request) {
     synchronized (store) {
       Log log = store.log(request.getSubject());
       if (log.known) {
@@ -75,7 +75,7 @@ final class MemorySubjects {
     }
   }
 
-  SubjectDescription describe(String subject) {
+  public SubjectDescription describe(String subject) {
     synchronized (store) {
       Log log = known(subject);
       Collection<MessageResponse> archived = log.messages.headMap(log.archivedId, true).values();
@@ -105,7 +105,7 @@ final class MemorySubjects {
     }
   }
 
-  PurgeSubjectResponse purge(PurgeSubjectRequest request) {
+  public PurgeSubjectResponse purge(PurgeSubjectRequest request) {
     synchronized (store) {
       Log log = known(request.getSubject());
       long upToId = request.getUpToId() == 0 ? log.head : Math.min(request.getUpToId(), log.head);
@@ -127,7 +127,7 @@ final class MemorySubjects {
   }
 
   /** Marks messages as archived. */
-  void archive(String subject, long upToId) {
+  public void archive(String subject, long upToId) {
     synchronized (store) {
       known(subject).archivedId = upToId;
     }

@@ -10,7 +10,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
 /** A run of brokerctl in its own thread. Tests can wait for its output. */
-final class RunningCtl implements AutoCloseable {
+public final class RunningCtl implements AutoCloseable {
   private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
   private final Written out = new Written();
@@ -30,7 +30,7 @@ final class RunningCtl implements AutoCloseable {
     }
   }
 
-  static RunningCtl start(String... args) {
+  public static RunningCtl start(String... args) {
     RunningCtl running = new RunningCtl(args);
     running.thread.start();
     return running;
@@ -40,17 +40,17 @@ final class RunningCtl implements AutoCloseable {
     out.await(text, exitCode);
   }
 
-  void awaitErr(String text) throws InterruptedException {
+  public void awaitErr(String text) throws InterruptedException {
     err.await(text, exitCode);
   }
 
-  Ctl await() throws Exception {
+  public Ctl await() throws Exception {
     int code = exitCode.get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
     return new Ctl(code, ByteString.copyFrom(out.toByteArray()), err.toString(UTF_8));
   }
 
   /** Interrupts the run, like Ctrl-C. */
-  Ctl interrupt() throws Exception {
+  public Ctl interrupt() throws Exception {
     thread.interrupt();
     return await();
   }

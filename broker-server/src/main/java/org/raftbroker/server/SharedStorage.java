@@ -19,7 +19,7 @@ import org.raftbroker.raft.ratis.RatisNode;
 import org.raftbroker.server.cluster.CurrentMap;
 import org.raftbroker.server.cluster.MapEditor;
 import org.raftbroker.server.config.NodeConfig;
-import org.raftbroker.server.grpc.StorageAdmin;
+import org.raftbroker.server.grpc.admin.StorageAdmin;
 import org.raftbroker.server.restore.MetadataSnapshots;
 import org.raftbroker.storage.Archive;
 import org.raftbroker.storage.ArchiveException;

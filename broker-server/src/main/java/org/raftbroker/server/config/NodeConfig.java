@@ -16,7 +16,7 @@ import org.raftbroker.server.access.SecurityConfig;
 import org.raftbroker.server.cluster.PlacementConfig;
 import org.raftbroker.server.cluster.UpgradeConfig;
 import org.raftbroker.server.console.ConsoleConfig;
-import org.raftbroker.server.grpc.LimitsConfig;
+import org.raftbroker.server.grpc.call.LimitsConfig;
 import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.MembershipConfig;
 import org.raftbroker.server.membership.jgroups.JGroupsConfig;

@@ -22,6 +22,16 @@ import org.raftbroker.message.Reason;
 import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.server.access.Access;
 import org.raftbroker.server.cluster.ClusterService;
+import org.raftbroker.server.grpc.admin.AdminService;
+import org.raftbroker.server.grpc.broker.BrokerService;
+import org.raftbroker.server.grpc.call.Authentication;
+import org.raftbroker.server.grpc.call.ClientCertificates;
+import org.raftbroker.server.grpc.call.LimitsConfig;
+import org.raftbroker.server.grpc.call.PeersOnly;
+import org.raftbroker.server.grpc.call.RequestMarshaller;
+import org.raftbroker.server.grpc.call.RequestObserver;
+import org.raftbroker.server.grpc.call.ServiceBinding;
+import org.raftbroker.server.grpc.call.StreamLimit;
 import org.raftbroker.server.peer.PeerCredentials;
 import org.raftbroker.server.peer.PeerService;
 import org.raftbroker.server.transport.CallBudget;
@@ -35,10 +45,6 @@ import org.raftbroker.tls.NodeCertificates;
  * reflection, and sets the limits that gRPC leaves unbounded by default.
  */
 public final class GrpcServer {
-  /**
-   * Twice Envoy's limit, because much larger headers close the connection that its clients share.
-   */
-  static final int MAX_METADATA_BYTES = 16 * 1024;
 
   /** An idle connection is pinged after this time, and closed if it does not respond in time. */
   private static final long KEEP_ALIVE_SECONDS = 30;
@@ -169,7 +175,7 @@ public final class GrpcServer {
   private static void bound(NettyServerBuilder builder, LimitsConfig limits) {
     builder
         .maxInboundMessageSize(limits.maxTransportBytes())
-        .maxInboundMetadataSize(MAX_METADATA_BYTES)
+        .maxInboundMetadataSize(LimitsConfig.MAX_METADATA_BYTES)
         .maxConcurrentCallsPerConnection(limits.maxCallsPerConnection())
         .handshakeTimeout(limits.handshakeTimeout().toMillis(), TimeUnit.MILLISECONDS)
         .keepAliveTime(KEEP_ALIVE_SECONDS, TimeUnit.SECONDS)

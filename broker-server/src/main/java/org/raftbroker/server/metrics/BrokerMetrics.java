@@ -34,7 +34,7 @@ import org.raftbroker.raft.CommitObserver;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.raft.archive.ArchiveObserver;
 import org.raftbroker.raft.archive.ArchiveStatus;
-import org.raftbroker.server.grpc.RequestObserver;
+import org.raftbroker.server.grpc.call.RequestObserver;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
 import org.raftbroker.time.BackgroundTasks;

@@ -28,7 +28,7 @@ import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
-import org.raftbroker.server.grpc.MessageTracer;
+import org.raftbroker.server.grpc.broker.MessageTracer;
 import org.raftbroker.storage.Outcome;
 
 /**

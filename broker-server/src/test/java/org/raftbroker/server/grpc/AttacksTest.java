@@ -22,6 +22,7 @@ import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.SubscribeRequest;
+import org.raftbroker.server.grpc.call.LimitsConfig;
 
 /** Attacks each per-connection limit. The node must still serve other clients. */
 @Tag("integration")
@@ -118,7 +119,7 @@ final class AttacksTest {
       // starts a call.
       RawHttp2.Frame end =
           client.awaitEnd(
-              () -> client.call(1, "/broker.Broker/Publish", 10 * GrpcServer.MAX_METADATA_BYTES),
+              () -> client.call(1, "/broker.Broker/Publish", 10 * LimitsConfig.MAX_METADATA_BYTES),
               frame ->
                   frame.type() == RawHttp2.GOAWAY
                       || frame.type() == RawHttp2.RST_STREAM

@@ -9,7 +9,7 @@ import java.io.InputStream;
 import java.io.UncheckedIOException;
 
 /** Methods whose messages are plain bytes, so that a test can send anything. */
-final class RawMethod {
+public final class RawMethod {
   private static final Marshaller<byte[]> BYTES =
       new Marshaller<>() {
         @Override
@@ -29,11 +29,11 @@ final class RawMethod {
 
   private RawMethod() {}
 
-  static MethodDescriptor<byte[], byte[]> unary(String fullName) {
+  public static MethodDescriptor<byte[], byte[]> unary(String fullName) {
     return of(fullName, MethodType.UNARY);
   }
 
-  static MethodDescriptor<byte[], byte[]> of(String fullName, MethodType type) {
+  public static MethodDescriptor<byte[], byte[]> of(String fullName, MethodType type) {
     return MethodDescriptor.newBuilder(BYTES, BYTES)
         .setType(type)
         .setFullMethodName(fullName)

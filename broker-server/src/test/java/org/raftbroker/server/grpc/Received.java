@@ -8,7 +8,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /** The client's end of a stream. It stores the messages, and can limit how many it reads. */
-final class Received<Q, A> implements ClientResponseObserver<Q, A> {
+public final class Received<Q, A> implements ClientResponseObserver<Q, A> {
   private static final int SECONDS = 20;
 
   private final boolean bySlowHand;
@@ -20,12 +20,12 @@ final class Received<Q, A> implements ClientResponseObserver<Q, A> {
     this.bySlowHand = bySlowHand;
   }
 
-  static <Q, A> Received<Q, A> all() {
+  public static <Q, A> Received<Q, A> all() {
     return new Received<>(false);
   }
 
   /** Returns a client that reads only as many messages as {@link #request} allows. */
-  static <Q, A> Received<Q, A> byHand() {
+  public static <Q, A> Received<Q, A> byHand() {
     return new Received<>(true);
   }
 
@@ -52,11 +52,11 @@ final class Received<Q, A> implements ClientResponseObserver<Q, A> {
     end.complete(null);
   }
 
-  void request(int messages) {
+  public void request(int messages) {
     call().request(messages);
   }
 
-  void cancel() {
+  public void cancel() {
     call().cancel("the test has seen enough", null);
   }
 
@@ -65,7 +65,7 @@ final class Received<Q, A> implements ClientResponseObserver<Q, A> {
   }
 
   /** Waits for the next message, and returns it. */
-  A next() throws InterruptedException {
+  public A next() throws InterruptedException {
     A next = queue.poll(SECONDS, TimeUnit.SECONDS);
     if (next == null) {
       throw new AssertionError("nothing came within " + SECONDS + " s");
@@ -73,16 +73,16 @@ final class Received<Q, A> implements ClientResponseObserver<Q, A> {
     return next;
   }
 
-  int waiting() {
+  public int waiting() {
     return queue.size();
   }
 
-  boolean hasEnded() {
+  public boolean hasEnded() {
     return end.isDone();
   }
 
   /** Waits for the end of the stream, and returns the failure; null if there was none. */
-  @Nullable Throwable end() throws Exception {
+  public @Nullable Throwable end() throws Exception {
     return end.handle((ended, failure) -> failure).get(SECONDS, TimeUnit.SECONDS);
   }
 

@@ -6,6 +6,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import org.raftbroker.server.grpc.call.RequestObserver;
 
 /** Records all requests. */
 public final class RecordedRequests implements RequestObserver {

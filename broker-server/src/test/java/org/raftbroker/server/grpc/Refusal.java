@@ -20,18 +20,18 @@ import org.jspecify.annotations.Nullable;
  * @param field the field of the first violation in BadRequest; null if there is none
  * @param retryMillis null without RetryInfo
  */
-record Refusal(
+public record Refusal(
     Code code,
     String message,
     @Nullable ErrorInfo info,
     @Nullable String field,
     @Nullable Integer retryMillis) {
 
-  static Refusal of(ThrowingCallable call) {
+  public static Refusal of(ThrowingCallable call) {
     return of(Assertions.catchThrowable(call));
   }
 
-  static Refusal of(@Nullable Throwable failure) {
+  public static Refusal of(@Nullable Throwable failure) {
     if (failure == null) {
       throw new AssertionError("nothing was refused");
     }
@@ -43,7 +43,7 @@ record Refusal(
     return new Refusal(status.getCode(), String.valueOf(status.getDescription()), null, null, null);
   }
 
-  static Refusal of(com.google.rpc.Status status) {
+  public static Refusal of(com.google.rpc.Status status) {
     BadRequest bad = detail(status, BadRequest.class);
     RetryInfo retry = detail(status, RetryInfo.class);
     return new Refusal(
@@ -58,15 +58,15 @@ record Refusal(
                     + retry.getRetryDelay().getNanos() / 1_000_000));
   }
 
-  String reason() {
+  public String reason() {
     return info == null ? "" : info.getReason();
   }
 
-  String domain() {
+  public String domain() {
     return info == null ? "" : info.getDomain();
   }
 
-  Map<String, String> metadata() {
+  public Map<String, String> metadata() {
     return info == null ? Map.of() : info.getMetadataMap();
   }
 

@@ -35,6 +35,8 @@ import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.SubscribeRequest;
 import org.raftbroker.proto.admin.AdminGrpc;
 import org.raftbroker.proto.admin.TransferLeadershipRequest;
+import org.raftbroker.server.grpc.broker.BatchErrors;
+import org.raftbroker.server.grpc.call.LimitsConfig;
 
 /** Tests that each kind of invalid input gets the expected error. */
 @Tag("integration")

@@ -3,13 +3,14 @@ package org.raftbroker.server.grpc;
 import java.lang.reflect.RecordComponent;
 import java.util.Arrays;
 import java.util.Map;
+import org.raftbroker.server.grpc.call.LimitsConfig;
 
 /** Creates limits that a test can easily reach. */
-final class TestLimits {
+public final class TestLimits {
   private TestLimits() {}
 
   /** Returns the default limits with the named values overridden. */
-  static LimitsConfig with(Map<String, ?> values) {
+  public static LimitsConfig with(Map<String, ?> values) {
     RecordComponent[] limits = LimitsConfig.class.getRecordComponents();
     Object[] arguments = new Object[limits.length];
     try {

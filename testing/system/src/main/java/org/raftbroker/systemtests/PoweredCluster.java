@@ -30,7 +30,7 @@ public final class PoweredCluster implements AutoCloseable {
    * @param logs for the logs of nodes and disks, one file each
    * @param random determines which data is lost in a power failure
    */
-  PoweredCluster(ClusterSpec spec, Path directory, Path logs, Random random) {
+  public PoweredCluster(ClusterSpec spec, Path directory, Path logs, Random random) {
     this(directory, logs, random, onDisk -> LocalCluster.start(spec, directory, logs, onDisk));
   }
 

@@ -157,7 +157,7 @@ public final class ShardScaling implements Callable<Integer> {
       for (int n = 1; n <= spec.nodes(); n++) {
         disks.add(LoopDisk.mountWithoutJournalAt(directory.resolve("n" + n), diskMib));
       }
-      try (GrowingCluster cluster = GrowingCluster.found(spec, directory, directory)) {
+      try (GrowingCluster cluster = GrowingCluster.bootstrap(spec, directory, directory)) {
         cluster.grow();
         Balance.await(cluster);
         // Otherwise the kernel might write back the startup files later, and they would count as

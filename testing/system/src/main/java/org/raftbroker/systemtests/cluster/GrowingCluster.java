@@ -50,12 +50,13 @@ public final class GrowingCluster implements AutoCloseable {
    * @param directory for configuration and data
    * @param logs for the nodes' logs, one file each
    */
-  public static GrowingCluster found(ClusterSpec spec, Path directory, Path logs) {
-    return found(spec, AT_A_TIME, directory, logs);
+  public static GrowingCluster bootstrap(ClusterSpec spec, Path directory, Path logs) {
+    return bootstrap(spec, AT_A_TIME, directory, logs);
   }
 
   /** Starts the given number of initial members, and waits until they are ready. */
-  public static GrowingCluster found(ClusterSpec spec, int founders, Path directory, Path logs) {
+  public static GrowingCluster bootstrap(
+      ClusterSpec spec, int founders, Path directory, Path logs) {
     if (spec.nodes() < founders) {
       throw new IllegalArgumentException(
           "a cluster that grows begins with " + founders + " nodes, not with " + spec.nodes());

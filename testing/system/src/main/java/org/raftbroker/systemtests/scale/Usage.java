@@ -16,7 +16,7 @@ import org.raftbroker.systemtests.cluster.BrokerProcess;
  *
  * @param liveHeapBytes used heap right after a garbage collection
  */
-public record Usage( long liveHeapBytes, long threads, long openFiles) {
+public record Usage(long liveHeapBytes, long threads, long openFiles) {
   private static final Pattern TOTAL = Pattern.compile("(?m)^Total +\\d+ +(\\d+)");
 
   /**
@@ -26,11 +26,7 @@ public record Usage( long liveHeapBytes, long threads, long openFiles) {
    */
   public static Usage of(BrokerProcess node) {
     long liveHeapBytes = liveHeapBytes(node.pid());
-    return new Usage(
-        
-        liveHeapBytes,
-        entries(node.pid(), "task"),
-        entries(node.pid(), "fd"));
+    return new Usage(liveHeapBytes, entries(node.pid(), "task"), entries(node.pid(), "fd"));
   }
 
   /** Returns the CPU time since the node's start, without disturbing the node. */

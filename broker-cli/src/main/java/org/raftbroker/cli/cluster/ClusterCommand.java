@@ -1,0 +1,361 @@
+package org.raftbroker.cli.cluster;
+
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.cli.cluster.ClusterView.MemberView;
+import org.raftbroker.cli.common.CommandContext;
+import org.raftbroker.cli.common.Confirmation;
+import org.raftbroker.cli.common.ExitCode;
+import org.raftbroker.cli.common.Failure;
+import org.raftbroker.cli.common.Json;
+import org.raftbroker.cli.common.Quantity;
+import org.raftbroker.cli.common.Servers;
+import org.raftbroker.client.BrokerClientException;
+import org.raftbroker.client.RetryPolicy;
+import org.raftbroker.proto.admin.AdminGrpc;
+import org.raftbroker.proto.admin.ChangeClusterRequest;
+import org.raftbroker.proto.admin.ClusterDescription;
+import org.raftbroker.proto.admin.ClusterMember;
+import org.raftbroker.proto.admin.DescribeClusterRequest;
+import org.raftbroker.proto.admin.MoveReplica;
+import org.raftbroker.proto.admin.TransferLeadershipRequest;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.ParentCommand;
+
+/**
+ * Shows the whole cluster. Its subcommands move replicas and leaders, split shards, and finalize
+ * upgrades.
+ */
+@Command(
+    name = "cluster",
+    description = {
+      "Shows members, versions, shards, leaders, replica moves, replication lag,"
+          + " archive lag, and problems.",
+      "The commands below move replicas and leaders, split shards, and finalize an upgrade."
+    })
+public final class ClusterCommand implements Callable<Integer> {
+  private static final String MEMBER = "The member ID, as shown by 'cluster'.";
+  private static final String SHARD = "The shard number, as shown by 'cluster'.";
+
+  private static final Duration FINALIZE_TIMEOUT = Duration.ofMinutes(1);
+  private static final long FINALIZE_POLL_MILLIS = 250;
+
+  @ParentCommand CommandContext parent;
+
+  @Option(names = "--check", description = "Exit with 1 if there are problems.")
+  boolean check;
+
+  @Override
+  public Integer call() throws InterruptedException {
+    ClusterView view = ClusterSurvey.of(parent.servers());
+    List<String> problems = ClusterProblems.of(view);
+    if (parent.json()) {
+      parent.terminal.line(ClusterReport.json(view, problems));
+    } else {
+      ClusterReport.text(view, problems).forEach(parent.terminal::line);
+    }
+    return check && !problems.isEmpty() ? ExitCode.REFUSED : ExitCode.OK;
+  }
+
+  @Command(
+      description = "Transfers a shard's leadership to another member and prints the new leader.")
+  void transfer(
+      @Parameters(paramLabel = "SHARD", description = SHARD) int shard,
+      @Option(
+              names = "--to",
+              paramLabel = "ID",
+              defaultValue = "",
+              description = "The new leader. Default: any up-to-date replica.")
+          String to)
+      throws InterruptedException {
+    Servers servers = parent.servers();
+    String address = leader(ClusterSurvey.of(servers), shard).member().getGrpcAddress();
+    try {
+      String leader =
+          AdminGrpc.newBlockingStub(servers.client().channel(address))
+              .withDeadlineAfter(servers.timeout())
+              .transferLeadership(
+                  TransferLeadershipRequest.newBuilder().setShard(shard).setToMemberId(to).build())
+              .getLeaderId();
+      parent.print(leader, Json.object("shard", shard, "leader", leader));
+    } catch (StatusRuntimeException e) {
+      throw Failure.of(BrokerClientException.of(e, address));
+    }
+  }
+
+  private static MemberView leader(ClusterView view, int shard) {
+    Optional<ShardReplicas> replicas = view.shard(shard);
+    if (replicas.isEmpty()) {
+      List<Integer> known = view.shards().stream().map(ShardReplicas::number).toList();
+      throw Failure.usage("no shard " + shard + "; there are " + known);
+    }
+    return replicas
+        .flatMap(ShardReplicas::leader)
+        .flatMap(placed -> view.member(placed.memberId()))
+        .orElseThrow(
+            () ->
+                new Failure(
+                    "UNAVAILABLE",
+                    "NO_QUORUM",
+                    "shard " + shard + " has no leader that could hand over",
+                    ExitCode.UNAVAILABLE));
+  }
+
+  @Command(
+      description = {
+        "Moves all replicas off a member and waits for completion.",
+        "The node remains a member and serves clients, but is assigned no replicas"
+            + " until 'cluster activate'. Progress goes to standard error; Ctrl-C stops"
+            + " waiting but does not cancel the operation."
+      })
+  void drain(
+      @Parameters(paramLabel = "ID", description = MEMBER) String id, @Mixin WaitOptions wait)
+      throws InterruptedException {
+    ClusterDescription changed =
+        change(ChangeClusterRequest.newBuilder().setDrain(id), RetryPolicy.ALWAYS);
+    warnIfPaused(changed);
+    boolean done = wait.until(new MoveGoal.Drained(id), changed, parent);
+    parent.print(
+        done ? id + " is drained: it has no replicas" : id + " is being drained",
+        Json.object("member", id, "membership", "DRAINING", "done", done));
+  }
+
+  @Command(
+      description = {
+        "Allows a member that is drained or being removed to host replicas again.",
+        "Does not wait for replica moves; 'cluster' shows their progress."
+      })
+  void activate(@Parameters(paramLabel = "ID", description = MEMBER) String id)
+      throws InterruptedException {
+    change(ChangeClusterRequest.newBuilder().setActivate(id), RetryPolicy.ALWAYS);
+    parent.print(
+        id + " is active: it may have replicas", Json.object("member", id, "membership", "ACTIVE"));
+  }
+
+  @Command(
+      description = {
+        "Drains a member, removes it from the cluster, and waits for completion.",
+        "The member may be down. Until it is removed, 'cluster activate' cancels the"
+            + " removal. Prompts for the member name to confirm. Progress goes to standard"
+            + " error; Ctrl-C stops waiting but does not cancel the operation."
+      })
+  void remove(
+      @Parameters(paramLabel = "ID", description = MEMBER) String id,
+      @Mixin Confirmation confirmation,
+      @Mixin WaitOptions wait)
+      throws InterruptedException, IOException {
+    boolean ask = confirmation.needed(parent.terminal);
+    ClusterView before = ClusterSurvey.of(parent.servers());
+    if (ask && before.map() != null) {
+      confirmation.ask(parent.terminal, "member", id, removal(id, before, before.map()));
+    }
+    boolean done = remove(id, before, wait);
+    parent.print(
+        done
+            ? id + " is not a member any more; its process can be stopped now"
+            : id + " is being removed; let its process run until it is not a member any more",
+        Json.object("member", id, "membership", done ? null : "LEAVING", "done", done));
+  }
+
+  private boolean remove(String id, ClusterView before, WaitOptions wait)
+      throws InterruptedException {
+    ClusterDescription changed;
+    try {
+      changed = change(ChangeClusterRequest.newBuilder().setRemove(id), RetryPolicy.ALWAYS);
+    } catch (Failure e) {
+      // The first attempt removed the member, but its response was lost.
+      if (e.reason().equals("MEMBER_UNKNOWN") && before.membership(id).isPresent()) {
+        return true;
+      }
+      throw e;
+    }
+    warnIfPaused(changed);
+    return wait.until(new MoveGoal.Removed(id), changed, parent);
+  }
+
+  /** Returns a warning that describes the consequences of removing a member. */
+  private static String removal(String id, ClusterView view, ClusterDescription map) {
+    if (view.membership(id).isEmpty()) {
+      List<String> known = map.getMembersList().stream().map(ClusterMember::getId).toList();
+      throw new Failure(
+          "NOT_FOUND",
+          "MEMBER_UNKNOWN",
+          "\"%s\" is not a member of this cluster; the members are %s"
+              .formatted(id, String.join(", ", known)),
+          ExitCode.NOT_FOUND);
+    }
+    List<String> others =
+        map.getMembersList().stream()
+            .filter(member -> member.getState() == ClusterMember.State.ACTIVE)
+            .map(ClusterMember::getId)
+            .filter(other -> !other.equals(id))
+            .toList();
+    String tooFew =
+        ", so that shards have %s of the %s that they should have"
+            .formatted(others.size(), map.getReplicas());
+    return "this takes %s out of the cluster, and %s away from it; replicas will be on %s%s"
+        .formatted(
+            id,
+            Quantity.count(view.wantedAt(id).size(), "replica"),
+            String.join(", ", others),
+            others.size() < map.getReplicas() ? tooFew : "");
+  }
+
+  @Command(
+      description = {
+        "Moves a shard replica from one member to another and waits for completion.",
+        "The move is rejected if rebalancing would undo it, unless rebalancing is"
+            + " paused. Progress goes to standard error; Ctrl-C stops waiting but does not"
+            + " cancel the operation."
+      })
+  void move(
+      @Parameters(paramLabel = "SHARD", description = SHARD) int shard,
+      @Option(
+              names = "--from",
+              paramLabel = "ID",
+              required = true,
+              description = "The source member.")
+          String from,
+      @Option(
+              names = "--to",
+              paramLabel = "ID",
+              required = true,
+              description = "The destination member.")
+          String to,
+      @Mixin WaitOptions wait)
+      throws InterruptedException {
+    MoveReplica move =
+        MoveReplica.newBuilder().setShard(shard).setFromMemberId(from).setToMemberId(to).build();
+    // If the first call succeeded, a retry would be rejected.
+    ClusterDescription changed =
+        change(ChangeClusterRequest.newBuilder().setMove(move), RetryPolicy.IF_NOT_APPLIED);
+    boolean done = wait.until(new MoveGoal.Moved(shard, from, to), changed, parent);
+    parent.print(
+        "shard " + shard + (done ? " has moved " : " moves ") + from + " -> " + to,
+        Json.object("shard", shard, "from", from, "to", to, "done", done));
+  }
+
+  @Command(
+      description = {
+        "Doubles the shard count so that more nodes can share the load, and waits"
+            + " until the replicas are rebalanced.",
+        "A split affects clients like a leader election, and cannot be undone."
+            + " Resumes a split that is already in progress. Progress goes to standard"
+            + " error; Ctrl-C stops waiting but does not cancel the operation."
+      })
+  void split(
+      @Option(
+              names = "--to",
+              paramLabel = "N",
+              description = "The target shard count. Makes the command idempotent.")
+          @Nullable Integer to,
+      @Mixin WaitOptions wait)
+      throws InterruptedException {
+    SplitPlan plan = SplitPlan.of(ClusterSurvey.of(parent.servers()), to);
+    ClusterDescription changed =
+        change(ChangeClusterRequest.newBuilder().setSplit(plan.shards()), RetryPolicy.ALWAYS);
+    warnIfPaused(changed);
+    boolean done = wait.until(plan, changed, parent);
+    parent.print(
+        "the cluster %s %s"
+            .formatted(
+                done ? "has" : "is being split into", Quantity.count(plan.shards(), "shard")),
+        Json.object("shards", plan.shards(), "done", done));
+  }
+
+  @Command(
+      description = {
+        "Stops scheduling new replica moves until 'cluster resume'.",
+        "Moves in progress run to completion, and 'cluster move' still works. Members"
+            + " that are being drained or removed keep any replicas whose moves are not yet"
+            + " scheduled."
+      })
+  void pause() throws InterruptedException {
+    pause(true, "the rebalance is paused");
+  }
+
+  @Command(
+      description = {
+        "Resumes rebalancing replicas and draining members.",
+        "Does not wait for replica moves; 'cluster' shows their progress."
+      })
+  void resume() throws InterruptedException {
+    pause(false, "the rebalance continues");
+  }
+
+  private void pause(boolean paused, String result) throws InterruptedException {
+    change(ChangeClusterRequest.newBuilder().setPause(paused), RetryPolicy.ALWAYS);
+    parent.print(result, Json.object("paused", paused));
+  }
+
+  @Command(
+      name = "finalize",
+      description = {
+        "Finalizes an upgrade by raising the feature level to the highest level that"
+            + " all members support.",
+        "This enables new features and prevents rollback to older versions. Prompts"
+            + " for the cluster name to confirm."
+      })
+  void finalizeUpgrade(@Mixin Confirmation confirmation) throws InterruptedException, IOException {
+    if (confirmation.needed(parent.terminal)) {
+      confirmation.ask(
+          parent.terminal,
+          "cluster",
+          ClusterSurvey.of(parent.servers()).cluster(),
+          "after this, only a restore from a backup leads back to an older version");
+    }
+    int level =
+        change(ChangeClusterRequest.newBuilder().setFinalize(true), RetryPolicy.ALWAYS)
+            .getTargetLevel();
+    awaitLevel(level);
+    parent.print("the cluster has feature level " + level, Json.object("level", level));
+  }
+
+  private void awaitLevel(int level) throws InterruptedException {
+    long deadline = System.nanoTime() + FINALIZE_TIMEOUT.toNanos();
+    DescribeClusterRequest request = DescribeClusterRequest.getDefaultInstance();
+    while (parent
+            .servers()
+            .change(AdminGrpc.getDescribeClusterMethod(), request, RetryPolicy.ALWAYS)
+            .getLevel()
+        < level) {
+      if (System.nanoTime() - deadline > 0) {
+        throw new Failure(
+            "DEADLINE_EXCEEDED",
+            "STILL_FINALIZING",
+            "the level has not risen yet; the cluster keeps trying, and 'brokerctl cluster' says why",
+            ExitCode.UNAVAILABLE);
+      }
+      Thread.sleep(FINALIZE_POLL_MILLIS); // the level can only be polled
+    }
+  }
+
+  /** Changes the cluster map and returns the updated map. */
+  private ClusterDescription change(ChangeClusterRequest.Builder change, RetryPolicy retryPolicy)
+      throws InterruptedException {
+    Servers servers = parent.servers();
+    try {
+      return servers.change(AdminGrpc.getChangeClusterMethod(), change.build(), retryPolicy);
+    } catch (Failure e) {
+      throw e.code().equals("UNIMPLEMENTED")
+          ? new Failure(e.code(), "SERVER_TOO_OLD", e.text(), e.exitCode())
+          : e;
+    }
+  }
+
+  /** Warns that replicas do not leave a member while the rebalance is paused. */
+  private void warnIfPaused(ClusterDescription map) {
+    if (map.getPaused()) {
+      parent.terminal.note(
+          "the rebalance is paused: no replica moves away until 'brokerctl cluster resume'");
+    }
+  }
+}

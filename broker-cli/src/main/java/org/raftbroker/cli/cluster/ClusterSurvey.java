@@ -1,0 +1,144 @@
+package org.raftbroker.cli.cluster;
+
+import com.google.common.util.concurrent.ListenableFuture;
+import io.grpc.StatusRuntimeException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.cli.cluster.ClusterView.MemberView;
+import org.raftbroker.cli.common.Failure;
+import org.raftbroker.cli.common.Servers;
+import org.raftbroker.client.BrokerClientException;
+import org.raftbroker.proto.admin.AdminGrpc;
+import org.raftbroker.proto.admin.AdminGrpc.AdminFutureStub;
+import org.raftbroker.proto.admin.ClusterDescription;
+import org.raftbroker.proto.admin.DescribeClusterRequest;
+import org.raftbroker.proto.admin.DescribeNodeRequest;
+import org.raftbroker.proto.admin.Member;
+import org.raftbroker.proto.admin.NodeDescription;
+
+/**
+ * Reads the state of a cluster once. It learns the members and the cluster map from the first
+ * server that responds, then queries all members in parallel. Not thread-safe.
+ */
+public final class ClusterSurvey {
+  /** A member that is down must not delay the others. */
+  private static final Duration MEMBER_TIMEOUT = Duration.ofSeconds(3);
+
+  private static final DescribeNodeRequest ASK_NODE = DescribeNodeRequest.getDefaultInstance();
+  private static final DescribeClusterRequest ASK_MAP = DescribeClusterRequest.getDefaultInstance();
+
+  private final Servers servers;
+  private final Map<String, MemberView> viewById = new LinkedHashMap<>();
+
+  /** The newest map of any member. A disconnected or removed member has an old one. */
+  private @Nullable ClusterDescription map;
+
+  private record Asked(
+      Member member,
+      ListenableFuture<NodeDescription> node,
+      ListenableFuture<ClusterDescription> map) {}
+
+  private ClusterSurvey(Servers servers) {
+    this.servers = servers;
+  }
+
+  /** Reads the state of the cluster. Fails if no server responds. */
+  public static ClusterView of(Servers servers) throws InterruptedException {
+    return new ClusterSurvey(servers).collect();
+  }
+
+  private ClusterView collect() throws InterruptedException {
+    NodeDescription first = servers.ask(AdminGrpc.getDescribeNodeMethod(), ASK_NODE);
+    map = firstMap();
+    // A newer map may list members that the first server did not know.
+    for (List<Member> unasked = unasked(first); !unasked.isEmpty(); unasked = unasked(first)) {
+      List<Asked> asked = unasked.stream().map(this::ask).toList();
+      for (Asked one : asked) {
+        viewById.put(one.member.getId(), view(one));
+        takeIfNewer(map(one));
+      }
+    }
+    return new ClusterView(first.getCluster(), List.copyOf(viewById.values()), map);
+  }
+
+  private @Nullable ClusterDescription firstMap() throws InterruptedException {
+    try {
+      return servers.ask(AdminGrpc.getDescribeClusterMethod(), ASK_MAP);
+    } catch (Failure e) {
+      if (e.code().equals("UNIMPLEMENTED")) {
+        return null; // a version without cluster maps
+      }
+      throw e;
+    }
+  }
+
+  private List<Member> unasked(NodeDescription first) {
+    Map<String, Member> memberById = new LinkedHashMap<>();
+    first.getMembersList().forEach(member -> memberById.put(member.getId(), member));
+    if (map != null) {
+      map.getMembersList()
+          .forEach(
+              member ->
+                  memberById.putIfAbsent(
+                      member.getId(),
+                      Member.newBuilder()
+                          .setId(member.getId())
+                          .setGrpcAddress(member.getGrpcAddress())
+                          .build()));
+    }
+    List<Member> unasked = new ArrayList<>(memberById.values());
+    unasked.removeIf(member -> viewById.containsKey(member.getId()));
+    return unasked;
+  }
+
+  private Asked ask(Member member) {
+    long timeout = Math.min(MEMBER_TIMEOUT.toNanos(), servers.timeout().toNanos());
+    AdminFutureStub admin =
+        AdminGrpc.newFutureStub(servers.client().channel(member.getGrpcAddress()))
+            .withDeadlineAfter(timeout, TimeUnit.NANOSECONDS);
+    return new Asked(member, admin.describeNode(ASK_NODE), admin.describeCluster(ASK_MAP));
+  }
+
+  private static MemberView view(Asked asked) throws InterruptedException {
+    Member member = asked.member;
+    try {
+      ClusterDescription own = map(asked);
+      return new MemberView(member, asked.node.get(), "", own == null ? "" : own.getClusterId());
+    } catch (ExecutionException e) {
+      return new MemberView(member, null, Failure.of(requireRejection(member, e)).text(), "");
+    }
+  }
+
+  private static @Nullable ClusterDescription map(Asked asked) throws InterruptedException {
+    try {
+      return asked.map.get();
+    } catch (ExecutionException e) {
+      requireRejection(asked.member, e);
+      return null; // one map is enough, and the member's view reports the error
+    }
+  }
+
+  private static BrokerClientException requireRejection(Member member, ExecutionException e) {
+    if (e.getCause() instanceof StatusRuntimeException refused) {
+      return BrokerClientException.of(refused, member.getGrpcAddress());
+    }
+    throw new IllegalStateException("asking member " + member.getId() + " failed", e);
+  }
+
+  private void takeIfNewer(@Nullable ClusterDescription other) {
+    // Versions of different clusters are not comparable.
+    if (other != null
+        && (map == null
+            || (other.getVersion() > map.getVersion()
+                && (map.getClusterId().isEmpty()
+                    || map.getClusterId().equals(other.getClusterId()))))) {
+      map = other;
+    }
+  }
+}

@@ -1,0 +1,175 @@
+package org.raftbroker.cli.cluster;
+
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.cli.cluster.ShardReplicas.Placed;
+import org.raftbroker.cli.common.Quantity;
+import org.raftbroker.proto.admin.ClusterDescription;
+import org.raftbroker.proto.admin.ClusterMember;
+import org.raftbroker.proto.admin.Member;
+import org.raftbroker.proto.admin.NodeDescription;
+import org.raftbroker.proto.admin.Replica;
+import org.raftbroker.proto.admin.ShardPlacement;
+
+/**
+ * The cluster state, as reported by all members at about the same time.
+ *
+ * @param members ordered by ID
+ * @param map the newest cluster map that a member knows; null if their version does not support
+ *     cluster maps
+ */
+public record ClusterView(
+    String cluster, List<MemberView> members, @Nullable ClusterDescription map) {
+
+  /**
+   * A member with its own description, or the reason why it did not respond. The cluster ID is
+   * empty if it is unknown.
+   */
+  public record MemberView(
+      Member member, @Nullable NodeDescription description, String problem, String clusterId) {
+    boolean up() {
+      return description != null;
+    }
+
+    /** Returns whether the member has left permanently. */
+    boolean left() {
+      return member.getState() == Member.State.LEFT;
+    }
+  }
+
+  public ClusterView {
+    members = members.stream().sorted(Comparator.comparing(view -> view.member().getId())).toList();
+  }
+
+  /** Returns the shards that the map lists or a member describes, sorted by number. */
+  public List<ShardReplicas> shards() {
+    Map<Integer, List<String>> wantedByShard = wantedByShard();
+    SortedMap<Integer, List<Placed>> replicasByShard = new TreeMap<>();
+    wantedByShard.keySet().forEach(shard -> replicasByShard.put(shard, new ArrayList<>()));
+    Set<String> answering = new HashSet<>();
+    for (MemberView view : members) {
+      if (view.description == null) {
+        continue;
+      }
+      answering.add(view.member.getId());
+      for (Replica replica : view.description.getReplicasList()) {
+        replicasByShard
+            .computeIfAbsent(replica.getShard(), shard -> new ArrayList<>())
+            .add(new Placed(view.member.getId(), replica));
+      }
+    }
+    List<ShardReplicas> shards = new ArrayList<>();
+    replicasByShard.forEach(
+        (shard, replicas) ->
+            shards.add(
+                new ShardReplicas(
+                    shard, wantedByShard.getOrDefault(shard, List.of()), replicas, answering)));
+    return shards;
+  }
+
+  Optional<ShardReplicas> shard(int number) {
+    return shards().stream().filter(shard -> shard.number() == number).findFirst();
+  }
+
+  /**
+   * Returns whether the cluster has an archive, judging by archived messages or an archive backlog.
+   */
+  boolean archived() {
+    return shards().stream()
+        .flatMap(shard -> shard.replicas().stream())
+        .map(Placed::replica)
+        .anyMatch(
+            replica -> replica.getArchivedIndex() >= 0 || replica.getArchiveBacklogMessages() > 0);
+  }
+
+  Optional<MemberView> member(String id) {
+    return members.stream().filter(view -> view.member().getId().equals(id)).findFirst();
+  }
+
+  boolean isUp(String memberId) {
+    return member(memberId).filter(MemberView::up).isPresent();
+  }
+
+  /** Returns the member's state in the map; empty if the map does not list it. */
+  Optional<ClusterMember.State> membership(String memberId) {
+    return inMap(memberId).map(ClusterMember::getState);
+  }
+
+  /** Returns the version that the member last ran; empty if it is unknown. */
+  String lastVersion(String memberId) {
+    return inMap(memberId).map(ClusterMember::getVersion).orElse("");
+  }
+
+  private Optional<ClusterMember> inMap(String memberId) {
+    return map == null
+        ? Optional.empty()
+        : map.getMembersList().stream()
+            .filter(member -> member.getId().equals(memberId))
+            .findFirst();
+  }
+
+  /** Returns whether the map says which members should have which replicas. */
+  public boolean isPlaced() {
+    return !wantedByShard().isEmpty();
+  }
+
+  /** Returns the IDs of the members that should have each shard; empty if unknown. */
+  private Map<Integer, List<String>> wantedByShard() {
+    // Version 0 is a provisional map derived from the configuration, which the cluster has not
+    // committed.
+    return map == null || map.getVersion() == 0
+        ? Map.of()
+        : map.getShardsList().stream()
+            .collect(
+                Collectors.toMap(
+                    ShardPlacement::getShard,
+                    placement -> List.copyOf(placement.getReplicasList())));
+  }
+
+  /** Returns the shards that should have a replica at this member, in ascending order. */
+  List<Integer> wantedAt(String memberId) {
+    return shards().stream()
+        .filter(shard -> shard.wanted().contains(memberId))
+        .map(ShardReplicas::number)
+        .toList();
+  }
+
+  /** Returns the shards whose replicas are moving. */
+  List<ShardReplicas> moving() {
+    return shards().stream().filter(ShardReplicas::isMoving).toList();
+  }
+
+  /**
+   * Returns the progress of the rebalance, for example {@code shard 4 moves n1 -> n5 (1200 entries
+   * behind); 3 shards to go}; empty if nothing is left to do.
+   */
+  String rebalance() {
+    List<String> parts = new ArrayList<>();
+    moving().forEach(shard -> parts.add(shard.moves()));
+    if (map != null && map.getMisplacedCount() > 0) {
+      parts.add(Quantity.count(map.getMisplacedCount(), "shard") + " to go");
+    }
+    if (map != null && map.getPaused()) {
+      parts.add("paused");
+    }
+    return String.join("; ", parts);
+  }
+
+  int count(MemberView view, Replica.Role role) {
+    return view.description == null
+        ? 0
+        : (int)
+            view.description.getReplicasList().stream()
+                .filter(replica -> replica.getRole() == role)
+                .count();
+  }
+}

@@ -1,0 +1,90 @@
+package org.raftbroker.cli.cluster;
+
+import java.util.List;
+import java.util.Optional;
+import org.raftbroker.cli.common.ExitCode;
+import org.raftbroker.cli.common.Failure;
+import org.raftbroker.cli.common.Quantity;
+import org.raftbroker.proto.admin.ClusterMember;
+
+/** The placement of replicas that a command waits for. Has no side effects. */
+interface MoveGoal {
+  /**
+   * Describes the remaining work; empty if the goal is reached. Fails if another change made the
+   * goal unreachable.
+   */
+  String left(ClusterView view);
+
+  record Drained(String memberId) implements MoveGoal {
+    @Override
+    public String left(ClusterView view) {
+      Optional<ClusterMember.State> membership = view.membership(memberId);
+      if (membership.isEmpty()) {
+        return ""; // the member was removed, so it has no replicas left
+      }
+      requireNotActive(memberId, membership.get());
+      if (view.isUp(memberId)) {
+        return replicasLeft(view, memberId);
+      }
+      // The member cannot report its replicas. It is enough if all others have theirs.
+      boolean replaced =
+          view.wantedAt(memberId).isEmpty()
+              && view.shards().stream()
+                  .allMatch(shard -> shard.wanted().stream().allMatch(shard::votes));
+      return replaced
+          ? ""
+          : memberId + " does not answer, and not all shards have their replicas elsewhere yet";
+    }
+  }
+
+  record Removed(String memberId) implements MoveGoal {
+    @Override
+    public String left(ClusterView view) {
+      Optional<ClusterMember.State> membership = view.membership(memberId);
+      if (membership.isEmpty()) {
+        return "";
+      }
+      requireNotActive(memberId, membership.get());
+      if (!view.isUp(memberId)) {
+        return memberId + " does not answer and is still a member";
+      }
+      String replicas = replicasLeft(view, memberId);
+      return replicas.isEmpty() ? memberId + " has no replicas and is still a member" : replicas;
+    }
+  }
+
+  record Moved(int shard, String fromId, String toId) implements MoveGoal {
+    @Override
+    public String left(ClusterView view) {
+      ShardReplicas replicas = view.shard(shard).orElseThrow(); // the map lists every shard
+      List<String> wanted = replicas.wanted();
+      if (!wanted.contains(toId) || wanted.contains(fromId)) {
+        throw changed(
+            "another command has placed shard " + shard + " on " + String.join(", ", wanted));
+      }
+      if (!replicas.votes(toId)) {
+        return "shard " + shard + " does not vote at " + toId + " yet";
+      }
+      return replicas.at(fromId).isEmpty() ? "" : "shard " + shard + " is still at " + fromId;
+    }
+  }
+
+  private static String replicasLeft(ClusterView view, String memberId) {
+    long there = view.shards().stream().filter(shard -> shard.at(memberId).isPresent()).count();
+    if (there > 0) {
+      return memberId + " has " + Quantity.count(there, "replica");
+    }
+    int wanted = view.wantedAt(memberId).size();
+    return wanted == 0 ? "" : memberId + " is still assigned " + Quantity.count(wanted, "replica");
+  }
+
+  private static void requireNotActive(String memberId, ClusterMember.State membership) {
+    if (membership == ClusterMember.State.ACTIVE) {
+      throw changed("another command has activated \"" + memberId + "\" again");
+    }
+  }
+
+  private static Failure changed(String how) {
+    return new Failure("FAILED_PRECONDITION", "MOVE_CHANGED", how, ExitCode.REFUSED);
+  }
+}

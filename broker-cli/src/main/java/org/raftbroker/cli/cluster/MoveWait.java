@@ -1,0 +1,106 @@
+package org.raftbroker.cli.cluster;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
+import org.raftbroker.cli.common.CommandContext;
+import org.raftbroker.cli.common.ExitCode;
+import org.raftbroker.cli.common.Failure;
+import org.raftbroker.proto.admin.ClusterDescription;
+import org.raftbroker.proto.admin.ClusterMember;
+
+/**
+ * Polls the cluster until a goal is reached, and shows the progress. The cluster does not depend on
+ * this command: if the command is stopped, the replicas still move. Not thread-safe.
+ */
+final class MoveWait {
+  private static final Duration PERIOD = Duration.ofMillis(500);
+
+  /** How often lines are repeated if only their details change. */
+  private static final Duration DETAILS_PERIOD = Duration.ofSeconds(10);
+
+  /** Matches the details that change constantly: replication lag and server errors. */
+  private static final Pattern DETAILS =
+      Pattern.compile("\\([0-9]+ entr[^)]*\\)|(?<=no server answers: ).*");
+
+  private final CommandContext brokerctl;
+  private final Duration timeout;
+
+  // The minimum map version. A server with an older map would describe the cluster before the
+  // change.
+  private long version;
+  private String shown = "";
+  private long shownNanos;
+
+  /** Prepares to wait; {@code changed} is the map after the change. */
+  MoveWait(CommandContext brokerctl, Duration timeout, ClusterDescription changed) {
+    this.brokerctl = brokerctl;
+    this.timeout = timeout;
+    askAlso(changed);
+  }
+
+  /** Waits until the goal is reached. Fails if it takes too long or another change prevents it. */
+  void until(MoveGoal goal) throws InterruptedException {
+    long deadline = System.nanoTime() + timeout.toNanos();
+    try {
+      for (String left = poll(goal); !left.isEmpty(); left = poll(goal)) {
+        show(left);
+        long leftNanos = deadline - System.nanoTime();
+        if (leftNanos <= 0) {
+          throw new Failure(
+              "DEADLINE_EXCEEDED",
+              "STILL_MOVING",
+              "not done within --wait-timeout: " + left,
+              ExitCode.UNAVAILABLE);
+        }
+        TimeUnit.NANOSECONDS.sleep(Math.min(leftNanos, PERIOD.toNanos()));
+      }
+    } catch (InterruptedException e) {
+      brokerctl.terminal.note("the cluster continues by itself; see 'brokerctl cluster'");
+      throw e;
+    }
+  }
+
+  /** Describes the remaining work; empty if there is none. */
+  private String poll(MoveGoal goal) throws InterruptedException {
+    ClusterView view;
+    try {
+      view = ClusterSurvey.of(brokerctl.servers());
+    } catch (Failure e) {
+      if (e.exitCode() != ExitCode.UNAVAILABLE) {
+        throw e;
+      }
+      return "no server answers: " + e.text();
+    }
+    ClusterDescription map = view.map();
+    if (map == null || map.getVersion() < version) {
+      return "no reachable server knows of the change yet";
+    }
+    askAlso(map);
+    String left = goal.left(view);
+    String rebalance = view.rebalance();
+    return left.isEmpty() || rebalance.isEmpty() ? left : left + "; " + rebalance;
+  }
+
+  private void askAlso(ClusterDescription map) {
+    version = map.getVersion();
+    List<String> addresses =
+        map.getMembersList().stream().map(ClusterMember::getGrpcAddress).toList();
+    brokerctl.servers().client().addServers(addresses);
+  }
+
+  private void show(String left) {
+    boolean due = System.nanoTime() - shownNanos >= DETAILS_PERIOD.toNanos();
+    if (left.equals(shown) || (!due && withoutDetails(left).equals(withoutDetails(shown)))) {
+      return;
+    }
+    brokerctl.terminal.note(left);
+    shown = left;
+    shownNanos = System.nanoTime();
+  }
+
+  private static String withoutDetails(String text) {
+    return DETAILS.matcher(text).replaceAll("");
+  }
+}

@@ -1,0 +1,116 @@
+package org.raftbroker.cli.cluster;
+
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.cli.common.Quantity;
+import org.raftbroker.proto.admin.Replica;
+
+/**
+ * The replicas of one shard: where they are, where they should be, and which ones are moving. Has
+ * no side effects.
+ *
+ * @param wanted IDs of the members that should have a replica; empty if unknown
+ * @param replicas all described replicas, in the order of members
+ * @param answering IDs of the members that responded
+ */
+record ShardReplicas(
+    int number, List<String> wanted, List<Placed> replicas, Set<String> answering) {
+  private static final Set<Replica.Role> VOTING =
+      Set.of(Replica.Role.LEADER, Replica.Role.FOLLOWER, Replica.Role.CANDIDATE);
+
+  record Placed(String memberId, Replica replica) {}
+
+  /**
+   * A replica that is being added, and its lag in log entries, which is null if the replica does
+   * not exist yet.
+   */
+  record Arrival(String memberId, @Nullable Long behind) {
+    private String text() {
+      return "%s (%s)"
+          .formatted(
+              memberId, behind == null ? "not there yet" : Quantity.entries(behind) + " behind");
+    }
+  }
+
+  ShardReplicas {
+    wanted = List.copyOf(wanted);
+    replicas = List.copyOf(replicas);
+    answering = Set.copyOf(answering);
+  }
+
+  Optional<Placed> at(String memberId) {
+    return replicas.stream().filter(placed -> placed.memberId().equals(memberId)).findFirst();
+  }
+
+  /** Returns whether the member has a voting replica. */
+  boolean votes(String memberId) {
+    return at(memberId).filter(placed -> VOTING.contains(placed.replica().getRole())).isPresent();
+  }
+
+  /** Returns the leader. If several replicas claim to lead, the one with the highest term wins. */
+  Optional<Placed> leader() {
+    return replicas.stream()
+        .filter(placed -> placed.replica().getRole() == Replica.Role.LEADER)
+        .max(Comparator.comparingLong(placed -> placed.replica().getTerm()));
+  }
+
+  /** Returns how many log entries that are known to be committed this replica has not applied. */
+  long lag(Placed placed) {
+    long committed =
+        replicas.stream().mapToLong(other -> other.replica().getCommitIndex()).max().orElse(0);
+    return Math.max(0, committed - placed.replica().getAppliedIndex());
+  }
+
+  /** Returns the replicas that are assigned to reachable members but are not voters yet. */
+  List<Arrival> arriving() {
+    List<Arrival> arriving = new ArrayList<>();
+    for (String id : wanted) {
+      Placed placed = at(id).orElse(null);
+      if (placed == null) {
+        // If a member does not respond, its replicas are unknown.
+        if (answering.contains(id)) {
+          arriving.add(new Arrival(id, null));
+        }
+      } else if (placed.replica().getRole() == Replica.Role.LEARNER) {
+        arriving.add(new Arrival(id, lag(placed)));
+      }
+    }
+    return arriving;
+  }
+
+  /** Returns the IDs of members that have a replica but should not; none if that is unknown. */
+  List<String> leaving() {
+    return wanted.isEmpty()
+        ? List.of()
+        : replicas.stream().map(Placed::memberId).filter(id -> !wanted.contains(id)).toList();
+  }
+
+  boolean isMoving() {
+    return !arriving().isEmpty() || !leaving().isEmpty();
+  }
+
+  /**
+   * Returns whether a replica is being added or removed; false if a replica is merely missing. A
+   * new replica starts as a learner, and the old replica is removed only after the new replica has
+   * caught up.
+   */
+  boolean hasBegunToMove() {
+    return !leaving().isEmpty()
+        || arriving().stream().anyMatch(arrival -> arrival.behind() != null);
+  }
+
+  /** Returns the moves as text, such as {@code shard 4 moves n1 -> n5 (1200 entries behind)}. */
+  String moves() {
+    String from = String.join(", ", leaving());
+    String to = arriving().stream().map(Arrival::text).collect(Collectors.joining(", "));
+    if (from.isEmpty()) {
+      return "shard " + number + " comes to " + to;
+    }
+    return "shard " + number + (to.isEmpty() ? " leaves " + from : " moves " + from + " -> " + to);
+  }
+}

@@ -1,0 +1,137 @@
+package org.raftbroker.cli.cluster;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.cli.common.ExitCode;
+import org.raftbroker.cli.common.Failure;
+import org.raftbroker.cli.common.Quantity;
+import org.raftbroker.proto.admin.ClusterDescription;
+import org.raftbroker.proto.admin.NodeDescription;
+import org.raftbroker.proto.admin.Replica;
+
+/**
+ * Checks the preconditions and tracks the progress of doubling the shard count. Has no side
+ * effects.
+ *
+ * @param shards the target shard count
+ */
+record SplitPlan(int shards) implements MoveGoal {
+  /**
+   * Returns the split in progress, or else plans the next split. Fails if its preconditions are not
+   * met.
+   *
+   * @param wanted the target shard count, or null for twice the current count
+   */
+  static SplitPlan of(ClusterView view, @Nullable Integer wanted) {
+    ClusterDescription map = view.map();
+    if (map == null || !view.isPlaced()) {
+      throw new Failure(
+          "UNAVAILABLE",
+          "REPLICA_UNAVAILABLE",
+          "no reachable node knows the cluster map yet",
+          ExitCode.UNAVAILABLE);
+    }
+    if (map.getTargetShards() == 0) {
+      throw refused("the nodes run a version that cannot split; upgrade them to 1.1 or later");
+    }
+    boolean isSplitting = !progress(view).isEmpty();
+    int shards = wanted != null ? wanted : map.getTargetShards() * (isSplitting ? 1 : 2);
+    if (shards == 2 * map.getTargetShards()) {
+      List<String> obstacles = obstacles(view);
+      if (!obstacles.isEmpty()) {
+        throw refused("the shards cannot be split now: " + String.join("; ", obstacles));
+      }
+    }
+    return new SplitPlan(shards);
+  }
+
+  private static List<String> obstacles(ClusterView view) {
+    List<String> obstacles = new ArrayList<>();
+    if (!progress(view).isEmpty()) {
+      obstacles.add("the last split is still " + progress(view));
+    }
+    for (ShardReplicas shard : view.shards()) {
+      unhealthy(shard).ifPresent(obstacles::add);
+    }
+    for (ClusterView.MemberView member : view.members()) {
+      NodeDescription node = member.description();
+      // Both halves share the store's files until each has rewritten its own part of them.
+      long needed =
+          node == null
+              ? 0
+              : node.getReplicasList().stream().mapToLong(Replica::getStoreBytes).sum();
+      if (node != null && node.getSpareDiskBytes() < needed) {
+        obstacles.add(
+            "%s has %s free beyond its reserve, but needs the size of its stores, %s; enlarge its disk, or remove messages"
+                .formatted(
+                    node.getNodeId(),
+                    Quantity.size(node.getSpareDiskBytes()),
+                    Quantity.size(needed)));
+      }
+    }
+    return obstacles;
+  }
+
+  /** Returns the reason why a shard's leader cannot split the shard now, if any. */
+  private static Optional<String> unhealthy(ShardReplicas shard) {
+    if (shard.isMoving()) {
+      return Optional.of(shard.moves());
+    }
+    List<String> lacking =
+        shard.wanted().stream()
+            .filter(
+                id ->
+                    !shard.votes(id)
+                        || !shard.at(id).orElseThrow().replica().getProblem().isEmpty())
+            .toList();
+    if (!lacking.isEmpty()) {
+      return Optional.of(
+          "shard %s has no healthy replica on %s"
+              .formatted(shard.number(), String.join(", ", lacking)));
+    }
+    return shard.leader().isEmpty()
+        ? Optional.of("shard " + shard.number() + " has no leader")
+        : Optional.empty();
+  }
+
+  /** Describes the progress of the running split; empty if there is none. */
+  static String progress(ClusterView view) {
+    ClusterDescription map = view.map();
+    return map == null ? "" : new SplitPlan(map.getTargetShards()).splitting(view, map);
+  }
+
+  private static Failure refused(String why) {
+    return new Failure("FAILED_PRECONDITION", "SPLIT_REFUSED", why, ExitCode.REFUSED);
+  }
+
+  @Override
+  public String left(ClusterView view) {
+    ClusterDescription map = Objects.requireNonNull(view.map());
+    String splitting = splitting(view, map);
+    boolean isSpread = view.moving().isEmpty() && map.getMisplacedCount() == 0;
+    return splitting.isEmpty() && !isSpread ? "spreading the replicas" : splitting;
+  }
+
+  private String splitting(ClusterView view, ClusterDescription map) {
+    if (map.getShardsCount() < shards) {
+      int next = map.getShardsCount() - shards / 2;
+      return "splitting shard %s (%s of %s)%s"
+          .formatted(
+              next,
+              next + 1,
+              shards / 2,
+              view.shard(next).flatMap(SplitPlan::unhealthy).map(why -> ", but " + why).orElse(""));
+    }
+    long pruning = view.shards().stream().filter(SplitPlan::isPruning).count();
+    return pruning == 0 ? "" : "deleting the other half from " + Quantity.count(pruning, "shard");
+  }
+
+  /** Ignores learners, which repeat the pruning as they replay the log. */
+  private static boolean isPruning(ShardReplicas shard) {
+    return shard.replicas().stream()
+        .anyMatch(placed -> placed.replica().getPruning() && shard.votes(placed.memberId()));
+  }
+}

@@ -1,0 +1,33 @@
+package org.raftbroker.cli.common;
+
+import java.io.IOException;
+import picocli.CommandLine.Option;
+
+/** Confirms an irreversible change. An interactive user types the name; a script passes --yes. */
+public final class Confirmation {
+  @Option(
+      names = "--yes",
+      description =
+          "Skip the confirmation prompt. Required in non-interactive use, such as scripts.")
+  boolean yes;
+
+  /**
+   * Returns whether {@link #ask} must be called first. Fails if there is no terminal to prompt on.
+   */
+  public boolean needed(Terminal terminal) {
+    if (!yes && !terminal.interactive()) {
+      throw Failure.usage(
+          "this cannot be undone, and there is no terminal to ask for a confirmation; add --yes to"
+              + " skip it");
+    }
+    return !yes;
+  }
+
+  /** Shows a warning and prompts for the name. Any other input fails the command. */
+  public void ask(Terminal terminal, String kind, String name, String warning) throws IOException {
+    terminal.note(warning);
+    if (!name.equals(terminal.ask("type the " + kind + "'s name to confirm: "))) {
+      throw Failure.usage("that is not the name \"" + name + "\"; nothing was changed");
+    }
+  }
+}

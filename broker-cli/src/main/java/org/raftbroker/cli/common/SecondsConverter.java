@@ -1,0 +1,27 @@
+package org.raftbroker.cli.common;
+
+import java.time.Duration;
+import java.util.concurrent.TimeUnit;
+import picocli.CommandLine.ITypeConverter;
+import picocli.CommandLine.TypeConversionException;
+
+/** Parses a duration for a 32-bit field in whole seconds. */
+public final class SecondsConverter implements ITypeConverter<Integer> {
+
+  @Override
+  public Integer convert(String value) {
+    Duration duration = DurationConverter.parse(value);
+    long seconds = duration.toSeconds();
+    if (!duration.equals(Duration.ofSeconds(seconds))) {
+      throw new TypeConversionException(
+          "'%s' is not a whole number of seconds; write %ss"
+              .formatted(value, seconds + 1)); // never suggest 0, which means unlimited
+    }
+    if (seconds > Integer.MAX_VALUE) {
+      throw new TypeConversionException(
+          "'%s' is longer than the longest, %sd; write a shorter duration, or 0 for no limit"
+              .formatted(value, TimeUnit.SECONDS.toDays(Integer.MAX_VALUE)));
+    }
+    return (int) seconds;
+  }
+}

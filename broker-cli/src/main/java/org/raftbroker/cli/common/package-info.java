@@ -1,0 +1,8 @@
+/**
+ * The parts that all commands share: global options, connections, errors, value converters and
+ * output.
+ */
+@NullMarked
+package org.raftbroker.cli.common;
+
+import org.jspecify.annotations.NullMarked;

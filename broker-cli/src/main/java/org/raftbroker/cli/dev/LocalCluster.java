@@ -1,0 +1,219 @@
+package org.raftbroker.cli.dev;
+
+import com.google.common.io.MoreFiles;
+import com.google.common.io.RecursiveDeleteOption;
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.raftbroker.cli.common.ExitCode;
+import org.raftbroker.cli.common.Failure;
+
+/** Three nodes on this machine, with all their files in one directory. Not thread-safe. */
+final class LocalCluster {
+  // These timeouts allow for a slow machine; other machines need a tenth of the time.
+  private static final Duration START_BOUND = Duration.ofMinutes(2);
+  private static final Duration STOP_BOUND = Duration.ofSeconds(45);
+
+  /** The ports of a killed node may stay in use for a moment. */
+  private static final Duration PORT_BOUND = Duration.ofSeconds(3);
+
+  private static final Duration POLL = Duration.ofMillis(100);
+
+  /** A marker file that distinguishes development certificates from those of a real cluster. */
+  private static final String OWN_CERTIFICATES = "brokerctl-dev.txt";
+
+  private final Path directory;
+  private final List<LocalNode> nodes;
+
+  LocalCluster(Path directory) throws IOException {
+    // The cluster's processes are identified by this path, so resolve symbolic links.
+    this.directory = directory.toFile().getCanonicalFile().toPath();
+    this.nodes = LocalNode.allIn(this.directory);
+  }
+
+  List<LocalNode> nodes() {
+    return nodes;
+  }
+
+  Path certificates() {
+    return directory.resolve("certs");
+  }
+
+  Path certificatesOf(LocalNode node) {
+    return certificates().resolve("nodes").resolve(node.id());
+  }
+
+  Path adminToken() {
+    return directory.resolve("admin.token");
+  }
+
+  boolean exists() {
+    return nodes.stream().anyMatch(LocalNode::isConfigured);
+  }
+
+  boolean isSecured() {
+    return Files.exists(certificates().resolve(OWN_CERTIFICATES));
+  }
+
+  /** Secures the cluster, without touching the certificates of another cluster. */
+  void secure() throws IOException {
+    if (isSecured()) {
+      return;
+    }
+    for (Path path : List.of(certificates(), adminToken())) {
+      if (Files.exists(path)) {
+        throw Failure.usage(path + " was not made by brokerctl dev; choose another --dir");
+      }
+    }
+    Files.writeString(
+        Files.createDirectories(certificates()).resolve(OWN_CERTIFICATES),
+        "brokerctl dev renews and deletes these certificates.\n");
+  }
+
+  /** Writes the missing configuration files, appending the given YAML sections. */
+  void configure(int shards, String sections) throws IOException {
+    for (LocalNode node : nodes) {
+      String security =
+          """
+          security:
+            certificates: %s
+            clientAuthorities: %s
+          """
+              .formatted(
+                  LocalNode.quoted(certificatesOf(node)),
+                  LocalNode.quoted(certificatesOf(node).resolve("clients.crt")));
+      node.configure(shards, isSecured() ? security + sections : sections);
+    }
+  }
+
+  /**
+   * Starts the nodes that are not running, and waits until all are ready. Returns those that it has
+   * started; after a failure or an interrupt, it asks them to stop.
+   *
+   * @param extraTime how much longer than usual the start may take
+   */
+  List<LocalNode> start(Path launcher, List<String> options, Duration extraTime)
+      throws IOException, InterruptedException {
+    try (FileChannel config = FileChannel.open(nodes.get(0).config(), StandardOpenOption.WRITE)) {
+      var unused = config.lock(); // concurrent commands would start each node twice
+      return startMissing(launcher, options, START_BOUND.plus(extraTime));
+    }
+  }
+
+  private List<LocalNode> startMissing(Path launcher, List<String> options, Duration bound)
+      throws IOException, InterruptedException {
+    List<LocalNode> missing = new ArrayList<>();
+    for (LocalNode node : nodes) {
+      if (node.process().isEmpty()) {
+        awaitPorts(node);
+        missing.add(node);
+      }
+    }
+    Map<LocalNode, Process> started = new LinkedHashMap<>();
+    try {
+      for (LocalNode node : missing) {
+        started.put(node, node.start(launcher, options));
+      }
+      awaitReady(started, bound);
+      return missing;
+    } catch (IOException | InterruptedException | RuntimeException e) {
+      started.values().forEach(Process::destroy);
+      throw e;
+    }
+  }
+
+  private static void awaitPorts(LocalNode node) throws InterruptedException {
+    long deadlineNanos = System.nanoTime() + PORT_BOUND.toNanos();
+    for (Optional<Integer> port = node.takenPort(); port.isPresent(); port = node.takenPort()) {
+      if (isOver(deadlineNanos)) {
+        throw failure(
+            "%s needs port %s, which is in use; stop the program that 'lsof -i :%2$s' shows"
+                .formatted(node.id(), port.get()));
+      }
+      Thread.sleep(POLL.toMillis()); // a port can only be polled
+    }
+  }
+
+  private void awaitReady(Map<LocalNode, Process> started, Duration bound)
+      throws IOException, InterruptedException {
+    long deadlineNanos = System.nanoTime() + bound.toNanos();
+    for (LocalNode awaited : nodes) {
+      while (!awaited.isReady()) {
+        // Check every process, because bootstrapping needs all nodes.
+        for (Map.Entry<LocalNode, Process> each : started.entrySet()) {
+          if (!each.getValue().isAlive()) {
+            throw failure(each.getKey(), "ended during its start");
+          }
+        }
+        if (isOver(deadlineNanos)) {
+          throw failure(awaited, "is not ready after " + bound.toSeconds() + " s");
+        }
+        Thread.sleep(POLL.toMillis()); // /readyz can only be polled
+      }
+    }
+  }
+
+  /** Stops all nodes in parallel, and reports what happened to each node that was running. */
+  void stop(Consumer<String> report) throws IOException, InterruptedException {
+    List<LocalNode> stopping = new ArrayList<>();
+    for (LocalNode node : nodes) {
+      if (node.process().filter(ProcessHandle::destroy).isPresent()) {
+        stopping.add(node);
+      }
+    }
+    long deadlineNanos = System.nanoTime() + STOP_BOUND.toNanos();
+    for (LocalNode node : stopping) {
+      boolean isKilled = false;
+      for (var process = node.process(); process.isPresent(); process = node.process()) {
+        isKilled |= isOver(deadlineNanos) && process.get().destroyForcibly();
+        Thread.sleep(POLL.toMillis()); // onExit would not notice a zombie
+      }
+      report.accept(
+          isKilled
+              ? "killed %s, which did not stop in time; see %s".formatted(node.id(), node.log())
+              : "stopped " + node.id());
+    }
+    if (stopping.isEmpty()) {
+      report.accept("no node runs in " + directory);
+    }
+  }
+
+  /** Deletes the cluster's files, and its directory unless it contains other files. */
+  void delete() throws IOException {
+    Stream<Path> secrets = isSecured() ? Stream.of(certificates(), adminToken()) : Stream.empty();
+    Stream<Path> data = nodes.stream().filter(LocalNode::isConfigured).map(LocalNode::directory);
+    for (Path path : Stream.concat(data, secrets).filter(Files::exists).toList()) {
+      MoreFiles.deleteRecursively(path, RecursiveDeleteOption.ALLOW_INSECURE);
+    }
+    if (Files.isDirectory(directory)) {
+      try (Stream<Path> left = Files.list(directory)) {
+        if (left.findAny().isEmpty()) {
+          Files.delete(directory);
+        }
+      }
+    }
+  }
+
+  private static boolean isOver(long deadlineNanos) {
+    return System.nanoTime() - deadlineNanos > 0;
+  }
+
+  private static Failure failure(LocalNode node, String what) throws IOException {
+    return failure(
+        "%s %s; the end of %s:%s".formatted(node.id(), what, node.log(), node.endOfLog()));
+  }
+
+  static Failure failure(String message) {
+    return new Failure("DEV", "", message, ExitCode.REFUSED);
+  }
+}

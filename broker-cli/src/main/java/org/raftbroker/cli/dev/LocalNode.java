@@ -1,0 +1,253 @@
+package org.raftbroker.cli.dev;
+
+import com.google.common.util.concurrent.Uninterruptibles;
+import java.io.File;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.raftbroker.cli.common.Failure;
+
+/**
+ * One of the three nodes of a cluster on this machine: its files, its ports and its process.
+ *
+ * @param cluster the real path of the cluster's directory
+ * @param number 1, 2 or 3; the last digit of its ports
+ */
+record LocalNode(Path cluster, int number) {
+  static final String CLUSTER_NAME = "local";
+
+  private static final String HEADER = "# brokerctl dev wrote this file";
+  private static final String CONFIG_DRAFT = "broker.yaml.new";
+
+  /** Three nodes share the machine, so each node gets the minimum memory. */
+  private static final String MEMORY = "768MiB";
+
+  private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(3);
+  private static final Duration EXEC_PAUSE = Duration.ofMillis(20);
+  private static final int EXEC_TRIES = 10;
+  private static final int SHOWN_LOG_LINES = 25;
+
+  static List<LocalNode> allIn(Path cluster) {
+    return Stream.of(1, 2, 3).map(number -> new LocalNode(cluster, number)).toList();
+  }
+
+  String id() {
+    return "n" + number;
+  }
+
+  String grpc() {
+    return "127.0.0.1:" + (9090 + number);
+  }
+
+  String http() {
+    return "127.0.0.1:" + httpPort();
+  }
+
+  private int httpPort() {
+    return 9390 + number;
+  }
+
+  Path directory() {
+    return cluster.resolve(id());
+  }
+
+  Path config() {
+    return directory().resolve("broker.yaml");
+  }
+
+  Path log() {
+    return directory().resolve("broker.log");
+  }
+
+  private Path pidFile() {
+    return directory().resolve("broker.pid");
+  }
+
+  /** Returns whether the node's configuration exists and was written by this program. */
+  boolean isConfigured() {
+    try {
+      return Files.exists(config()) && Files.readString(config()).startsWith(HEADER);
+    } catch (IOException e) {
+      throw LocalCluster.failure("cannot read %s (%s)".formatted(config(), e));
+    }
+  }
+
+  /**
+   * Rejects an existing configuration that this program could not use, or that would use the data
+   * of another directory, as happens when a cluster is moved or copied.
+   */
+  void requireUsable(String sections) throws IOException {
+    if (!Files.exists(config())) {
+      requireEmptyDirectory();
+      return;
+    }
+    String text = Files.readString(config());
+    for (String needed : List.of(HEADER, "dataDir: " + quoted(directory()), grpc(), http())) {
+      if (!text.contains(needed)) {
+        throw Failure.usage(
+            "%s lacks \"%s\"; if it was moved, copied or edited, correct it, or choose another --dir"
+                .formatted(config(), needed));
+      }
+    }
+    if (!text.contains(sections)) {
+      throw Failure.usage(
+          "--settings only apply to a new cluster; edit %s, or use 'dev down --delete'"
+              .formatted(config()));
+    }
+  }
+
+  /** Rejects a directory with unrelated files, which {@code dev down --delete} would delete. */
+  private void requireEmptyDirectory() throws IOException {
+    if (Files.isDirectory(directory())) {
+      try (Stream<Path> files = Files.list(directory())) {
+        if (files.anyMatch(file -> !file.endsWith(CONFIG_DRAFT))) {
+          throw Failure.usage(
+              directory() + " has files that brokerctl dev did not create; choose another --dir");
+        }
+      }
+    }
+  }
+
+  /** Writes the configuration unless it exists, appending the given YAML sections. */
+  void configure(int shards, String sections) throws IOException {
+    if (Files.exists(config())) {
+      return;
+    }
+    String member =
+        "    - {id: n%1$s, grpc: 127.0.0.1:909%1$s, raft: 127.0.0.1:919%1$s, http: 127.0.0.1:939%1$s,"
+            + " gossip: 127.0.0.1:929%1$s}\n";
+    String text =
+        """
+        %s and does not change it again. Keep this line, the ports and dataDir.
+        # To apply other edits, restart the node.
+        cluster:
+          name: %s%s
+          members:
+        %snode:
+          id: %s
+          dataDir: %s
+        %s"""
+            .formatted(
+                HEADER,
+                CLUSTER_NAME,
+                shards == 1 ? "" : "\n  shards: " + shards,
+                allIn(cluster).stream()
+                    .map(node -> member.formatted(node.number))
+                    .collect(Collectors.joining()),
+                id(),
+                quoted(directory()),
+                sections);
+    Path draft = Files.createDirectories(directory()).resolve(CONFIG_DRAFT);
+    Files.move(Files.writeString(draft, text), config(), StandardCopyOption.ATOMIC_MOVE);
+  }
+
+  /** Returns a path as a YAML value. */
+  static String quoted(Path path) {
+    return "'" + path.toString().replace("'", "''") + "'";
+  }
+
+  /** Returns a port of this node that is already in use, if any. */
+  Optional<Integer> takenPort() {
+    return Stream.of(9090, 9190, 9290, 9390)
+        .map(base -> base + number)
+        .filter(LocalNode::isTaken)
+        .findFirst();
+  }
+
+  private static boolean isTaken(int port) {
+    try (ServerSocket socket = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {
+      return !socket.isBound();
+    } catch (IOException e) {
+      return true;
+    }
+  }
+
+  /** Starts a detached process that outlives this process and its terminal. */
+  Process start(Path launcher, List<String> options) throws IOException {
+    // Each run gets a new log file, so that only errors from this run are shown.
+    if (Files.exists(log())) {
+      Files.move(log(), directory().resolve("broker.log.1"), StandardCopyOption.REPLACE_EXISTING);
+    }
+    List<String> command =
+        new ArrayList<>(List.of("sh", "-c", "trap '' HUP INT; exec \"$@\"", "sh"));
+    command.addAll(List.of(launcher.toString(), "--config", config().toString()));
+    command.addAll(options);
+    ProcessBuilder builder =
+        new ProcessBuilder(command)
+            .redirectInput(new File("/dev/null"))
+            .redirectErrorStream(true)
+            .redirectOutput(log().toFile());
+    builder.environment().putIfAbsent("BROKER_MEMORY", MEMORY);
+    Process process = builder.start();
+    Files.writeString(pidFile(), process.pid() + "\n");
+    return process;
+  }
+
+  /** Returns the node's process, or empty if it has exited, even if its PID has been reused. */
+  Optional<ProcessHandle> process() throws IOException {
+    String pid;
+    try {
+      pid = Files.readString(pidFile()).strip();
+    } catch (NoSuchFileException e) {
+      String arguments = ".Main --config " + config();
+      return ProcessHandle.allProcesses()
+          .filter(process -> process.info().commandLine().orElse("").contains(arguments))
+          .findFirst();
+    }
+    return pid.matches("[0-9]{1,18}")
+        ? ProcessHandle.of(Long.parseLong(pid)).filter(this::runsThisNode)
+        : Optional.empty();
+  }
+
+  private boolean runsThisNode(ProcessHandle process) {
+    // The arguments are unavailable while the launcher execs Java, and after the process exits.
+    for (int i = 0; i < EXEC_TRIES; i++) {
+      Optional<String> line = process.info().commandLine();
+      if (line.isPresent() && line.get().contains(" ")) {
+        return line.get().contains("--config " + config());
+      }
+      Uninterruptibles.sleepUninterruptibly(EXEC_PAUSE);
+    }
+    return false;
+  }
+
+  /** Queries {@code /readyz}, which is also served without TLS. */
+  boolean isReady() {
+    try (Socket socket = new Socket()) {
+      int millis = (int) PROBE_TIMEOUT.toMillis();
+      socket.connect(new InetSocketAddress(InetAddress.getLoopbackAddress(), httpPort()), millis);
+      socket.setSoTimeout(millis);
+      socket
+          .getOutputStream()
+          .write("GET /readyz HTTP/1.0\r\n\r\n".getBytes(StandardCharsets.UTF_8));
+      String ok = "HTTP/1.1 200";
+      return new String(socket.getInputStream().readNBytes(ok.length()), StandardCharsets.UTF_8)
+          .equals(ok);
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  /** Returns the last lines of the node's log, each on a new line. */
+  String endOfLog() throws IOException {
+    List<String> lines =
+        new String(Files.readAllBytes(log()), StandardCharsets.UTF_8).lines().toList();
+    return lines.stream()
+        .skip(Math.max(0, lines.size() - SHOWN_LOG_LINES))
+        .map(line -> "\n  | " + line)
+        .collect(Collectors.joining());
+  }
+}

@@ -1,0 +1,43 @@
+package org.raftbroker.cli.messages;
+
+import java.util.concurrent.Callable;
+import org.raftbroker.cli.common.CommandContext;
+import org.raftbroker.cli.common.ExitCode;
+import org.raftbroker.cli.common.Failure;
+import org.raftbroker.cli.common.Json;
+import org.raftbroker.cli.common.Servers;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.ParentCommand;
+
+/** Reserves IDs. */
+@Command(
+    name = "reserve",
+    aliases = "incidx", // the RPC's name in the API
+    description = "Reserves the next IDs of a subject and prints the last reserved ID.")
+public final class ReserveCommand implements Callable<Integer> {
+  @ParentCommand CommandContext parent;
+
+  @Parameters(paramLabel = "SUBJECT", description = "The subject in which to reserve IDs.")
+  String subject;
+
+  @Option(
+      names = "--count",
+      paramLabel = "N",
+      defaultValue = "1",
+      description = "Number of IDs, 1 to 1,000,000. Default: 1.")
+  int count;
+
+  @Override
+  public Integer call() throws InterruptedException {
+    if (count < 1) {
+      throw Failure.usage("--count " + count + ", at least 1 is needed");
+    }
+    long last = Servers.answer(parent.servers().client().reserve(subject, count));
+    parent.print(
+        Long.toString(last),
+        Json.object("subject", subject, "firstId", last - count + 1, "newIdx", last));
+    return ExitCode.OK;
+  }
+}

@@ -1,0 +1,204 @@
+package org.raftbroker.server.grpc.admin;
+
+import static org.raftbroker.server.grpc.call.UnaryHandler.Method.requiring;
+
+import io.grpc.ServerServiceDefinition;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import org.raftbroker.engine.queue.Groups;
+import org.raftbroker.engine.quota.Quotas;
+import org.raftbroker.engine.retention.RetentionPolicies;
+import org.raftbroker.engine.subscription.Delivery;
+import org.raftbroker.engine.subscription.SubscriptionStatus;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
+import org.raftbroker.proto.admin.Action;
+import org.raftbroker.proto.admin.Activity;
+import org.raftbroker.proto.admin.AdminGrpc;
+import org.raftbroker.proto.admin.DescribeNodeRequest;
+import org.raftbroker.proto.admin.ListSubscriptionsRequest;
+import org.raftbroker.proto.admin.ListSubscriptionsResponse;
+import org.raftbroker.proto.admin.Member.State;
+import org.raftbroker.proto.admin.NodeDescription;
+import org.raftbroker.proto.admin.Replica;
+import org.raftbroker.proto.admin.SubscriptionDescription;
+import org.raftbroker.proto.admin.TransferLeadershipRequest;
+import org.raftbroker.proto.admin.TransferLeadershipResponse;
+import org.raftbroker.raft.ReplicaStatus;
+import org.raftbroker.raft.Shard;
+import org.raftbroker.raft.Shards;
+import org.raftbroker.server.grpc.call.ErrorStatus;
+import org.raftbroker.server.grpc.call.LimitsConfig;
+import org.raftbroker.server.grpc.call.RequestObserver;
+import org.raftbroker.server.grpc.call.ServiceBinding;
+import org.raftbroker.server.membership.MemberView;
+import org.raftbroker.server.membership.Membership;
+import org.raftbroker.server.membership.Presence;
+import org.raftbroker.server.transport.EventLoops;
+
+/** The administration service. Runs on event loops and never blocks. */
+public record AdminService(
+    Build build,
+    Membership membership,
+    Shards shards,
+    ClusterAdmin cluster,
+    AccessAdmin access,
+    BackupAdmin backups,
+    StorageAdmin storage,
+    Groups groups,
+    RetentionPolicies retention,
+    Quotas quotas,
+    Delivery delivery,
+    BooleanSupplier ready,
+    Supplier<List<String>> problems,
+    Supplier<Activity> activity,
+    LongSupplier spareDiskBytes) {
+  static final int MAX_SUBSCRIPTIONS = 1000;
+
+  private static final int DEFAULT_SUBSCRIPTIONS = 50;
+
+  /** Node information that does not change while the node runs. */
+  public record Build(String cluster, String version, Instant startedAt) {}
+
+  public ServerServiceDefinition definition(
+      LimitsConfig limits, EventLoops loops, RequestObserver observer) {
+    ServiceBinding nodes =
+        new ServiceBinding(AdminGrpc.getServiceDescriptor(), limits, loops, observer)
+            .unary(AdminGrpc.getDescribeNodeMethod(), requiring(Action.MONITOR, this::describe))
+            .audited(
+                AdminGrpc.getTransferLeadershipMethod(),
+                requiring(Action.ADMINISTER, this::transferLeadership))
+            .unary(
+                AdminGrpc.getListSubscriptionsMethod(),
+                requiring(Action.MONITOR, this::subscriptions));
+    return new GroupAdmin(groups)
+        .bindTo(
+            new RetentionAdmin(retention, limits.idempotencyWindow())
+                .bindTo(
+                    new SubjectAdmin(shards, quotas)
+                        .bindTo(
+                            access.bindTo(cluster.bindTo(backups.bindTo(storage.bindTo(nodes)))))))
+        .build();
+  }
+
+  private CompletableFuture<NodeDescription> describe(DescribeNodeRequest request) {
+    NodeDescription.Builder node =
+        NodeDescription.newBuilder()
+            .setCluster(build.cluster())
+            .setNodeId(membership.self().id())
+            .setVersion(build.version())
+            .setStartedAtMillis(build.startedAt().toEpochMilli())
+            .setReady(ready.getAsBoolean())
+            .addAllProblems(problems.get())
+            .setSubscriptions(delivery.subscriptions())
+            .setActivity(activity.get())
+            .setSpareDiskBytes(spareDiskBytes.getAsLong());
+    for (MemberView view : membership.members()) {
+      node.addMembers(
+          org.raftbroker.proto.admin.Member.newBuilder()
+              .setId(view.id())
+              .setGrpcAddress(view.member().grpc().toString())
+              .setRaftAddress(view.member().raft().toString())
+              .setHttpAddress(view.member().http().toString())
+              .setState(state(view.presence()))
+              .setDownReason(view.presence().isDown() ? view.presence().toString() : ""));
+    }
+    for (Shard shard : shards.all()) {
+      ReplicaStatus status = shard.status();
+      if (!status.isAbsent()) {
+        node.addReplicas(replica(status));
+      }
+    }
+    if (node.getReplicasCount() == 0) {
+      node.setNoReplicaReason(cluster.noReplicaReason(node.getNodeId()));
+    }
+    return CompletableFuture.completedFuture(node.build());
+  }
+
+  private CompletableFuture<TransferLeadershipResponse> transferLeadership(
+      TransferLeadershipRequest request) {
+    Shard shard = shards.get(request.getShard());
+    String to = request.getToMemberId();
+    if (!to.isEmpty() && membership.member(to) == null) {
+      throw new BrokerException(
+          Reason.TRANSFER_FAILED,
+          "to_member_id is not a member of this cluster; the members are "
+              + String.join(", ", membership.members().stream().map(MemberView::id).toList()));
+    }
+    return shard
+        .transferLeadership(to.isEmpty() ? null : to)
+        .thenApply(leader -> TransferLeadershipResponse.newBuilder().setLeaderId(leader).build());
+  }
+
+  private CompletableFuture<ListSubscriptionsResponse> subscriptions(
+      ListSubscriptionsRequest request) {
+    int limit = request.getLimit();
+    if (limit < 0 || limit > MAX_SUBSCRIPTIONS) {
+      throw new BrokerException(
+          Reason.COUNT_INVALID,
+          "limit is " + limit + "; ask for 1 to " + MAX_SUBSCRIPTIONS + " (0 means 50)",
+          Map.of(ErrorStatus.FIELD, "limit"));
+    }
+    ListSubscriptionsResponse.Builder response =
+        ListSubscriptionsResponse.newBuilder().setTotal(delivery.subscriptions());
+    for (SubscriptionStatus status :
+        delivery.furthestBehind(limit == 0 ? DEFAULT_SUBSCRIPTIONS : limit)) {
+      response.addSubscriptions(
+          SubscriptionDescription.newBuilder()
+              .setSubject(status.subject().toString())
+              .setClient(status.client())
+              .setNextId(status.nextId())
+              .setHeadId(status.headId())
+              .setLag(status.lag())
+              .setStartedAtMillis(status.startedAtMillis())
+              .setBehindSinceMillis(status.behindSinceMillis())
+              .setStalled(status.stalled()));
+    }
+    return CompletableFuture.completedFuture(response.build());
+  }
+
+  private static Replica replica(ReplicaStatus status) {
+    return Replica.newBuilder()
+        .setShard(status.shard())
+        .setRole(role(status.role()))
+        .setLeaderId(Objects.requireNonNullElse(status.leaderId(), ""))
+        .setTerm(status.term())
+        .setCommitIndex(status.commitIndex())
+        .setAppliedIndex(status.appliedIndex())
+        .setSnapshotIndex(status.snapshotIndex())
+        .setStoreBytes(status.storeBytes())
+        .setSubjects(status.subjects())
+        .setProblem(Objects.requireNonNullElse(status.problem(), ""))
+        .setArchiveBacklogMessages(status.archive().backlogMessages())
+        .setArchiveBacklogBytes(status.archive().backlogBytes())
+        .setArchivedIndex(status.archive().archivedIndex())
+        .setPruning(status.isPruning())
+        .build();
+  }
+
+  private static State state(Presence presence) {
+    return switch (presence) {
+      case UP -> State.UP;
+      case UNSEEN, FAILED, STOPPED -> State.DOWN;
+      case LEFT -> State.LEFT;
+    };
+  }
+
+  private static Replica.Role role(ReplicaStatus.Role role) {
+    return switch (role) {
+      case ABSENT -> Replica.Role.ROLE_UNSPECIFIED;
+      case STARTING -> Replica.Role.STARTING;
+      case LEADER -> Replica.Role.LEADER;
+      case FOLLOWER -> Replica.Role.FOLLOWER;
+      case CANDIDATE -> Replica.Role.CANDIDATE;
+      case LEARNER -> Replica.Role.LEARNER;
+      case QUARANTINED -> Replica.Role.QUARANTINED;
+    };
+  }
+}

@@ -1,0 +1,43 @@
+package org.raftbroker.server.grpc.admin;
+
+import java.util.Locale;
+import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectPattern;
+import org.raftbroker.proto.admin.DeadLetter;
+import org.raftbroker.proto.admin.ListDeadLettersRequest;
+import org.raftbroker.proto.admin.SubjectId;
+
+/**
+ * The filter of a list request. Dead letters are sorted by subject, so only those with the
+ * pattern's prefix need to be read.
+ *
+ * @param reason in lower case
+ */
+record DeadLetterFilter(SubjectPattern subjects, String reason) {
+  static DeadLetterFilter of(ListDeadLettersRequest request) {
+    return new DeadLetterFilter(
+        request.getSubjects().isEmpty()
+            ? SubjectPattern.ALL
+            : SubjectPattern.of(request.getSubjects()),
+        request.getReasonContains().toLowerCase(Locale.ROOT));
+  }
+
+  boolean matchesAll() {
+    return subjects.covers(SubjectPattern.ALL) && reason.isEmpty();
+  }
+
+  boolean matches(DeadLetter letter) {
+    return subjects.matches(Subject.accepted(letter.getSubject()))
+        && letter.getReason().toLowerCase(Locale.ROOT).contains(reason);
+  }
+
+  /** Returns a position before all matches. */
+  SubjectId start() {
+    return SubjectId.newBuilder().setSubject(subjects.prefix()).build();
+  }
+
+  /** Returns whether matches may follow a dead letter that is after {@link #start}. */
+  boolean mayMatchAfter(DeadLetter letter) {
+    return letter.getSubject().startsWith(subjects.prefix());
+  }
+}

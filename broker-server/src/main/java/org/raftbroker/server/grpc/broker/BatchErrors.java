@@ -1,0 +1,42 @@
+package org.raftbroker.server.grpc.broker;
+
+import java.util.HashMap;
+import java.util.Map;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
+import org.raftbroker.server.grpc.call.ErrorStatus;
+
+/**
+ * Converts the errors of one request's elements. An error is far larger than the element that
+ * causes it, so only the first errors have details, and the others share one status per reason. Not
+ * thread-safe.
+ */
+public final class BatchErrors {
+  /** The client libraries never send larger frames, so they always get details. */
+  public static final int MAX_DETAILED = 1000;
+
+  /** Estimated size of an error, including its message and details. */
+  private static final long ERROR_BYTES = 1024;
+
+  private final Map<Reason, ErrorStatus> brief = new HashMap<>();
+  private int count;
+
+  ErrorStatus add(BrokerException cause) {
+    return ++count <= MAX_DETAILED
+        ? ErrorStatus.of(cause)
+        : brief.computeIfAbsent(
+            cause.reason(),
+            reason ->
+                ErrorStatus.of(
+                    new BrokerException(
+                        reason, "details are omitted after " + MAX_DETAILED + " errors")));
+  }
+
+  int count() {
+    return count;
+  }
+
+  long heapBytes() {
+    return Math.min(count, MAX_DETAILED) * ERROR_BYTES;
+  }
+}

@@ -1,0 +1,225 @@
+package org.raftbroker.server.grpc.broker;
+
+import io.grpc.ServerServiceDefinition;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.raftbroker.engine.queue.Groups;
+import org.raftbroker.engine.quota.Quotas;
+import org.raftbroker.engine.subscription.Delivery;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.Subject;
+import org.raftbroker.proto.BroadcastResponse;
+import org.raftbroker.proto.BrokerGrpc;
+import org.raftbroker.proto.FetchRequest;
+import org.raftbroker.proto.IncIdxRequest;
+import org.raftbroker.proto.IncIdxResponse;
+import org.raftbroker.proto.PublishBatchRequest;
+import org.raftbroker.proto.PublishRequest;
+import org.raftbroker.proto.PublishResponse;
+import org.raftbroker.proto.admin.Action;
+import org.raftbroker.raft.Shard;
+import org.raftbroker.raft.Shards;
+import org.raftbroker.server.access.Caller;
+import org.raftbroker.server.grpc.call.Encoded;
+import org.raftbroker.server.grpc.call.LimitsConfig;
+import org.raftbroker.server.grpc.call.RequestObserver;
+import org.raftbroker.server.grpc.call.ServiceBinding;
+import org.raftbroker.server.grpc.call.StreamLimit;
+import org.raftbroker.server.grpc.call.UnaryHandler.Kind;
+import org.raftbroker.server.grpc.call.WireFormat;
+import org.raftbroker.server.membership.Membership;
+import org.raftbroker.server.peer.PeerBroadcast;
+import org.raftbroker.server.transport.EventLoops;
+import org.raftbroker.storage.Outcome;
+
+/**
+ * The public service. Each method translates the request, calls one method and translates the
+ * result back. It runs on the event loop of the call's connection and never blocks.
+ */
+public final class BrokerService {
+  private final Shards shards;
+  private final Delivery delivery;
+  private final PeerBroadcast broadcast;
+  private final LimitsConfig limits;
+  private final Quotas quotas;
+  private final PendingBroadcasts pendingBroadcasts = new PendingBroadcasts();
+  private final EventLoops loops;
+  private final RequestObserver observer;
+  private final MessageTracer tracer;
+  private final WireFormat wire;
+  private final PublishStreams publishStreams;
+
+  private final Leader leader;
+  private final ConsumeCalls workers;
+
+  public BrokerService(
+      Membership membership,
+      Shards shards,
+      Delivery delivery,
+      PeerBroadcast broadcast,
+      Groups groups,
+      LimitsConfig limits,
+      Quotas quotas,
+      EventLoops loops,
+      RequestObserver observer,
+      MessageTracer tracer) {
+    this.shards = shards;
+    this.delivery = delivery;
+    this.broadcast = broadcast;
+    this.limits = limits;
+    this.quotas = quotas;
+    this.loops = loops;
+    this.observer = observer;
+    this.tracer = tracer;
+    this.wire = new WireFormat(limits);
+    this.leader = new Leader(shards, membership);
+    this.publishStreams = new PublishStreams(this::frame, leader, limits, loops, observer);
+
+    this.workers = new ConsumeCalls(groups, quotas, loops, observer);
+  }
+
+  public void endStreams(BrokerException reason) {
+    publishStreams.endAll(reason);
+    workers.endAll(reason);
+  }
+
+  public ServerServiceDefinition definition() {
+    StreamLimit streams = new StreamLimit(limits.maxStreamsPerConnection(), observer);
+    return new ServiceBinding(BrokerGrpc.getServiceDescriptor(), limits, loops, observer)
+        .unary(
+            Kind.PUBLISH,
+            BrokerGrpc.getPublishMethod(),
+            this::publish,
+            (request, answer, nanos) -> observer.onPublished(1, request.getBody().size(), nanos))
+        .encodedUnary(
+            Kind.WRITE,
+            BrokerGrpc.getPublishBatchMethod(),
+            this::publishBatch,
+            (request, answer, nanos) -> {})
+        .encoded(BrokerGrpc.getPublishStreamMethod(), streams.bound(publishStreams))
+        .encoded(
+            BrokerGrpc.getSubscribeMethod(),
+            streams.bound(
+                new SubscribeHandler(
+                    delivery,
+                    broadcast.patterns(),
+                    quotas,
+                    pendingBroadcasts,
+                    false,
+                    loops,
+                    observer,
+                    tracer)))
+        .encoded(
+            BrokerGrpc.getSubscribeBatchesMethod(),
+            streams.bound(
+                new SubscribeHandler(
+                    delivery,
+                    broadcast.patterns(),
+                    quotas,
+                    pendingBroadcasts,
+                    true,
+                    loops,
+                    observer,
+                    tracer)))
+        .encodedUnary(
+            Kind.FETCH,
+            BrokerGrpc.getFetchMethod(),
+            this::fetch,
+            (request, answer, nanos) -> observer.onFetched(answer.size(), nanos))
+        .unary(Kind.WRITE, BrokerGrpc.getBroadcastMethod(), this::broadcast)
+        .unary(Kind.WRITE, BrokerGrpc.getIncIdxMethod(), this::reserve)
+        .encoded(BrokerGrpc.getConsumeMethod(), streams.bound(workers::consume))
+        .encoded(BrokerGrpc.getReceiveMethod(), streams.bound(workers::receive))
+        .unary(Kind.WRITE, BrokerGrpc.getSettleMethod(), workers::settle)
+        .build();
+  }
+
+  private CompletableFuture<PublishResponse> publish(Caller caller, PublishRequest request) {
+    long arrivedNanos = System.nanoTime();
+    NewMessage message = checked(caller, request);
+    Shard shard = shards.of(message.subject());
+    WireFormat.checkBody(message, shard.maxBodyBytes(message.subject()));
+    quotas.requireRate(message.subject());
+    quotas.store(message.subject(), request);
+    CompletableFuture<Outcome> outcome = shard.publish(List.of(message));
+    if (tracer.follows(message)) {
+      MessageTracer.Publish publish =
+          new MessageTracer.Publish(
+              shard.number(), List.of(message), arrivedNanos, System.nanoTime());
+      outcome =
+          outcome.whenComplete((answer, failure) -> tracer.onResponse(publish, answer, failure));
+    }
+    return outcome.thenApply(answer -> published(message, answer));
+  }
+
+  private PublishResponse published(NewMessage message, Outcome outcome) {
+    if (outcome.isRefused(0)) {
+      throw WireFormat.refusal(message, outcome, 0);
+    }
+    return PublishResponse.newBuilder().setId(outcome.id(0)).setLeader(leader.address()).build();
+  }
+
+  private NewMessage checked(Caller caller, PublishRequest request) {
+    NewMessage message = wire.toNewMessage(request);
+    caller.require(Action.PUBLISH, message.subject());
+    return message;
+  }
+
+  private PublishFrame frame(Caller caller, List<PublishRequest> requests) {
+    PublishFrame frame =
+        PublishFrame.of(
+            requests, request -> checked(caller, request), quotas, shards, limits, tracer);
+    if (frame.hasManyErrors()) {
+      loops.scheduler().markWasted();
+    }
+    return frame;
+  }
+
+  private CompletableFuture<Encoded> publishBatch(Caller caller, PublishBatchRequest request) {
+    PublishFrame frame = frame(caller, request.getMessagesList());
+    CompletableFuture<List<PublishFrame>> answered = new CompletableFuture<>();
+    frame.publish(() -> answered.complete(List.of(frame)));
+    // Keep this work off the apply thread, on which all clients depend.
+    return answered.thenApplyAsync(
+        frames -> PublishResults.encode(frames, "", observer, BrokerGrpc.getPublishBatchMethod()),
+        loops.executorFor(caller.client()));
+  }
+
+  private CompletableFuture<Encoded> fetch(Caller caller, FetchRequest request) {
+    Subject subject = new Subject(request.getSubject());
+    caller.require(Action.FETCH, subject);
+    return shards
+        .of(subject)
+        .fetch(subject, WireFormat.id(request.getId()))
+        .thenApply(message -> Encoded.of(message.frame()));
+  }
+
+  private CompletableFuture<BroadcastResponse> broadcast(Caller caller, PublishRequest request) {
+    NewMessage message = wire.toBroadcast(request);
+    caller.require(Action.BROADCAST, message.subject());
+    quotas.requireRate(message.subject());
+    quotas.send(message.subject(), request);
+    return broadcast
+        .broadcast(message)
+        .thenApply(
+            reach ->
+                BroadcastResponse.newBuilder()
+                    .setAck(true)
+                    .setReached(reach.subscriptions())
+                    .setUnreachableNodes(reach.unreachableNodes())
+                    .build());
+  }
+
+  private CompletableFuture<IncIdxResponse> reserve(Caller caller, IncIdxRequest request) {
+    Subject subject = new Subject(request.getSubject());
+    caller.require(Action.RESERVE, subject);
+    int count = WireFormat.count(request);
+    quotas.requireRate(subject);
+    quotas.store(subject, request);
+    return shards
+        .of(subject)
+        .reserve(subject, count)
+        .thenApply(lastId -> IncIdxResponse.newBuilder().setNewIdx(lastId).build());
+  }
+}

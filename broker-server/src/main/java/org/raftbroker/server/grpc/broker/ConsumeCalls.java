@@ -1,0 +1,352 @@
+package org.raftbroker.server.grpc.broker;
+
+import io.grpc.Metadata;
+import io.grpc.ServerCall;
+import io.grpc.Status;
+import io.netty.util.concurrent.EventExecutor;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Function;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.engine.queue.Groups;
+import org.raftbroker.engine.queue.Relay;
+import org.raftbroker.engine.quota.Quotas;
+import org.raftbroker.group.Group;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
+import org.raftbroker.proto.ConsumeRequest;
+import org.raftbroker.proto.ConsumeResponse;
+import org.raftbroker.proto.SettleRequest;
+import org.raftbroker.proto.SettleResponse;
+import org.raftbroker.proto.SettleResult;
+import org.raftbroker.proto.Settlement;
+import org.raftbroker.proto.Worker;
+import org.raftbroker.proto.admin.Action;
+import org.raftbroker.proto.peer.DispatchedBatch;
+import org.raftbroker.proto.peer.SettleStatus;
+import org.raftbroker.server.access.Caller;
+import org.raftbroker.server.grpc.call.Authentication;
+import org.raftbroker.server.grpc.call.Encoded;
+import org.raftbroker.server.grpc.call.ErrorStatus;
+import org.raftbroker.server.grpc.call.GroupAccess;
+import org.raftbroker.server.grpc.call.Request;
+import org.raftbroker.server.grpc.call.RequestObserver;
+import org.raftbroker.server.transport.EventLoops;
+import org.raftbroker.server.transport.MeteredCall;
+import org.raftbroker.time.SystemScheduler;
+
+/** Handles the worker RPCs. Runs on event loops and never blocks. */
+final class ConsumeCalls {
+  /** Batches share a frame up to this size, so that a large message is sent in its own frame. */
+  private static final int MAX_FRAME_BYTES = 256 * 1024;
+
+  private final Groups groups;
+  private final Quotas quotas;
+
+  private final EventLoops loops;
+  private final RequestObserver observer;
+  private final Set<Call<?>> open = ConcurrentHashMap.newKeySet();
+
+  // Set once, before endAll ends the open calls.
+  private volatile @Nullable BrokerException ended;
+
+  ConsumeCalls(Groups groups, Quotas quotas, EventLoops loops, RequestObserver observer) {
+
+    this.groups = groups;
+    this.quotas = quotas;
+
+    this.loops = loops;
+    this.observer = observer;
+  }
+
+  ServerCall.Listener<Request<ConsumeRequest>> consume(
+      ServerCall<Request<ConsumeRequest>, Encoded> call, Metadata headers) {
+    return new Call<>(call, request -> request, true).start();
+  }
+
+  ServerCall.Listener<Request<Worker>> receive(
+      ServerCall<Request<Worker>, Encoded> call, Metadata headers) {
+    return new Call<>(call, worker -> ConsumeRequest.newBuilder().setWorker(worker).build(), false)
+        .start();
+  }
+
+  CompletableFuture<SettleResponse> settle(Caller caller, SettleRequest request) {
+    List<Settlement> settlements = WorkerFormat.checked(request.getSettlementsList(), 1);
+    return groups
+        .get(request.getGroup())
+        .thenCompose(
+            group ->
+                groups.settle(GroupAccess.permitted(caller, Action.CONSUME, group), settlements))
+        .thenApplyAsync(
+            verdicts ->
+                SettleResponse.newBuilder()
+                    .addAllResults(
+                        encode(
+                            IntStream.range(0, verdicts.size())
+                                .mapToObj(
+                                    i ->
+                                        new Relay.Result(
+                                            settlements.get(i).getLease(), verdicts.get(i)))
+                                .toList(),
+                            "Settle"))
+                    .build(),
+            loops.executorFor(caller.client()));
+  }
+
+  /** Encodes settlement results and reports their errors. Must be called on an event loop. */
+  private List<SettleResult> encode(List<Relay.Result> results, String method) {
+    BatchErrors errors = new BatchErrors();
+    List<SettleResult> encoded = new ArrayList<>(results.size());
+    for (Relay.Result result : results) {
+      var builder =
+          SettleResult.newBuilder()
+              .setToken(result.lease().getToken())
+              .setId(result.lease().getId());
+      if (result.status() != SettleStatus.SETTLED) {
+        ErrorStatus error = errors.add(WorkerFormat.error(result.lease(), result.status()));
+        observer.onError(method, error.code(), error.reason());
+        builder.setError(error.proto());
+      }
+      encoded.add(builder.build());
+    }
+    if (errors.count() > BatchErrors.MAX_DETAILED) {
+      loops.scheduler().markWasted();
+    }
+    return encoded;
+  }
+
+  /**
+   * Closes every open stream with {@code reason}, and rejects new streams. Workers keep their
+   * leases if they reconnect in time. Thread-safe.
+   */
+  void endAll(BrokerException reason) {
+    ended = reason;
+    open.forEach(call -> call.loop.execute(() -> call.end(reason)));
+  }
+
+  /** The stream of one worker. Confined to its event loop. */
+  private final class Call<Q> extends ServerCall.Listener<Request<Q>> implements Relay.Client {
+    private final ServerCall<Request<Q>, Encoded> call;
+    private final Function<Q, ConsumeRequest> asConsumeRequest;
+    private final boolean streamsRequests;
+    private final Caller caller = Authentication.caller();
+    private final EventExecutor loop = loops.current();
+    private final MeteredCall meter = MeteredCall.current();
+    private final List<Runnable> onEnd = new ArrayList<>();
+
+    private @Nullable Relay relay;
+    private long firstFrameBytes;
+    private boolean hasWorker;
+    private boolean isReading = true;
+    private boolean leaves;
+    private boolean closed;
+
+    Call(
+        ServerCall<Request<Q>, Encoded> call,
+        Function<Q, ConsumeRequest> asConsumeRequest,
+        boolean streamsRequests) {
+      this.call = call;
+      this.asConsumeRequest = asConsumeRequest;
+      this.streamsRequests = streamsRequests;
+    }
+
+    Call<Q> start() {
+      open.add(this);
+      // Read after registering the call: either endAll sees the call, or this read sees the
+      // shutdown.
+      BrokerException refusal = ended;
+      if (refusal == null) {
+        call.setOnReadyThreshold(StreamOutbound.MAX_UNSENT_BYTES);
+        call.request(1);
+      } else {
+        end(refusal);
+      }
+      return this;
+    }
+
+    @Override
+    public void onMessage(Request<Q> frame) {
+      isReading = false;
+      unlessClosed(
+          () -> {
+            ConsumeRequest request = asConsumeRequest.apply(frame.message());
+            if (request.hasWorker() == hasWorker) {
+              throw WorkerFormat.invalid(
+                  "worker", "the first frame must have the worker, and no later one");
+            }
+            List<Settlement> settlements = WorkerFormat.checked(request.getSettlementsList(), 0);
+            if (hasWorker) {
+              pass(request, settlements);
+              return;
+            }
+            hasWorker = true;
+            firstFrameBytes = frame.heapBytes();
+            countRetained();
+            Worker worker = WorkerFormat.checked(request.getWorker(), StreamOutbound.client(call));
+            var unused =
+                groups
+                    .get(worker.getGroup())
+                    .whenCompleteAsync(
+                        (group, failure) ->
+                            unlessClosed(
+                                () -> {
+                                  if (failure != null) {
+                                    throw BrokerException.of(failure, Reason.REPLICA_UNAVAILABLE);
+                                  }
+                                  begin(worker, group);
+                                  pass(request, settlements);
+                                }),
+                        loops.executorFor(meter.client()));
+          });
+    }
+
+    private void begin(Worker worker, Group group) {
+      Runnable permitted = () -> GroupAccess.permitted(caller, Action.CONSUME, group);
+      caller.requireCredential();
+      permitted.run();
+      onEnd.add(quotas.subscribe(group.patterns().get(0)));
+      onEnd.add(caller.watch(permitted, refusal -> loop.execute(() -> end(refusal))));
+      call.sendHeaders(new Metadata());
+      Relay started =
+          new Relay(
+              groups.leaders(),
+              new SystemScheduler(loop),
+              worker,
+              group.id(),
+              !streamsRequests,
+              this);
+      relay = started;
+      onEnd.add(started::close);
+      started.start();
+    }
+
+    private void pass(ConsumeRequest request, List<Settlement> settlements) {
+      Relay started = Objects.requireNonNull(relay);
+      // Drain first, so that the slots freed by these settlements are not refilled.
+      if (request.getDrain()) {
+        started.drain();
+      }
+      if (request.hasStuckHandlers()) {
+        started.setStuckHandlers(WorkerFormat.stuckHandlers(request.getStuckHandlers()));
+      }
+      started.settle(settlements);
+      countRetained();
+      if (leaves) {
+        started.leave();
+      }
+      readOn();
+    }
+
+    /** Counts the leases that the worker has reported, and its settlements in flight. */
+    private void countRetained() {
+      meter.spanShards(groups.shardCount());
+      meter.setRetained(firstFrameBytes + (relay == null ? 0 : relay.inFlightBytes()));
+    }
+
+    private void readOn() {
+      if (streamsRequests && !isReading && !closed && relay != null && relay.acceptsMore()) {
+        isReading = true;
+        call.request(1);
+      }
+    }
+
+    @Override
+    public void onHalfClose() {
+      leaves = streamsRequests;
+      if (!hasWorker) {
+        end(WorkerFormat.invalid("worker", "the call has no request; send the worker"));
+      } else if (leaves && relay != null && !closed) {
+        relay.leave();
+      }
+    }
+
+    @Override
+    public void onReady() {
+
+      if (relay != null && !closed) {
+        relay.onReady();
+        readOn();
+      }
+    }
+
+    @Override
+    public boolean isReady() {
+      return call.isReady();
+    }
+
+    @Override
+    public void send(
+        List<DispatchedBatch> batches, List<Relay.Result> results, ConsumeResponse rest) {
+      loops.scheduler().runNow(meter.client(), () -> encodeAndSend(batches, results, rest));
+    }
+
+    private void encodeAndSend(
+        List<DispatchedBatch> batches, List<Relay.Result> results, ConsumeResponse rest) {
+      ConsumeResponse.Builder first = rest.toBuilder().addAllResults(encode(results, "Consume"));
+      Encoded frame = Encoded.of(first.build().toByteArray());
+      for (DispatchedBatch batch : batches) {
+        if (frame.size() > 0 && frame.size() + batch.getSerializedSize() > MAX_FRAME_BYTES) {
+          send(frame);
+          frame = new Encoded();
+        }
+        frame.add(ConsumeResponse.BATCHES_FIELD_NUMBER, batch.toByteArray());
+        observer.onDelivered(batch.getMessagesCount(), batch.getSerializedSize());
+      }
+      send(frame);
+      countRetained();
+      // Deferred, because gRPC would deliver the next request while the relay is still processing
+      // this frame.
+      if (!isReading && streamsRequests) {
+        loop.execute(this::readOn);
+      }
+    }
+
+    private void send(Encoded frame) {
+      if (!closed) {
+        call.sendMessage(frame);
+      }
+    }
+
+    private void unlessClosed(Runnable step) {
+      try {
+        if (!closed) {
+          step.run();
+        }
+      } catch (RuntimeException e) {
+        close(() -> ErrorStatus.of(e).end(call, observer));
+      }
+    }
+
+    @Override
+    public void end(@Nullable BrokerException reason) {
+      close(
+          reason == null
+              ? () -> call.close(Status.OK, new Metadata())
+              : () -> ErrorStatus.of(reason).end(call, observer));
+    }
+
+    @Override
+    public void onCancel() {
+      close(() -> {});
+    }
+
+    @Override
+    public void onComplete() {
+      onCancel();
+    }
+
+    private void close(Runnable tellClient) {
+      if (!closed) {
+        closed = true;
+        open.remove(this);
+        onEnd.forEach(Runnable::run);
+        tellClient.run();
+      }
+    }
+  }
+}

@@ -1,0 +1,37 @@
+package org.raftbroker.server.grpc.broker;
+
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.engine.subscription.Outbound;
+import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.StoredMessage;
+import org.raftbroker.storage.Outcome;
+
+/** Traces messages whose headers request tracing. Called on any thread, so it must not block. */
+public interface MessageTracer {
+  /** A no-op tracer. */
+  MessageTracer NONE = new MessageTracer() {};
+
+  /**
+   * Messages that are being published to one shard.
+   *
+   * @param arrivedNanos when they arrived, from {@link System#nanoTime}
+   * @param submittedNanos when they were validated and handed to their shard
+   */
+  record Publish(int shard, List<NewMessage> messages, long arrivedNanos, long submittedNanos) {}
+
+  /** Returns whether the tracer wants to receive {@link #onResponse} for this message. */
+  default boolean follows(NewMessage message) {
+    return false;
+  }
+
+  /**
+   * Called when the messages have been committed and applied, or with a null outcome if they
+   * failed.
+   */
+  default void onResponse(
+      Publish publish, @Nullable Outcome outcome, @Nullable Throwable failure) {}
+
+  /** Called when a message is handed to the transport of a subscription. */
+  default void onDelivered(StoredMessage message, Outbound to) {}
+}

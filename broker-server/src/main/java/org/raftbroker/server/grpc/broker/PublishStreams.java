@@ -1,0 +1,266 @@
+package org.raftbroker.server.grpc.broker;
+
+import io.grpc.Metadata;
+import io.grpc.ServerCall;
+import io.grpc.ServerCallHandler;
+import io.grpc.Status;
+import io.netty.util.concurrent.EventExecutor;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Queue;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BiFunction;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.proto.BrokerGrpc;
+import org.raftbroker.proto.PublishRequest;
+import org.raftbroker.proto.PublishStreamRequest;
+import org.raftbroker.server.access.Caller;
+import org.raftbroker.server.grpc.call.Authentication;
+import org.raftbroker.server.grpc.call.Encoded;
+import org.raftbroker.server.grpc.call.ErrorStatus;
+import org.raftbroker.server.grpc.call.LimitsConfig;
+import org.raftbroker.server.grpc.call.Request;
+import org.raftbroker.server.grpc.call.RequestObserver;
+import org.raftbroker.server.transport.EventLoops;
+import org.raftbroker.server.transport.MeteredCall;
+
+/**
+ * Handles this node's publish streams. A stream's frames are published as they arrive and
+ * acknowledged in the same order; one response covers all completed frames. When the limit on
+ * in-flight messages is reached, the node stops reading the stream, so flow control applies
+ * backpressure. Messages whose responses the client has not read still count as in flight.
+ */
+final class PublishStreams implements ServerCallHandler<Request<PublishStreamRequest>, Encoded> {
+  /**
+   * Maximum number of results per response (tens of kilobytes); a single larger frame may exceed
+   * it.
+   */
+  private static final int MAX_RESULTS = 4096;
+
+  /** Estimated size of one message's result, which may be an error with a description. */
+  private static final long RESULT_BYTES = 512;
+
+  /** The memory that a frame retains per message until its response is sent. */
+  private static final long SLOT_BYTES = 24;
+
+  private final BiFunction<Caller, List<PublishRequest>, PublishFrame> frames;
+  private final Leader leader;
+  private final LimitsConfig limits;
+  private final EventLoops loops;
+  private final RequestObserver observer;
+  private final Set<Call> open = ConcurrentHashMap.newKeySet();
+  private volatile @Nullable BrokerException ended;
+
+  PublishStreams(
+      BiFunction<Caller, List<PublishRequest>, PublishFrame> frames,
+      Leader leader,
+      LimitsConfig limits,
+      EventLoops loops,
+      RequestObserver observer) {
+    this.frames = frames;
+    this.leader = leader;
+    this.limits = limits;
+    this.loops = loops;
+    this.observer = observer;
+  }
+
+  @Override
+  public ServerCall.Listener<Request<PublishStreamRequest>> startCall(
+      ServerCall<Request<PublishStreamRequest>, Encoded> call, Metadata headers) {
+    Call stream = new Call(call);
+    open.add(stream);
+    stream.start();
+    // Read after the stream was added. endAll writes it first, so no stream is missed.
+    BrokerException reason = ended;
+    if (reason != null) {
+      stream.end(reason);
+    }
+    return stream;
+  }
+
+  /**
+   * Closes every open stream once its in-flight messages have responses, and rejects new streams.
+   */
+  void endAll(BrokerException reason) {
+    ended = reason;
+    open.forEach(stream -> stream.end(reason));
+  }
+
+  /** One stream. Confined to its event loop, unless stated otherwise. */
+  private final class Call extends ServerCall.Listener<Request<PublishStreamRequest>> {
+    private final ServerCall<Request<PublishStreamRequest>, Encoded> call;
+    private final Caller caller = Authentication.caller();
+    private final EventExecutor loop = loops.current();
+    private final MeteredCall meter = MeteredCall.current();
+    private final Executor turns = loops.executorFor(meter.client());
+
+    /**
+     * Set by the thread that completes a frame, so that one event loop task can handle many frames.
+     */
+    private final AtomicBoolean drainScheduled = new AtomicBoolean();
+
+    private final Queue<PublishFrame> unanswered = new ArrayDeque<>();
+    private long inFlightBytes;
+    private int unansweredMessages;
+    private long errorBytes;
+    private Runnable unwatch = () -> {};
+    private boolean reading;
+    private boolean halfClosed;
+    private boolean closed;
+    private @Nullable BrokerException ending;
+
+    Call(ServerCall<Request<PublishStreamRequest>, Encoded> call) {
+      this.call = call;
+    }
+
+    void start() {
+      unwatch = caller.watch(() -> {}, this::end); // permissions are checked per message
+
+      call.sendHeaders(new Metadata());
+      readOn();
+    }
+
+    /**
+     * Stops reading, responds to the frames already read, then closes with {@code reason}.
+     * Thread-safe.
+     */
+    void end(BrokerException reason) {
+      loop.execute(() -> endHere(reason));
+    }
+
+    @Override
+    public void onMessage(Request<PublishStreamRequest> request) {
+      reading = false;
+      if (closed || ending != null) {
+        return;
+      }
+      PublishFrame frame;
+      try {
+        frame = frames.apply(caller, request.message().getMessagesList());
+      } catch (BrokerException refusal) {
+        // The whole frame is rejected, so the error cannot be attached to an individual message.
+        endHere(refusal);
+        return;
+      }
+      unanswered.add(frame);
+      inFlightBytes += frame.weight();
+      errorBytes += frame.errorBytes();
+      unansweredMessages += frame.messages();
+      frame.publish(this::onResponse);
+      readOn();
+    }
+
+    @Override
+    public void onHalfClose() {
+      halfClosed = true;
+      closeIfAnswered();
+    }
+
+    @Override
+    public void onReady() {
+      drain();
+    }
+
+    @Override
+    public void onCancel() {
+      // The shards still publish the messages that they received, but there is no client left to
+      // respond to.
+      unanswered.clear();
+      closed = true;
+      onComplete();
+    }
+
+    @Override
+    public void onComplete() {
+      open.remove(this);
+      unwatch.run();
+    }
+
+    /** Called on any thread. */
+    private void onResponse() {
+      if (drainScheduled.compareAndSet(false, true)) {
+        turns.execute(this::scheduledDrain);
+      }
+    }
+
+    private void scheduledDrain() {
+      // Reset before the check: a frame completed after the check then schedules another task.
+      drainScheduled.set(false);
+      drain();
+    }
+
+    private void drain() {
+      while (!closed && call.isReady()) {
+        List<PublishFrame> answered = takeAnswered();
+        if (answered.isEmpty()) {
+          break;
+        }
+        Encoded response =
+            PublishResults.encode(
+                answered, leader.address(), observer, BrokerGrpc.getPublishStreamMethod());
+
+        call.sendMessage(response);
+      }
+      readOn();
+      closeIfAnswered();
+    }
+
+    private List<PublishFrame> takeAnswered() {
+      List<PublishFrame> answered = new ArrayList<>();
+      int results = 0;
+      for (PublishFrame next = unanswered.peek();
+          next != null
+              && next.isAnswered()
+              && (results == 0 || results + next.messages() <= MAX_RESULTS);
+          next = unanswered.peek()) {
+        unanswered.remove();
+        results += next.messages();
+        inFlightBytes -= next.weight();
+        errorBytes -= next.errorBytes();
+        unansweredMessages -= next.messages();
+        answered.add(next);
+      }
+      return answered;
+    }
+
+    private void readOn() {
+      // The shards limit their own queues, but not the results waiting for the client to read them.
+      meter.setRetained(
+          errorBytes + unansweredMessages * (call.isReady() ? SLOT_BYTES : RESULT_BYTES));
+      if (!reading
+          && !closed
+          && !halfClosed
+          && ending == null
+          && inFlightBytes < limits.maxUnansweredBytes()
+          && unansweredMessages < limits.maxUnansweredMessages()) {
+        reading = true;
+        call.request(1);
+      }
+    }
+
+    private void endHere(BrokerException reason) {
+      if (ending == null) {
+        ending = reason;
+      }
+      closeIfAnswered();
+    }
+
+    private void closeIfAnswered() {
+      if (closed || !unanswered.isEmpty()) {
+        return;
+      }
+      if (ending != null) {
+        closed = true;
+        ErrorStatus.of(ending).end(call, observer);
+      } else if (halfClosed) {
+        closed = true;
+        call.close(Status.OK, new Metadata());
+      }
+    }
+  }
+}

@@ -1,0 +1,213 @@
+package org.raftbroker.server.grpc.call;
+
+import com.google.protobuf.Any;
+import com.google.protobuf.util.Durations;
+import com.google.rpc.BadRequest;
+import com.google.rpc.ErrorInfo;
+import com.google.rpc.RetryInfo;
+import io.grpc.Metadata;
+import io.grpc.ServerCall;
+import io.grpc.Status;
+import io.grpc.Status.Code;
+import io.grpc.protobuf.ProtoUtils;
+import java.util.concurrent.CompletionException;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The client-facing form of an error. Only this class maps rejections to gRPC codes and details.
+ * The reason is the name of a {@link Reason}; empty if there is none.
+ */
+public record ErrorStatus(Code code, String reason, com.google.rpc.Status proto) {
+  static final String DOMAIN = "raftbroker";
+
+  /** Metadata key for the invalid request field, for reasons that can apply to several fields. */
+  public static final String FIELD = "field";
+
+  private static final Metadata.Key<com.google.rpc.Status> DETAILS =
+      Metadata.Key.of(
+          "grpc-status-details-bin",
+          ProtoUtils.metadataMarshaller(com.google.rpc.Status.getDefaultInstance()));
+
+  private static final Logger log = LoggerFactory.getLogger(ErrorStatus.class);
+
+  /** Converts a future's failure. Null indicates a bug, because the future had no value either. */
+  public static ErrorStatus of(@Nullable Throwable failure) {
+    Throwable cause =
+        failure instanceof CompletionException && failure.getCause() != null
+            ? failure.getCause()
+            : failure;
+    if (cause instanceof BrokerException refusal) {
+      return of(refusal, code(refusal.reason()));
+    }
+    // An internal error. This is the only place where it is logged.
+    log.atError()
+        .setCause(cause != null ? cause : new IllegalStateException("no value, no failure"))
+        .log("request failed unexpectedly");
+    return withoutReason(Code.INTERNAL, "internal error; the log of this node has the cause");
+  }
+
+  static ErrorStatus of(BrokerException refusal, Code code) {
+    com.google.rpc.Status.Builder proto =
+        com.google.rpc.Status.newBuilder().setCode(code.value()).setMessage(refusal.getMessage());
+    proto.addDetails(
+        Any.pack(
+            ErrorInfo.newBuilder()
+                .setDomain(DOMAIN)
+                .setReason(refusal.reason().name())
+                .putAllMetadata(refusal.metadata())
+                .build()));
+    if (code == Code.INVALID_ARGUMENT) {
+      proto.addDetails(
+          Any.pack(
+              BadRequest.newBuilder()
+                  .addFieldViolations(
+                      BadRequest.FieldViolation.newBuilder()
+                          .setField(field(refusal))
+                          .setDescription(refusal.getMessage()))
+                  .build()));
+    }
+    String ownRetry = refusal.metadata().get(BrokerException.RETRY_MILLIS);
+    long retryMillis = ownRetry == null ? retryMillis(refusal.reason()) : Long.parseLong(ownRetry);
+    if (retryMillis > 0) {
+      proto.addDetails(
+          Any.pack(
+              RetryInfo.newBuilder().setRetryDelay(Durations.fromMillis(retryMillis)).build()));
+    }
+    return new ErrorStatus(code, refusal.reason().name(), proto.build());
+  }
+
+  /** Returns the status of a call whose deadline passed before the node started to handle it. */
+  static ErrorStatus deadlineExceeded() {
+    return withoutReason(
+        Code.DEADLINE_EXCEEDED, "the deadline passed before the request was handled");
+  }
+
+  private static ErrorStatus withoutReason(Code code, String message) {
+    return new ErrorStatus(
+        code,
+        "",
+        com.google.rpc.Status.newBuilder().setCode(code.value()).setMessage(message).build());
+  }
+
+  /** Closes a call with this status and informs the observer. The call must not be closed yet. */
+  public void end(ServerCall<?, ?> call, RequestObserver observer) {
+    Metadata trailers = new Metadata();
+    if (proto.getDetailsCount() > 0) {
+      trailers.put(DETAILS, proto);
+    }
+    call.close(Status.fromCode(code).withDescription(proto.getMessage()), trailers);
+    String method = call.getMethodDescriptor().getBareMethodName();
+    observer.onError(method == null ? "" : method, code, reason);
+  }
+
+  private static Code code(Reason reason) {
+    return switch (reason) { // no default: a new Reason must not compile until it has a code
+      case SUBJECT_INVALID,
+          WILDCARD_NOT_ALLOWED,
+          ID_INVALID,
+          EXPIRATION_INVALID,
+          HEADERS_INVALID,
+          IDEMPOTENCY_KEY_INVALID,
+          COUNT_INVALID,
+          BATCH_INVALID,
+          START_INVALID,
+          MALFORMED_REQUEST,
+          SHARD_INVALID,
+          SETTING_INVALID,
+          PAGE_INVALID,
+          POLICY_INVALID,
+          DELAY_INVALID,
+          GROUP_INVALID,
+          RETENTION_INVALID,
+          WORKER_INVALID,
+          SETTLEMENT_INVALID ->
+          Code.INVALID_ARGUMENT;
+      case CREDENTIAL_MISSING, CREDENTIAL_INVALID -> Code.UNAUTHENTICATED;
+      // Clients resume after UNAVAILABLE, and then send their renewed credential.
+      case CREDENTIAL_EXPIRED, ACCESS_UNAVAILABLE -> Code.UNAVAILABLE;
+      case SUBJECT_RESERVED, NOT_A_PEER, NOT_PERMITTED -> Code.PERMISSION_DENIED;
+      case ID_NOT_PUBLISHED,
+          ID_RESERVED,
+          MESSAGE_EXPIRED,
+          MESSAGE_REMOVED,
+          SUBJECT_NOT_FOUND,
+          MEMBER_UNKNOWN,
+          NOT_IN_POLICY,
+          GROUP_NOT_FOUND,
+          RETENTION_NOT_FOUND,
+          CHECKPOINT_NOT_FOUND,
+          LOG_DROPPED,
+          DEAD_LETTER_NOT_FOUND ->
+          Code.NOT_FOUND;
+      case IDEMPOTENCY_KEY_REUSED, SUBJECT_EXISTS, GROUP_EXISTS -> Code.ALREADY_EXISTS;
+      case BODY_TOO_LARGE,
+          TOO_MANY_PENDING,
+          TOO_MANY_STREAMS,
+          SLOW_CONSUMER,
+          ARCHIVE_BACKLOG_FULL,
+          DISK_FULL,
+          QUOTA_EXCEEDED ->
+          Code.RESOURCE_EXHAUSTED;
+      case NO_QUORUM,
+          TIMED_OUT,
+          CONFLICT,
+          SHUTTING_DOWN,
+          REPLICA_UNAVAILABLE,
+          ARCHIVE_NOT_OPEN,
+          ARCHIVE_UNAVAILABLE ->
+          Code.UNAVAILABLE;
+      case TRANSFER_FAILED,
+          BACKUP_REFUSED,
+          MOVE_REFUSED,
+          SPLIT_REFUSED,
+          ARCHIVE_DISABLED,
+          UNEXPECTED_LAST_ID,
+          LEASE_LOST,
+          SETTLED_OUT_OF_ORDER,
+          LEVEL_TOO_LOW,
+          LEVEL_UNSUPPORTED ->
+          Code.FAILED_PRECONDITION;
+      case WORKER_REPLACED -> Code.ABORTED;
+      case MESSAGE_LOST -> Code.DATA_LOSS;
+    };
+  }
+
+  /** Returns the invalid request field by its proto name; empty for the request as a whole. */
+  private static String field(BrokerException refusal) {
+    String named = refusal.metadata().get(FIELD);
+    if (named != null) {
+      return named;
+    }
+    return switch (refusal.reason()) {
+      case SUBJECT_INVALID, WILDCARD_NOT_ALLOWED -> "subject";
+      case ID_INVALID -> "id";
+      case EXPIRATION_INVALID -> "expirationSeconds";
+      case HEADERS_INVALID -> "headers";
+      case IDEMPOTENCY_KEY_INVALID -> "idempotency_key";
+      case COUNT_INVALID -> "count";
+      case BATCH_INVALID -> "messages";
+      case SHARD_INVALID -> "shard";
+      case SETTING_INVALID -> "settings";
+      case DELAY_INVALID -> "deliver_after_millis";
+      case SETTLEMENT_INVALID -> "settlements";
+      default -> "";
+    };
+  }
+
+  /** Returns how long a client should wait before it retries; 0 if the error is not retryable. */
+  private static int retryMillis(Reason reason) {
+    return switch (reason) {
+      case TOO_MANY_PENDING, CONFLICT -> 100; // a few group commits
+      case NO_QUORUM, TIMED_OUT -> 500; // about the duration of an election
+      case SHUTTING_DOWN, REPLICA_UNAVAILABLE -> 1000; // another node may serve it immediately
+      case SLOW_CONSUMER, ARCHIVE_UNAVAILABLE, ACCESS_UNAVAILABLE -> 1000;
+      case ARCHIVE_NOT_OPEN, ARCHIVE_BACKLOG_FULL -> 5000; // needs a database to recover
+      case DISK_FULL -> 2000; // needs a purge, or messages to expire
+      default -> 0;
+    };
+  }
+}

@@ -1,0 +1,85 @@
+package org.raftbroker.server.grpc.call;
+
+import com.google.protobuf.MessageLite;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A request frame that is decoded on first use. Until then it occupies only its size on the wire.
+ * Decoding errors reach the handler, because gRPC itself would report them as INTERNAL. Not
+ * thread-safe.
+ */
+public final class Request<T> {
+  private static final byte[] RELEASED = {};
+
+  /** Real data rarely compresses better than 20 to 1; gzip reaches 1,000 to 1. */
+  private static final int BOMB_RATIO = 100;
+
+  private static final int MAX_CHEAP_BYTES = 16 << 10;
+
+  private final RequestDecoder<T> decoder;
+  private final boolean isCompressed;
+  private final int wireBytes;
+  private byte[] frame;
+  private long heapBytes = -1;
+  private boolean isCompressionBomb;
+  private @Nullable T message;
+
+  Request(RequestDecoder<T> decoder, byte[] frame, boolean isCompressed) {
+    this.decoder = decoder;
+    this.frame = frame;
+    this.wireBytes = frame.length;
+    this.isCompressed = isCompressed;
+  }
+
+  /** Returns whether decoding can take milliseconds. */
+  boolean mayBeExpensive() {
+    return isCompressed || wireBytes > MAX_CHEAP_BYTES;
+  }
+
+  int wireBytes() {
+    return wireBytes;
+  }
+
+  /**
+   * Estimates the memory of the decoded message without retaining any of it.
+   *
+   * @throws BrokerException if the request is malformed or exceeds a limit
+   */
+  public long heapBytes() {
+    if (heapBytes < 0) {
+      heapBytes = decoder.measure(uncompressed());
+    }
+    return heapBytes;
+  }
+
+  /**
+   * Returns the decoded message.
+   *
+   * @throws BrokerException if the request is malformed or exceeds a limit
+   */
+  public T message() {
+    if (message == null) {
+      byte[] bytes = uncompressed();
+      if (heapBytes < 0) {
+        heapBytes = decoder.measure(bytes);
+      }
+      message = decoder.decode(bytes);
+      frame = RELEASED;
+      isCompressionBomb &= ((MessageLite) message).getSerializedSize() < bytes.length / 2;
+    }
+    return message;
+  }
+
+  /**
+   * Returns whether inflating the frame has produced implausibly many bytes that no message needed.
+   */
+  boolean isCompressionBomb() {
+    return isCompressionBomb;
+  }
+
+  private byte[] uncompressed() {
+    byte[] bytes = isCompressed ? decoder.decompress(frame) : frame;
+    isCompressionBomb = bytes.length / BOMB_RATIO > wireBytes;
+    return bytes;
+  }
+}

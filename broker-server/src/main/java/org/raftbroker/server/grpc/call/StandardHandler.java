@@ -1,0 +1,48 @@
+package org.raftbroker.server.grpc.call;
+
+import io.grpc.Metadata;
+import io.grpc.ServerCall;
+import io.grpc.ServerCallHandler;
+import io.grpc.ServerMethodDefinition;
+import org.raftbroker.server.transport.MeteredCall;
+
+/** Adapts a handler of gRPC's health or reflection service, which expects decoded requests. */
+record StandardHandler<Q, A>(ServerMethodDefinition<Q, A> method)
+    implements ServerCallHandler<Request<Q>, A> {
+  @Override
+  @SuppressWarnings(
+      "unchecked") // only a call's marshaller has the request type; handlers do not use it
+  public ServerCall.Listener<Request<Q>> startCall(
+      ServerCall<Request<Q>, A> call, Metadata headers) {
+    MeteredCall meter = MeteredCall.current();
+    ServerCall.Listener<Q> handler =
+        method.getServerCallHandler().startCall((ServerCall<Q, A>) call, headers);
+    return new ServerCall.Listener<>() {
+      @Override
+      public void onMessage(Request<Q> request) {
+        handler.onMessage(request.message());
+        meter.setRetained(request.heapBytes());
+      }
+
+      @Override
+      public void onHalfClose() {
+        handler.onHalfClose();
+      }
+
+      @Override
+      public void onReady() {
+        handler.onReady();
+      }
+
+      @Override
+      public void onCancel() {
+        handler.onCancel();
+      }
+
+      @Override
+      public void onComplete() {
+        handler.onComplete();
+      }
+    };
+  }
+}

@@ -1,0 +1,334 @@
+package org.raftbroker.server.grpc.call;
+
+import io.grpc.Context;
+import io.grpc.Deadline;
+import io.grpc.Metadata;
+import io.grpc.ServerCall;
+import io.grpc.ServerCallHandler;
+import io.grpc.Status;
+import io.netty.util.concurrent.EventExecutor;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
+import org.raftbroker.message.SubjectPattern;
+import org.raftbroker.proto.admin.Action;
+import org.raftbroker.server.access.Caller;
+import org.raftbroker.server.transport.EventLoops;
+import org.raftbroker.server.transport.MeteredCall;
+import org.raftbroker.server.transport.ResponseBudget;
+
+/** Passes the request of a unary call to its method and returns the response or the error. */
+public record UnaryHandler<Q, A>(
+    Kind kind,
+    Method<Q, A> method,
+    Answered<Q, A> answered,
+    @Nullable ConcurrencyLimit limit,
+    EventLoops loops,
+    RequestObserver observer)
+    implements ServerCallHandler<Request<Q>, A> {
+  /**
+   * A method's cost class, which determines how many calls a client may have in flight on a node.
+   */
+  public enum Kind {
+    /** Bounded by the backlog limit of its shard instead. */
+    PUBLISH(0),
+    /**
+     * The cost is proportional to the request, and most of the time is spent waiting for
+     * replication.
+     */
+    WRITE(2048),
+    /**
+     * Reads one message. The read is repeatable, so the response is dropped and read again if no
+     * memory is available.
+     */
+    FETCH(32),
+    /** May scan a store or build a response of megabytes. */
+    ADMIN(4);
+
+    private final int maxCalls;
+
+    Kind(int maxCalls) {
+      this.maxCalls = maxCalls;
+    }
+
+    @Nullable ConcurrencyLimit newLimit() {
+      return maxCalls == 0 ? null : new ConcurrencyLimit(maxCalls);
+    }
+  }
+
+  /** Checks the caller's permission and handles a request. */
+  @FunctionalInterface
+  public interface Method<Q, A> {
+    CompletableFuture<A> call(Caller caller, Q request);
+
+    /** Reports a call that was rejected before {@link #call}. */
+    default void onRejected(Caller caller, RuntimeException cause) {}
+
+    /**
+     * Returns a method that concerns the whole cluster, and so needs a permission on all subjects.
+     */
+    static <Q, A> Method<Q, A> requiring(Action action, Function<Q, CompletableFuture<A>> does) {
+      return (caller, request) -> {
+        caller.require(action, SubjectPattern.ALL);
+        return does.apply(request);
+      };
+    }
+  }
+
+  /** Receives each response that was sent. Called on event loops. */
+  @FunctionalInterface
+  public interface Answered<Q, A> {
+    void onResponse(Q request, A answer, long nanos);
+  }
+
+  /**
+   * The last tenth of a call's timeout, up to this maximum, is reserved for sending the response.
+   */
+  private static final long MAX_ANSWER_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
+  private static final int ANSWER_PART = 10;
+
+  @Override
+  public ServerCall.Listener<Request<Q>> startCall(
+      ServerCall<Request<Q>, A> call, Metadata headers) {
+    // Request a second message too, so that gRPC fails a call that sends two.
+    call.request(2);
+    return new Call(call);
+  }
+
+  /**
+   * One call. The same object is the call's listener, the callback of its future and the task that
+   * responds on the event loop: allocating three objects per publish would be a large part of a
+   * node's work.
+   */
+  private final class Call extends ServerCall.Listener<Request<Q>>
+      implements BiConsumer<A, Throwable>, Runnable {
+    private final ServerCall<Request<Q>, A> call;
+    private final Caller caller = Authentication.caller();
+    private final EventExecutor loop = loops.current();
+    private final MeteredCall meter = MeteredCall.current();
+    private final @Nullable Deadline deadline = Context.current().getDeadline();
+    private final ResponseBudget.@Nullable Reservation reservation =
+        kind == Kind.FETCH ? meter.reservation() : null;
+
+    // Confined to the event loop.
+    private @Nullable Request<Q> request;
+    private long arrivedNanos;
+    private boolean closed;
+    private boolean isRunning;
+    private ConcurrencyLimit.@Nullable Permit permit;
+    private @Nullable Future<?> tooLate;
+
+    // Written before the handoff to the event loop, read after it.
+    private @Nullable A answer;
+    private @Nullable Throwable failure;
+
+    Call(ServerCall<Request<Q>, A> call) {
+      this.call = call;
+    }
+
+    @Override
+    public void onMessage(Request<Q> message) {
+      request = message;
+      arrivedNanos = System.nanoTime();
+    }
+
+    @Override
+    public void onHalfClose() {
+      if (deadline != null && deadline.isExpired()) {
+        close(ErrorStatus.deadlineExceeded());
+        return;
+      }
+      admit();
+      if (deadline != null && !closed) {
+        long leftNanos = deadline.timeRemaining(TimeUnit.NANOSECONDS);
+        tooLate =
+            loop.schedule(
+                this::answerTooLate,
+                leftNanos - Math.min(leftNanos / ANSWER_PART, MAX_ANSWER_NANOS),
+                TimeUnit.NANOSECONDS);
+      }
+    }
+
+    private void admit() {
+      if (closed) {
+        return;
+      }
+      if (limit == null) {
+        invoke();
+        return;
+      }
+      try {
+        permit = limit.permit(meter.client(), request().heapBytes(), () -> resume(this::invoke));
+      } catch (RuntimeException e) {
+        reject(e);
+        return;
+      }
+      if (permit.acquire()) {
+        invoke();
+      } else if (request().isCompressionBomb()) {
+        loops.scheduler().markWasted();
+      }
+    }
+
+    /** Continues in the client's next turn on the event loop. Thread-safe. */
+    private void resume(Runnable step) {
+      loop.execute(() -> loops.scheduler().submit(meter.client(), step));
+    }
+
+    private void reject(RuntimeException cause) {
+      method.onRejected(caller, cause);
+      close(ErrorStatus.of(cause));
+    }
+
+    private void invoke() {
+      if (closed) {
+        return;
+      }
+      long blockedBytes = reservation == null ? 0 : reservation.bytesBlockedOnConnection();
+      if (reservation != null && blockedBytes > 0) {
+        awaitRoom(reservation, blockedBytes); // instead of reading a message only to drop it
+        return;
+      }
+      Q message;
+      try {
+        caller.requireCredential(); // a client may send its request long after the headers
+        message = request().message();
+      } catch (RuntimeException e) {
+        reject(e);
+        return;
+      }
+      meter.setRetained(request().heapBytes());
+      if (request().isCompressionBomb()) {
+        loops.scheduler().markWasted();
+      }
+      CompletableFuture<A> future;
+      try {
+        future = method.call(caller, message);
+      } catch (RuntimeException e) {
+        close(ErrorStatus.of(e));
+        return;
+      }
+      isRunning = true;
+      // The callback does not throw, so the future that whenComplete returns can be ignored.
+      var unused = future.whenComplete(this);
+    }
+
+    /**
+     * Responds shortly before the deadline, because "safe to retry" is more informative than a
+     * timeout.
+     */
+    private void answerTooLate() {
+      BrokerException noRoom = reservation == null ? null : reservation.waitReason();
+      close(
+          ErrorStatus.of(
+              noRoom != null
+                  ? noRoom
+                  : new BrokerException(
+                      Reason.TIMED_OUT,
+                      "no answer within the call's deadline; it may still succeed: retry with the"
+                          + " same idempotency key")));
+    }
+
+    @Override
+    public void onCancel() {
+      markClosed();
+    }
+
+    private void awaitRoom(ResponseBudget.Reservation room, long bytes) {
+      releasePermit();
+      room.await(
+          bytes,
+          () -> resume(this::admit),
+          stalled -> loop.execute(() -> close(ErrorStatus.of(stalled))));
+    }
+
+    private void releasePermit() {
+      isRunning = false;
+      if (permit != null) {
+        permit.release();
+      }
+    }
+
+    /** Called when the method's future completes; on any thread. */
+    @Override
+    public void accept(@Nullable A answer, @Nullable Throwable failure) {
+      if (reservation != null
+          && answer instanceof Encoded encoded
+          && !reservation.tryGrowTo(encoded.size())) {
+        // The reading thread drops the response, so memory holds at most one such response per
+        // thread.
+        int size = encoded.size();
+        loop.execute(() -> awaitRoom(reservation, size));
+        return;
+      }
+      this.answer = answer;
+      this.failure = failure;
+      if (loop.inEventLoop()) {
+        run();
+      } else {
+        // Submit one task per call. The loop wakes up and flushes once for all queued tasks. In
+        // benchmarks, a custom queue and responding on the shard's thread had the same cost per
+        // call, and this approach keeps the work off the shard's thread.
+        loop.execute(this);
+      }
+    }
+
+    @Override
+    public void run() {
+      releasePermit();
+      A response = answer;
+      answer = null; // gRPC keeps this listener until the client has read its copy
+      if (closed) {
+        return; // the client is gone, or has already received the timeout
+      }
+      if (response == null) {
+        close(ErrorStatus.of(failure));
+        return;
+      }
+      Q asked = request().message();
+      markClosed();
+      call.sendHeaders(new Metadata());
+      call.sendMessage(response);
+      call.close(Status.OK, new Metadata());
+      answered.onResponse(asked, response, System.nanoTime() - arrivedNanos);
+    }
+
+    private Request<Q> request() {
+      if (request == null) {
+        throw new BrokerException(Reason.MALFORMED_REQUEST, "the call has no request; send one");
+      }
+      return request;
+    }
+
+    private void close(ErrorStatus error) {
+      if (closed) {
+        return;
+      }
+      markClosed();
+      error.end(call, observer);
+    }
+
+    /**
+     * Frees the request: gRPC keeps this listener until its loop has read the other requests that
+     * are waiting.
+     */
+    private void markClosed() {
+      closed = true;
+      request = null;
+      meter.setRetained(0);
+      if (tooLate != null) {
+        tooLate.cancel(false);
+      }
+      // Work that has started keeps its permit, so cancelling calls does not evade the limit.
+      if (!isRunning) {
+        releasePermit();
+      }
+    }
+  }
+}

@@ -1,0 +1,234 @@
+package org.raftbroker.server.grpc.call;
+
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.Map;
+import java.util.OptionalLong;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.engine.subscription.Start;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.NewMessage.Idempotency;
+import org.raftbroker.message.Reason;
+import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectPattern;
+import org.raftbroker.proto.IncIdxRequest;
+import org.raftbroker.proto.PublishRequest;
+import org.raftbroker.proto.SubscribeRequest;
+import org.raftbroker.storage.Outcome;
+
+/**
+ * Converts and validates API requests. All invalid client input is detected here. Each method
+ * throws the {@link BrokerException} that the API specifies.
+ */
+public record WireFormat(LimitsConfig limits) {
+  /**
+   * Maximum total size of all header keys and values. Part of the API, so it is the same in every
+   * cluster.
+   */
+  static final int MAX_HEADER_BYTES = 16 * 1024;
+
+  static final int MAX_HEADER_KEY_BYTES = 128;
+  static final int MAX_IDEMPOTENCY_KEY_BYTES = 128;
+  static final int MAX_RESERVED_IDS = 1_000_000;
+
+  public static final long MAX_DELAY_MILLIS = Duration.ofDays(366).toMillis();
+
+  public NewMessage toNewMessage(PublishRequest request) {
+    Subject subject = new Subject(request.getSubject());
+    int bodyBytes = request.getBody().size();
+    if (bodyBytes > limits.maxBodyBytes()) {
+      throw new BrokerException(
+          Reason.BODY_TOO_LARGE,
+          String.format(
+              "body of \"%s\" has %d bytes, the limit is %d (limits.maxBodyBytes)",
+              subject, bodyBytes, limits.maxBodyBytes()));
+    }
+    if (request.getExpirationSeconds() < 0) {
+      throw new BrokerException(
+          Reason.EXPIRATION_INVALID,
+          "expirationSeconds is "
+              + request.getExpirationSeconds()
+              + "; give the seconds until the message expires, or 0 for never");
+    }
+    if (request.getExpectedLastId() < 0) {
+      throw new BrokerException(
+          Reason.ID_INVALID,
+          "expected_last_id is "
+              + request.getExpectedLastId()
+              + "; give the subject's highest id, or 0 for its first message",
+          Map.of(ErrorStatus.FIELD, "expected_last_id"));
+    }
+    if (request.getDeliverAfterMillis() < 0 || request.getDeliverAfterMillis() > MAX_DELAY_MILLIS) {
+      throw new BrokerException(
+          Reason.DELAY_INVALID,
+          "deliver_after_millis is %s; give 0 to %s (366 days)"
+              .formatted(request.getDeliverAfterMillis(), MAX_DELAY_MILLIS));
+    }
+    if (request.getExpirationSeconds() > 0
+        && request.getExpirationSeconds() * 1000L <= request.getDeliverAfterMillis()) {
+      throw new BrokerException(
+          Reason.DELAY_INVALID,
+          "deliver_after_millis is %s, but the message expires after %s s, so no group would deliver it; let it expire later"
+              .formatted(request.getDeliverAfterMillis(), request.getExpirationSeconds()));
+    }
+    Map<String, String> headers = request.getHeadersMap();
+    if (!headers.isEmpty()) {
+      checkHeaders(headers);
+    }
+    return new NewMessage(
+        subject,
+        request.getBody(),
+        request.getExpirationSeconds(),
+        headers,
+        idempotency(request.getIdempotencyKey()),
+        request.hasExpectedLastId() ? request.getExpectedLastId() : NewMessage.ANY_HEAD,
+        request.getDeliverAfterMillis());
+  }
+
+  public NewMessage toBroadcast(PublishRequest request) {
+    if (request.hasExpectedLastId() || request.getDeliverAfterMillis() != 0) {
+      throw new BrokerException(
+          Reason.MALFORMED_REQUEST,
+          "a broadcast has no id and is not stored; leave out expected_last_id and deliver_after_millis, or publish it");
+    }
+    return toNewMessage(request);
+  }
+
+  /** Rejects a body that is larger than its subject allows, as far as this node knows. */
+  public static void checkBody(NewMessage message, int maxBytes) {
+    int bodyBytes = message.body().size();
+    if (maxBytes != 0 && bodyBytes > maxBytes) {
+      throw new BrokerException(
+          Reason.BODY_TOO_LARGE,
+          String.format(
+              "body of \"%s\" has %d bytes, the limit of this subject is %d (max_body_bytes)",
+              message.subject(), bodyBytes, maxBytes));
+    }
+  }
+
+  public static Start start(SubscribeRequest request) {
+    return switch (request.getStartCase()) {
+      case FROM_ID -> {
+        if (request.getFromId() < 1) {
+          throw startInvalid("from_id", request.getFromId(), "ids begin at 1");
+        }
+        yield new Start.FromId(
+            request.getFromId(),
+            request.hasLastReceivedMillis() ? request.getLastReceivedMillis() : null);
+      }
+      case FROM_TIME_MILLIS -> {
+        if (request.getFromTimeMillis() < 0) {
+          throw startInvalid(
+              "from_time_millis",
+              request.getFromTimeMillis(),
+              "give milliseconds since the Unix epoch, or from_earliest");
+        }
+        yield new Start.FromTime(request.getFromTimeMillis());
+      }
+      case FROM_EARLIEST -> request.getFromEarliest() ? new Start.Earliest() : new Start.New();
+      case FROM_POSITION -> {
+        if (!SubjectPattern.hasWildcard(request.getSubject())) {
+          throw new BrokerException(
+              Reason.START_INVALID,
+              "from_position is for a pattern; resume one subject with from_id",
+              Map.of(ErrorStatus.FIELD, "from_position"));
+        }
+        yield new Start.FromPosition(request.getFromPosition());
+      }
+      case START_NOT_SET -> new Start.New();
+    };
+  }
+
+  public static long id(long id) {
+    if (id < 1) {
+      throw new BrokerException(Reason.ID_INVALID, "id is " + id + "; ids begin at 1");
+    }
+    return id;
+  }
+
+  public static int count(IncIdxRequest request) {
+    int count = request.getCount();
+    if (count < 0 || count > MAX_RESERVED_IDS) {
+      throw new BrokerException(
+          Reason.COUNT_INVALID,
+          "count is %s; reserve 1 to %s ids at a time (0 means 1)"
+              .formatted(count, MAX_RESERVED_IDS));
+    }
+    return count == 0 ? 1 : count;
+  }
+
+  /** Returns why the log has rejected a message; see {@link Outcome#isRefused}. */
+  public static BrokerException refusal(NewMessage message, Outcome outcome, int position) {
+    OptionalLong head = outcome.unexpectedHead(position);
+    if (head.isEmpty()) {
+      return keyReused(message, outcome.id(position));
+    }
+    return new BrokerException(
+        Reason.UNEXPECTED_LAST_ID,
+        "expected_last_id is %s, but the highest id of \"%s\" is %s; read the messages since, and decide again"
+            .formatted(message.expectedLastId(), message.subject(), head.getAsLong()),
+        Map.of("lastId", Long.toString(head.getAsLong())));
+  }
+
+  /**
+   * Returns the error for an idempotency key that message {@code firstId} already used with
+   * different content.
+   */
+  private static BrokerException keyReused(NewMessage message, long firstId) {
+    return new BrokerException(
+        Reason.IDEMPOTENCY_KEY_REUSED,
+        String.format(
+            "the idempotency_key of this message to \"%s\" belongs to message %d, which has other"
+                + " content; use a different key for each message",
+            message.subject(), firstId),
+        Map.of("id", Long.toString(firstId)));
+  }
+
+  private void checkHeaders(Map<String, String> headers) {
+    long bytes = 0;
+    for (Map.Entry<String, String> header : headers.entrySet()) {
+      int keyBytes = utf8Bytes(header.getKey());
+      if (keyBytes < 1 || keyBytes > MAX_HEADER_KEY_BYTES) {
+        throw new BrokerException(
+            Reason.HEADERS_INVALID,
+            "a header key has %s bytes; give each 1 to %s bytes of UTF-8"
+                .formatted(keyBytes, MAX_HEADER_KEY_BYTES));
+      }
+      bytes += keyBytes + utf8Bytes(header.getValue());
+    }
+    if (bytes > MAX_HEADER_BYTES) {
+      throw new BrokerException(
+          Reason.HEADERS_INVALID,
+          String.format(
+              "headers have %d bytes of keys and values, the limit is %d; put large values"
+                  + " into the body",
+              bytes, MAX_HEADER_BYTES));
+    }
+  }
+
+  private @Nullable Idempotency idempotency(String key) {
+    if (key.isEmpty()) {
+      return null;
+    }
+    int bytes = utf8Bytes(key);
+    if (bytes > MAX_IDEMPOTENCY_KEY_BYTES) {
+      throw new BrokerException(
+          Reason.IDEMPOTENCY_KEY_INVALID,
+          "idempotency_key has %s bytes, the limit is %s; a UUID or a hash fits"
+              .formatted(bytes, MAX_IDEMPOTENCY_KEY_BYTES));
+    }
+    return new Idempotency(key, (int) limits.idempotencyWindow().toSeconds());
+  }
+
+  private static BrokerException startInvalid(String field, long value, String wayOut) {
+    return new BrokerException(
+        Reason.START_INVALID,
+        field + " is " + value + "; " + wayOut,
+        Map.of(ErrorStatus.FIELD, field));
+  }
+
+  private static int utf8Bytes(String text) {
+    return text.getBytes(StandardCharsets.UTF_8).length;
+  }
+}

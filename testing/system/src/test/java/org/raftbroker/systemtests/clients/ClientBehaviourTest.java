@@ -1,0 +1,663 @@
+package org.raftbroker.systemtests.clients;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.tuple;
+import static org.raftbroker.systemtests.support.ClientDriver.BOUND;
+
+import com.google.protobuf.ByteString;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
+import org.awaitility.Awaitility;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInfo;
+import org.junit.jupiter.api.condition.EnabledIf;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Isolated;
+import org.junit.jupiter.params.AfterParameterizedClassInvocation;
+import org.junit.jupiter.params.BeforeParameterizedClassInvocation;
+import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.raftbroker.client.BrokerClient;
+import org.raftbroker.proto.FetchRequest;
+import org.raftbroker.proto.GroupStatus;
+import org.raftbroker.proto.MessageResponse;
+import org.raftbroker.proto.PublishBatchRequest;
+import org.raftbroker.proto.admin.DeadLetter;
+import org.raftbroker.proto.admin.GroupSettings;
+import org.raftbroker.proto.admin.ListSubscriptionsRequest;
+import org.raftbroker.systemtests.cluster.LocalCluster;
+import org.raftbroker.systemtests.support.Certificates;
+import org.raftbroker.systemtests.support.ClientDriver;
+import org.raftbroker.systemtests.support.Envoy;
+import org.raftbroker.systemtests.support.SharedCluster;
+import org.raftbroker.systemtests.support.TestLogs;
+
+/**
+ * Tests each row of the feature table in {@code clients/README.md} against each installed client
+ * package.
+ */
+@Tag("system")
+@SharedCluster.Shape(nodes = 3, shards = 1)
+@Isolated // timing-sensitive
+@ParameterizedClass
+@ValueSource(strings = {"java", "go", "python", "python-blocking", "node"})
+@Tag("slow")
+class ClientBehaviourTest {
+  private static final String NOBODY = "127.0.0.1:1";
+  private static final Duration AT_ONCE = Duration.ofSeconds(2);
+  private static final Duration SHORT_TIMEOUT = Duration.ofMillis(300);
+  private static final Duration LONG_LEASE = Duration.ofMinutes(5);
+  private static final String TRACE = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
+
+  @SuppressWarnings("NullAway.Init")
+  private static ClientDriver client;
+
+  private final String language;
+  private LocalCluster cluster;
+  private String subject;
+  private String group;
+  private BrokerClient admin;
+
+  ClientBehaviourTest(String language) {
+    this.language = language;
+  }
+
+  @BeforeParameterizedClassInvocation
+  static void start(String language) throws InterruptedException {
+    client = ClientDriver.start(language);
+  }
+
+  @AfterParameterizedClassInvocation
+  static void stop() {
+    if (client != null) {
+      client.close();
+    }
+  }
+
+  @BeforeEach
+  void connect(LocalCluster shared, TestInfo test) {
+    cluster = shared;
+    subject = language + "." + test.getTestMethod().orElseThrow().getName();
+    group = language + "-" + Integer.toHexString(subject.hashCode());
+    admin = BrokerClient.connect(address(1), address(2), address(3));
+    client.connect(address(1));
+  }
+
+  @AfterEach
+  void disconnect() {
+    admin.close();
+  }
+
+  @Test
+  void publishesOncePerKeyAndFetches() {
+    assertThat(client.publish(subject, "a")).isEqualTo("1");
+    assertThat(client.ask("publish", subject, "b", "key", 0)).isEqualTo("2");
+    assertThat(client.ask("publish", subject, "b", "key", 0)).isEqualTo("2");
+    assertThat(client.ask("publish", subject, "c", "key", 0))
+        .startsWith("error IDEMPOTENCY_KEY_REUSED");
+    assertThat(client.ask("fetch", subject, 2)).isEqualTo("2 b");
+    assertThat(client.ask("fetch", subject, 3)).startsWith("error ID_NOT_PUBLISHED");
+  }
+
+  @Test
+  void roundsAnExpirationUp() {
+    // The Java client's requests use whole seconds.
+    int millis = language.equals("java") ? 601_000 : 600_001;
+    assertThat(client.ask("publish", subject, "a", "", millis)).isEqualTo("1");
+
+    FetchRequest first = FetchRequest.newBuilder().setSubject(subject).setId(1).build();
+    MessageResponse message = cluster.client(1).broker(BOUND).fetch(first);
+    assertThat(message.getExpiresAtMillis() - message.getPublishedAtMillis()).isEqualTo(601_000);
+  }
+
+  @Test
+  void streamsResumesAndKeepsLeasesWhileItsNodeTheLeaderIsKilled() throws InterruptedException {
+    int count = 15_000; // more than any publisher's window
+    int leader = cluster.leaderOf(0);
+    String[] leaderFirst = {
+      address(leader), address(leader % 3 + 1), address((leader + 1) % 3 + 1)
+    };
+    client.connect(leaderFirst);
+    client.subscribe(subject + ".a", 0);
+    createGroup(LONG_LEASE);
+    enqueue("a", "hold", "next");
+    try (ClientDriver worker = ClientDriver.start(language)) {
+      worker.connect(leaderFirst);
+      worker.subscribe(subject + ".*", 0);
+      worker.consume(group, 2);
+      worker.await("handling", 1);
+
+      client.send("stream", subject + ".a", count);
+      client.await("event PublishStream", 1);
+      cluster.node(leader).kill();
+
+      assertThat(client.answer()).isEqualTo(String.join(",", numbered("%d", count)));
+      assertThat(client.printed("event PublishStream"))
+          .contains(address(leader) + " 0 false false");
+      assertThat(client.await("received", count)).isEqualTo(numbered("%1$d %1$d", count));
+      assertThat(client.ask("unsubscribe", "-")).isEqualTo("ok");
+      assertThat(worker.await("received", count))
+          .as("of the pattern")
+          .isEqualTo(numbered("%1$d %1$d", count));
+      endHolding();
+      awaitBacklog(0);
+      assertThat(worker.printed("event Consume")).contains(address(leader) + " 0 false false");
+      assertThat(handled(worker, "a")).containsExactly("1 1", "2 1");
+    }
+  }
+
+  @Test
+  void processesSubjectsConcurrentlyAndEachInOrder() {
+    List<String> names = List.of("a", "b", "c");
+    createGroup(LONG_LEASE);
+    for (String name : names) {
+      enqueue(name, "hold");
+      enqueue(name, numbered("%d", 24).toArray(String[]::new));
+    }
+
+    client.consume(group, 8);
+
+    assertThat(client.await("handling", 3)).hasSize(3).allMatch(line -> line.endsWith(" 1 1 "));
+    endHolding();
+    awaitBacklog(0);
+    deleteGroupOfWorker();
+    names.forEach(name -> assertThat(handled(client, name)).isEqualTo(numbered("%d 1", 25)));
+  }
+
+  @Test
+  void retriesReleasesAndDeadLetters() {
+    createGroup(LONG_LEASE);
+    enqueue("a", "fail", "choose", "next");
+
+    client.consume(group, 2);
+
+    awaitBacklog(0);
+    assertThat(admin.groups().deadLetters(group))
+        .extracting(
+            DeadLetter::getId, DeadLetter::getAttempts, d -> d.getReason().replaceAll(".*: ", ""))
+        .containsExactly(tuple(1L, 3, "boom"), tuple(2L, 2, "hopeless"));
+    deleteGroupOfWorker();
+    assertThat(handled(client, "a"))
+        .map(line -> line.replaceAll("\\S+: ", "")) // the exception's class
+        .containsExactly("1 1", "1 2 boom", "1 3 boom", "2 1", "2 1", "2 2 later", "3 1");
+  }
+
+  @Test
+  void keepsAMessageBeyondItsLeaseUntilTheHandlersTimeout() {
+    createGroup(Duration.ofSeconds(1));
+    enqueue("a", "hang", "next");
+
+    client.send("consume", group, 1, BOUND.toMillis(), 2000);
+
+    awaitBacklog(0);
+    deleteGroupOfWorker();
+    assertThat(handled(client, "a"))
+        .containsExactly("1 1", "1 2 the handler reached its timeout of 2000 ms", "2 1");
+    assertThat(client.warnings("reached its timeout"))
+        .singleElement()
+        .asString()
+        .contains("subject=" + group + ".a id=1");
+  }
+
+  @Test
+  void receivesNowAndSettlesLater() {
+    createGroup(LONG_LEASE);
+    assertThat(client.ask("receive", group, 5, 0)).isEmpty();
+    enqueue("a", "first", "second", "third");
+
+    assertThat(receive(5)).isEqualTo("1 first 1");
+    assertThat(client.ask("settle", 0, "extend")).isEqualTo("ok");
+    assertThat(client.ask("settle", 0, "release")).isEqualTo("ok");
+    assertThat(receive(1)).isEqualTo("1 first 1");
+    assertThat(client.ask("settle", 0, "retry")).isEqualTo("ok");
+    assertThat(receive(5)).isEqualTo("1 first 2later");
+    assertThat(client.ask("inspect", group, group + ".a")).isEqualTo("true 1 later 1");
+    assertThat(client.ask("settle", 0, "ack")).isEqualTo("ok");
+
+    assertThat(client.ask("settle", 0, "ack")).startsWith("error LEASE_LOST");
+    assertThat(admin.groups().describe(group).join().getBacklog()).isEqualTo(2);
+    assertThat(atOnce(() -> client.ask("receive", "unknown", 1, 0)))
+        .startsWith("error GROUP_NOT_FOUND");
+  }
+
+  @Test
+  void repairsAGroup() {
+    createGroup(LONG_LEASE);
+    enqueue("a", "first", "second");
+    for (int id = 1; id <= 2; id++) {
+      assertThat(receive(1)).startsWith(id + " ");
+      assertThat(client.ask("settle", 0, "dead-letter")).isEqualTo("ok");
+    }
+
+    assertThat(client.ask("repair", group, group + ".a")).isEqualTo("true 7 1,2 first 3 false");
+
+    assertThat(admin.groups().deadLetters(group)).isEmpty();
+    assertThat(receive(1)).isEqualTo("2 second 1");
+  }
+
+  @Test
+  void administersRetention() {
+    enqueue("a", "first", "second", "third");
+
+    assertThat(client.ask("retain", group + ".>")).isEqualTo("2 1 0");
+  }
+
+  @Test
+  void drainsAfterSigterm() throws InterruptedException {
+    createGroup(LONG_LEASE);
+    enqueue("a", "hold", "next");
+    try (ClientDriver worker = ClientDriver.start(language)) {
+      worker.connect(address(1));
+      worker.consume(group, 2);
+      worker.await("handling", 1);
+
+      worker.terminate();
+      String draining = "" + GroupStatus.Idle.WORKER_BUSY_VALUE; // although one slot is free
+      Awaitility.await().atMost(BOUND).until(() -> worker.printed("idle").contains(draining));
+      endHolding();
+
+      if (language.equals("go")) { // the application handles the signal
+        assertThat(worker.answer()).isEqualTo("ok");
+      } else {
+        assertThat(worker.awaitEnd()).as("of a program that has more to do").isEqualTo(143);
+      }
+      assertThat(handled(worker, "a")).containsExactly("1 1");
+      var left = admin.groups().describe(group).join();
+      assertThat(left.getBacklog()).isEqualTo(1);
+      assertThat(left.getInFlight()).isZero();
+    }
+  }
+
+  /** A worker used to swallow SIGTERM, so that the web server around it never stopped. */
+  @Test
+  @EnabledIf(value = "isDynamic", disabledReason = "the others install no handler")
+  void passesSigtermToTheProgramsOwnHandler() throws InterruptedException {
+    createGroup(LONG_LEASE);
+    try (ClientDriver worker = ClientDriver.start(language)) {
+      worker.connect(address(1));
+      assertThat(worker.ask("trap", "-")).isEqualTo("ok");
+      worker.consume(group, 1);
+      worker.await("idle", 1);
+
+      worker.terminate();
+
+      assertThat(worker.answer()).isEqualTo("ok");
+      assertThat(worker.await("trapped", 1)).hasSize(1);
+    }
+  }
+
+  @Test
+  void closingDrainsWorkers() {
+    createGroup(LONG_LEASE);
+    enqueue("a", "close", "next");
+    client.consume(group, 2);
+    String draining = "" + GroupStatus.Idle.WORKER_BUSY_VALUE;
+    Awaitility.await().atMost(BOUND).until(() -> client.printed("idle").contains(draining));
+
+    endHolding();
+
+    assertThat(client.answer()).isEqualTo("ok");
+    var left = admin.groups().describe(group).join();
+    assertThat(left.getBacklog()).isEqualTo(1);
+    assertThat(left.getInFlight()).isZero();
+  }
+
+  @Test
+  void givesUpDrainingAfterItsOwnTimeout() {
+    createGroup(LONG_LEASE);
+    enqueue("a", "close");
+    client.connect(address(1), BOUND.multipliedBy(2), "");
+
+    assertThat(client.ask("consume", group, 1, 100, BOUND.toMillis()))
+        .contains("has not drained in time");
+  }
+
+  /**
+   * Regression test: calling a generator runs none of its code, yet its messages were acknowledged.
+   */
+  @Test
+  @EnabledIf(value = "isDynamic", disabledReason = "the others have no generators")
+  void refusesAHandlerThatIsAGenerator() {
+    createGroup(LONG_LEASE);
+    enqueue("a", "first");
+
+    assertThat(client.ask("lazy", group)).startsWith("error").contains("generator");
+
+    client.consume(group, 1);
+    awaitBacklog(0);
+    deleteGroupOfWorker();
+    assertThat(handled(client, "a")).containsExactly("1 1");
+  }
+
+  /**
+   * Regression test: Go retained the caller's slice, Node truncated typed arrays, and Java replaced
+   * unpaired surrogates.
+   */
+  @Test
+  void storesExactlyWhatItWasGivenOrRefuses() {
+    assertThat(client.ask("awkward", subject)).isEqualTo("ok");
+
+    MessageResponse stored = admin.fetch(subject, 1).join();
+    assertThat(stored.getBody().toStringUtf8()).isEqualTo("abcd");
+    assertThat(stored.getHeadersMap()).isEqualTo(Map.of("h", "v"));
+  }
+
+  /**
+   * Regression test: a forked child waited forever for a thread that existed only in its parent.
+   */
+  @Test
+  @EnabledIf(value = "isBlockingPython", disabledReason = "only Python forks")
+  void worksInAForkedChildOrSaysWhyNot() throws InterruptedException {
+    try (ClientDriver parent = ClientDriver.start(language)) {
+      assertThat(parent.ask("fork", subject, address(1)))
+          .startsWith("1 2 3 4 SUBJECT_INVALID 5 this process was forked");
+    }
+  }
+
+  @Test
+  void administersGroups() {
+    enqueue("a", "first", "second");
+
+    assertThat(client.ask("group", group, group + ".>")).isEqualTo(group);
+    assertThat(client.ask("group", group, group + ".*")).startsWith("error GROUP_EXISTS");
+    assertThat(client.ask("backlog", group)).isEqualTo("2");
+    assertThat(client.ask("ungroup", group)).isEqualTo("ok");
+    assertThat(client.ask("backlog", group)).startsWith("error GROUP_NOT_FOUND");
+    assertThat(atOnce(() -> client.ask("consume", group, 1, 1000, 1000)))
+        .startsWith("error GROUP_NOT_FOUND");
+  }
+
+  @Test
+  @EnabledIf(value = "isPython", disabledReason = "only Python has a loop")
+  void acknowledgesInALoopButNeverAfterAnException() {
+    createGroup(LONG_LEASE);
+    enqueue("a", "first", "second", "third");
+
+    assertThat(client.ask("leave", group, "raise")).isEqualTo("error  1/1,2/1");
+    assertThat(client.ask("leave", group, "break")).isEqualTo("2/2,3/1");
+
+    awaitBacklog(0);
+  }
+
+  @Test
+  void startsAPatternFromAPosition() {
+    enqueue("a", "first");
+    enqueue("b", "second");
+
+    assertThat(client.ask("resume", group + ".>").split(" "))
+        .containsExactlyInAnyOrder(group + ".a", group + ".b");
+  }
+
+  @Test
+  void publishesConditionallyAndWithADelay() {
+    assertThat(client.ask("append", subject, 0, 60_000)).isEqualTo("60000 1");
+    assertThat(atOnce(() -> client.ask("append", subject, 0, 1)))
+        .startsWith("error UNEXPECTED_LAST_ID");
+    assertThat(client.ask("append", subject, 1, 5)).isEqualTo("5 2");
+  }
+
+  @Test
+  void subscribesFromAnIdAndReportsProgress() {
+    assertThat(client.ask("stream", subject, 3)).isEqualTo("1,2,3");
+
+    client.subscribe(subject, 2);
+
+    assertThat(client.await("received", 2)).containsExactly("2 2", "3 3");
+    assertThat(client.printed("progress")).contains("3");
+    assertThat(client.ask("unsubscribe", "-")).isEqualTo("ok");
+  }
+
+  @Test
+  void broadcastsAndReservesAtTheFirstNodeThatItReaches() {
+    client.connect(NOBODY, address(1));
+    assertThat(client.ask("reserve", subject, 10)).isEqualTo("10");
+    client.subscribe(subject, 0);
+
+    assertThat(client.ask("broadcast", subject, "a")).isEqualTo("1");
+    assertThat(client.await("received", 1)).containsExactly("0 a");
+    assertThat(client.publish(subject, "b")).isEqualTo("11");
+    assertThat(client.ask("unsubscribe", "-")).isEqualTo("ok");
+  }
+
+  @Test
+  void administersSubjects() {
+    assertThat(client.ask("create", subject, 5)).isEqualTo("0 5");
+    assertThat(client.ask("create", subject, 5)).startsWith("error SUBJECT_EXISTS");
+    assertThat(client.ask("stream", subject, 3)).isEqualTo("1,2,3");
+    assertThat(client.ask("update", subject, 7)).isEqualTo("3 7");
+    assertThat(client.ask("describe", subject)).isEqualTo("3 7");
+    assertThat(client.ask("purge", subject, 2)).isEqualTo("3");
+    assertThat(client.ask("delete", subject)).isEqualTo("4");
+    assertThat(client.ask("describe", subject)).startsWith("error SUBJECT_NOT_FOUND");
+  }
+
+  @Test
+  void listsMoreSubjectsThanAPageHas() {
+    List<String> names = numbered(subject + ".%03d", 150);
+    PublishBatchRequest.Builder batch = PublishBatchRequest.newBuilder();
+    names.forEach(name -> batch.addMessagesBuilder().setSubject(name));
+    var unused = cluster.client(1).broker(BOUND).publishBatch(batch.build());
+
+    assertThat(client.ask("list", subject)).isEqualTo(String.join(",", names));
+  }
+
+  @Test
+  void presentsItsCertificateAndItsCurrentToken(@TempDir Path directory) throws IOException {
+    Path secrets = directory.resolve("client");
+    try (Envoy envoy =
+        Envoy.start(
+            Envoy.programOrSkip(),
+            Envoy.Place.IN_FRONT_OF_ALL,
+            cluster,
+            Map.of("%DOWNSTREAM_PEER_SUBJECT%", "%DOWNSTREAM_PEER_SUBJECT% %REQ(authorization)%"),
+            directory,
+            TestLogs.directory("ClientBehaviourTest.envoy-" + language + ".log"))) {
+      String address = envoy.uri("").getAuthority();
+      Files.writeString(Files.createDirectory(secrets).resolve("token"), "first");
+      new Certificates().writeClients(secrets, "stranger");
+      client.connect(address, BOUND, secrets.toString());
+      assertThat(client.publish(subject, "untrusted")).startsWith("error").contains(address);
+
+      envoy.certificates().writeClients(secrets, "shop");
+      client.connect(address, BOUND, secrets.toString());
+      assertThat(client.publish(subject, "a")).isEqualTo("1");
+      Files.writeString(secrets.resolve("token"), "second");
+      assertThat(client.ask("stream", subject, 1)).isEqualTo("2");
+      createGroup(LONG_LEASE);
+      enqueue("a", "through Envoy");
+      client.consume(group, 1);
+      awaitBacklog(0);
+      deleteGroupOfWorker();
+
+      Awaitility.await()
+          .atMost(BOUND)
+          .untilAsserted(
+              () ->
+                  assertThat(envoy.calls())
+                      .map(Envoy.Call::certificate)
+                      .containsOnly("CN=shop Bearer first", "CN=shop Bearer second"));
+    }
+  }
+
+  @Test
+  void timesOutAndCancelsAtASilentNode() throws IOException {
+    try (ServerSocket silent = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
+      String address = "127.0.0.1:" + silent.getLocalPort();
+      client.connect(address, SHORT_TIMEOUT.multipliedBy(3), "");
+
+      assertThat(client.ask("cancel", subject)).isEqualTo("true");
+      assertThat(atOnce(() -> client.ask("fetch", subject, 1)))
+          .contains(address)
+          .containsIgnoringCase("deadline");
+      assertThat(client.printed("event Publish")).as("attempts after the cancellation").isEmpty();
+
+      client.connect(address, SHORT_TIMEOUT, "");
+      assertThat(atOnce(() -> client.ask("stream", subject, 1))).contains("error", address);
+    }
+  }
+
+  @Test
+  void endsAQuietSubscription() {
+    client.subscribe(subject, 0);
+
+    assertThat(atOnce(() -> client.ask("unsubscribe", "-"))).isEqualTo("ok");
+
+    var all = ListSubscriptionsRequest.getDefaultInstance();
+    Awaitility.await()
+        .atMost(BOUND)
+        .until(() -> cluster.client(1).admin(BOUND).listSubscriptions(all).getTotal() == 0);
+  }
+
+  @Test
+  void closingEndsSubscriptionsAndRefusesCalls() {
+    client.subscribe(subject, 0);
+
+    assertThat(client.ask("close", "-")).isEqualTo("ok");
+
+    assertThat(atOnce(() -> client.await("ended", 1)))
+        .singleElement()
+        .asString()
+        .startsWith("error");
+    assertThat(atOnce(() -> client.publish(subject, "a"))).startsWith("error");
+  }
+
+  @Test
+  void sendsTheCallersTraceContext() {
+    assertThat(client.ask("trace", TRACE)).isEqualTo("ok");
+    assertThat(client.ask("publish", subject, "a", "key", 0)).isEqualTo("1");
+    assertThat(client.ask("stream", subject, 1)).isEqualTo("2");
+
+    assertThat(client.ask("fetch", subject, 1)).isEqualTo("1 a " + TRACE);
+    assertThat(client.ask("fetch", subject, 2)).isEqualTo("2 1 " + TRACE);
+    assertThat(client.ask("trace", TRACE.replace('4', '5'))).isEqualTo("ok");
+    assertThat(client.ask("publish", subject, "a", "key", 0)).as("in another trace").isEqualTo("1");
+  }
+
+  @Test
+  void reportsAttemptsAndFramesToItsObserver() {
+    client.connect(NOBODY, address(1));
+
+    assertThat(client.publish(subject, "a")).isEqualTo("1");
+    assertThat(client.ask("stream", subject, 1)).isEqualTo("2");
+    client.subscribe(subject, 2);
+    client.await("received", 1);
+
+    Awaitility.await()
+        .atMost(BOUND)
+        .untilAsserted(
+            () ->
+                assertThat(client.printed("event"))
+                    .containsSubsequence(
+                        "Publish " + NOBODY + " 0 true false",
+                        "Publish " + address(1) + " 1 true true",
+                        "PublishStream " + address(1) + " 1 false true",
+                        "SubscribeBatches " + address(1) + " 1 false true"));
+    assertThat(client.ask("unsubscribe", "-")).isEqualTo("ok");
+  }
+
+  @Test
+  void reportsMistakesAtOnceWithTheAddress() {
+    assertThat(client.publish(subject, "a")).isEqualTo("1");
+    assertEverythingFails("a..b", "SUBJECT_INVALID", address(1));
+    var place = cluster.node(1).place();
+    for (int port : List.of(1, place.httpPort(), place.raftPort())) {
+      client.connect("127.0.0.1:" + port);
+      assertEverythingFails(subject, "error", "127.0.0.1:" + port);
+    }
+    // Drivers pass this as one string instead of a list.
+    assertThat(client.ask("connect", "a:1;b:2", 1000, ""))
+        .contains("error", "a:1;b:2", "HOST:PORT");
+  }
+
+  boolean isDynamic() {
+    return isPython() || language.equals("node");
+  }
+
+  boolean isPython() {
+    return language.startsWith("python");
+  }
+
+  boolean isBlockingPython() {
+    return language.equals("python-blocking");
+  }
+
+  private void createGroup(Duration lease) {
+    GroupSettings.Builder settings = GroupSettings.newBuilder().addSubjects(group + ".>");
+    settings
+        .setMaxBatchSize(10)
+        .setLeaseMillis(lease.toMillis())
+        .setMaxAttempts(3)
+        .setRetryMinMillis(1);
+    admin.groups().create(group, settings.build()).join();
+  }
+
+  private void enqueue(String name, String... bodies) {
+    PublishBatchRequest.Builder batch = PublishBatchRequest.newBuilder();
+    for (String body : bodies) {
+      batch
+          .addMessagesBuilder()
+          .setSubject(group + "." + name)
+          .setBody(ByteString.copyFromUtf8(body));
+    }
+    var unused = cluster.client(1).broker(BOUND).publishBatch(batch.build());
+  }
+
+  private String receive(int max) {
+    return client.ask("receive", group, max, BOUND.dividedBy(2).toMillis());
+  }
+
+  private void endHolding() {
+    admin.publish(group, ByteString.EMPTY).join();
+  }
+
+  private void awaitBacklog(long messages) {
+    Awaitility.await()
+        .atMost(BOUND)
+        .pollInterval(Duration.ofMillis(20))
+        .until(() -> admin.groups().describe(group).join().getBacklog(), left -> left == messages);
+  }
+
+  private void deleteGroupOfWorker() {
+    admin.groups().delete(group).join();
+    assertThat(client.answer()).startsWith("error GROUP_NOT_FOUND");
+  }
+
+  /** Returns ID, attempt and last failure of each delivery of a subject of the group. */
+  private List<String> handled(ClientDriver worker, String name) {
+    return worker.printed("handling " + group + "." + name).stream().map(String::strip).toList();
+  }
+
+  private static void assertEverythingFails(String subject, String... words) {
+    assertThat(atOnce(() -> client.publish(subject, "a"))).contains(words);
+    assertThat(atOnce(() -> client.ask("reserve", subject, 1))).contains(words);
+    assertThat(atOnce(() -> client.ask("stream", subject, 1))).contains(words);
+    assertThat(client.ask("subscribe", subject, 0)).isEqualTo("ok");
+    assertThat(atOnce(() -> client.await("ended", 1)).get(0)).contains(words);
+  }
+
+  private static <T> T atOnce(Supplier<T> action) {
+    long began = System.nanoTime();
+    T result = action.get();
+    assertThat(Duration.ofNanos(System.nanoTime() - began)).as("%s", result).isLessThan(AT_ONCE);
+    return result;
+  }
+
+  private static List<String> numbered(String format, int count) {
+    return IntStream.rangeClosed(1, count).mapToObj(format::formatted).toList();
+  }
+
+  private String address(int node) {
+    return "127.0.0.1:" + cluster.node(node).place().grpcPort();
+  }
+}

@@ -1,0 +1,140 @@
+package org.raftbroker.systemtests.clients;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.raftbroker.client.BrokerClient;
+import org.raftbroker.proto.admin.GroupSettings;
+import org.raftbroker.proto.admin.GroupStart;
+import org.raftbroker.systemtests.cluster.LocalCluster;
+import org.raftbroker.systemtests.support.ClientProgram;
+import org.raftbroker.systemtests.support.SharedCluster;
+import org.raftbroker.systemtests.support.Shell;
+
+/** Runs the example programs from the client READMEs in empty projects, and tests grpcurl. */
+@Tag("system")
+@SharedCluster.Usual
+class ClientsTest {
+  private static final Duration BOUND = Duration.ofMinutes(1);
+
+  @ParameterizedTest
+  @ValueSource(strings = {"java", "go", "python", "node"})
+  void readmeProgramRunsAsWritten(String language, LocalCluster cluster)
+      throws InterruptedException {
+    ClientProgram.build(language);
+
+    try (ClientProgram hello = ClientProgram.start(language + "-hello", address(cluster, 1))) {
+      assertThat(hello.awaitEnd(BOUND)).as("exit code; it said: %s", hello.complaints()).isZero();
+      assertThat(String.join(" ", hello.printed())).matches("published (\\d+) received \\1 hello");
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"java", "go", "python", "node"})
+  void readmeWorkerRunsAsWritten(String language, LocalCluster cluster)
+      throws InterruptedException {
+    ClientProgram.build(language);
+    try (BrokerClient admin = BrokerClient.connect(address(cluster, 1));
+        ClientProgram worker = startWorker(language, admin, cluster)) {
+      cluster.client(2).publish("orders.17", "paid");
+      Awaitility.await()
+          .atMost(BOUND)
+          .until(() -> !worker.printed().isEmpty() || !worker.isRunning());
+
+      worker.terminate();
+
+      assertThat(worker.awaitEnd(BOUND))
+          .as("exit code; it said: %s", worker.complaints())
+          .isEqualTo(language.equals("java") ? 143 : 0);
+      assertThat(worker.printed()).containsExactly("paid");
+      assertThat(admin.groups().describe("billing").join().getBacklog()).isZero();
+      admin.groups().delete("billing").join();
+    }
+  }
+
+  @Test
+  void theTestInThePythonReadmeGetsItsOwnNode() throws Exception {
+    ClientProgram.build("python");
+    String pytest = "clients/target/python/.venv/bin/python -m pytest -p no:cacheprovider";
+
+    assertThat(
+            Shell.run(
+                "env RAFTBROKER_HOME=\"$PWD\" " + pytest + " clients/target/python/test_hello.py"))
+        .contains("1 passed");
+  }
+
+  /** The oldest runtime is the one that the client declares, so all other tests use it. */
+  @ParameterizedTest
+  @Tag("slow")
+  @ValueSource(strings = {"4.28.3", "4.37.1"})
+  void theJavaClientRunsOnNewerProtobuf(String version, LocalCluster cluster, @TempDir Path jars)
+      throws Exception {
+    ClientProgram.build("java");
+    Path project = ClientProgram.directory("java");
+    Shell.run(
+        "mvn -B -q -N dependency:copy -Dartifact=com.google.protobuf:protobuf-java:%s -DoutputDirectory=%s"
+            .formatted(version, jars));
+
+    String printed =
+        Shell.run(
+            "java -cp '%s/*:%2$s/target/dependency/*' %2$s/Hello.java %3$s"
+                .formatted(jars, project, address(cluster, 1)));
+
+    assertThat(printed).matches("published (\\d+)\nreceived \\1 hello");
+  }
+
+  private static ClientProgram startWorker(
+      String language, BrokerClient admin, LocalCluster cluster) {
+    GroupSettings orders = GroupSettings.newBuilder().addSubjects("orders.>").build();
+    admin.groups().create("billing", orders, GroupStart.newBuilder().setNow(true).build()).join();
+    return ClientProgram.start(language + "-worker", address(cluster, 1));
+  }
+
+  @Test
+  @Tag("slow")
+  void grpcurlWorksThroughReflection(LocalCluster cluster) throws InterruptedException {
+    ClientProgram.build("grpcurl");
+    String node = address(cluster, 1);
+    String other = address(cluster, 2);
+
+    assertThat(grpcurl(node, "list")).contains("broker.Broker", "grpc.health.v1.Health");
+    assertThat(grpcurl(node, "describe", "broker.PublishRequest"))
+        .contains("  string idempotency_key = 5;");
+    String hello = "{\"subject\": \"curled\", \"body\": \"aGVsbG8=\"}";
+    // The response also names the leader if that is another node.
+    assertThat(String.join("", grpcurl("-d", hello, node, "broker.Broker/Publish")))
+        .contains("\"id\": \"1\"");
+    String firstOfThem = "{\"subject\": \"curled\", \"id\": 1}";
+    assertThat(grpcurl("-d", firstOfThem, other, "broker.Broker/Fetch"))
+        .contains("  \"body\": \"aGVsbG8=\",");
+
+    try (ClientProgram refused =
+        ClientProgram.start("grpcurl", "-plaintext", "-d", "{}", node, "broker.Broker/Publish")) {
+      assertThat(refused.awaitEnd(BOUND)).isNotZero();
+      assertThat(refused.complaints())
+          .contains("Code: InvalidArgument", "subject is empty", "\"reason\": \"SUBJECT_INVALID\"");
+    }
+  }
+
+  private static List<String> grpcurl(String... arguments) throws InterruptedException {
+    String[] all = new String[arguments.length + 1];
+    all[0] = "-plaintext";
+    System.arraycopy(arguments, 0, all, 1, arguments.length);
+    try (ClientProgram grpcurl = ClientProgram.start("grpcurl", all)) {
+      assertThat(grpcurl.awaitEnd(BOUND)).as("exit code: %s", grpcurl.complaints()).isZero();
+      return grpcurl.printed();
+    }
+  }
+
+  private static String address(LocalCluster cluster, int n) {
+    return "127.0.0.1:" + cluster.node(n).place().grpcPort();
+  }
+}

@@ -1,0 +1,107 @@
+package org.raftbroker.systemtests.clients;
+
+import static org.raftbroker.systemtests.support.ClientDriver.BOUND;
+
+import io.grpc.Grpc;
+import io.grpc.InsecureServerCredentials;
+import io.grpc.Server;
+import io.grpc.Status;
+import io.grpc.stub.StreamObserver;
+import java.io.IOException;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
+import org.awaitility.Awaitility;
+import org.raftbroker.proto.BrokerGrpc;
+import org.raftbroker.proto.ConsumeRequest;
+import org.raftbroker.proto.ConsumeResponse;
+import org.raftbroker.proto.Worker;
+
+/** A fake node whose worker streams are controlled by the test. */
+final class ScriptedNode extends BrokerGrpc.BrokerImplBase implements AutoCloseable {
+  private final BlockingQueue<Call> calls = new LinkedBlockingQueue<>();
+  private final Server server;
+
+  ScriptedNode() throws IOException {
+    server =
+        Grpc.newServerBuilderForPort(0, InsecureServerCredentials.create())
+            .addService(this)
+            .build()
+            .start();
+  }
+
+  String address() {
+    return "127.0.0.1:" + server.getPort();
+  }
+
+  /** Waits for the next Consume or Receive call. */
+  Call nextCall() throws InterruptedException {
+    return Objects.requireNonNull(calls.poll(BOUND.toSeconds(), TimeUnit.SECONDS), "no call");
+  }
+
+  @Override
+  public StreamObserver<ConsumeRequest> consume(StreamObserver<ConsumeResponse> responses) {
+    Call call = new Call(responses);
+    calls.add(call);
+    return call;
+  }
+
+  @Override
+  public void receive(Worker worker, StreamObserver<ConsumeResponse> responses) {
+    consume(responses).onNext(ConsumeRequest.newBuilder().setWorker(worker).build());
+  }
+
+  @Override
+  public void close() {
+    server.shutdownNow();
+  }
+
+  /** One stream. It ends when the worker leaves. */
+  static final class Call implements StreamObserver<ConsumeRequest> {
+    final List<ConsumeRequest> frames = new CopyOnWriteArrayList<>();
+    private final StreamObserver<ConsumeResponse> responses;
+
+    private Call(StreamObserver<ConsumeResponse> responses) {
+      this.responses = responses;
+    }
+
+    synchronized void send(ConsumeResponse.Builder frame) {
+      responses.onNext(frame.build());
+    }
+
+    synchronized void fail(Status status) {
+      responses.onError(status.asRuntimeException());
+    }
+
+    ConsumeRequest first() {
+      return await(frame -> true);
+    }
+
+    /** Returns the first frame that matches, and waits for it if necessary. */
+    ConsumeRequest await(Predicate<ConsumeRequest> wanted) {
+      return Awaitility.await()
+          .atMost(BOUND)
+          .pollInterval(10, TimeUnit.MILLISECONDS)
+          .until(() -> frames.stream().filter(wanted).findFirst(), Optional::isPresent)
+          .orElseThrow();
+    }
+
+    @Override
+    public void onNext(ConsumeRequest frame) {
+      frames.add(frame);
+    }
+
+    @Override
+    public void onError(Throwable cancelled) {}
+
+    @Override
+    public synchronized void onCompleted() {
+      responses.onCompleted();
+    }
+  }
+}

@@ -1,0 +1,135 @@
+package org.raftbroker.systemtests.docs;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+import static org.raftbroker.systemtests.support.FixedPorts.ctl;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.ResourceLock;
+import org.raftbroker.systemtests.support.FixedPorts;
+import org.raftbroker.systemtests.support.Program;
+import org.raftbroker.systemtests.support.Repository;
+import org.raftbroker.systemtests.support.Shell;
+
+/** Uses {@code ./quickstart} as the README does. Never touches a user's own {@code ./data}. */
+@Tag("system")
+@Tag("slow")
+@Order(2)
+@ResourceLock(FixedPorts.LOCK)
+class QuickstartTest {
+  private static final Path DATA = Repository.ROOT.resolve("data");
+
+  private boolean ownsData;
+
+  @BeforeEach
+  void claimPortsAndData() throws IOException {
+    FixedPorts.requireOrSkip(9042, 9043, 9432);
+    Program.skipUnless(
+        !Files.exists(DATA), "a working copy without ./data (./quickstart --clean deletes yours)");
+    ownsData = true;
+    // Maven has just built the programs. A second build would replace jars that other tests use.
+    Path target = Files.createDirectories(Repository.ROOT.resolve("target"));
+    Files.writeString(target.resolve("quickstart-built"), "built by the tests\n");
+  }
+
+  @AfterEach
+  void cleanDeletesTheData() throws Exception {
+    if (ownsData) {
+      Shell.run("./quickstart --clean");
+      assertThat(DATA).doesNotExist();
+    }
+  }
+
+  @Test
+  void threeNodesKeepTheirMessagesThroughAKillAndTwoStops() throws Exception {
+    Shell.run("./quickstart --detach");
+    assertThat(ctl(2, "publish orders hello")).isEqualTo("1");
+    assertThat(ctl(3, "fetch orders 1")).isEqualTo("hello");
+    assertThat(ctl(1, "subscribe orders --from 1 --count 1")).isEqualTo("hello");
+    assertThat(ctl(3, "publish orders 'good bye'")).isEqualTo("2");
+
+    String status = Shell.run("./quickstart --status");
+    for (int node = 1; node <= 3; node++) {
+      assertThat(status).containsPattern("(?m)^n" + node + " +ready +" + pid(node));
+    }
+    assertThat(Shell.run("./quickstart")).contains("runs already");
+
+    List<Long> others = List.of(pid(1), pid(3));
+    ProcessHandle.of(pid(2)).orElseThrow().destroyForcibly();
+    Shell.run("./quickstart --detach");
+    assertThat(List.of(pid(1), pid(3))).as("nodes that were not killed").isEqualTo(others);
+    assertThat(ctl(2, "fetch orders 2")).isEqualTo("good bye");
+
+    assertThat(processesIn("n")).hasSize(3);
+    Shell.run("./quickstart --stop");
+    assertThat(processesIn("n")).isEmpty();
+
+    runUntilCtrlC();
+    assertThat(processesIn("n")).isEmpty();
+
+    Shell.run("./quickstart --detach");
+    assertThat(ctl(1, "fetch orders 1")).isEqualTo("hello");
+  }
+
+  /** The script fails unless its nodes reject an unauthenticated client and a forbidden subject. */
+  @Test
+  void aSecureClusterAcceptsOnlyItsKey() throws Exception {
+    Shell.run("./quickstart --secure --detach");
+  }
+
+  @Test
+  void sharedStorageArchivesMessagesAndStopsWithTheNodes() throws Exception {
+    Program.skipUnless(Runtime.version().feature() == 17, "Java 17, as Cassandra 5.0 does");
+    Shell.run("./quickstart --storage shared --detach");
+
+    assertThat(ctl(1, "publish orders archived")).isEqualTo("1");
+    FixedPorts.awaitArchived();
+    assertThat(ctl(3, "fetch orders 1")).isEqualTo("archived");
+
+    assertThat(processesIn("cassandra")).isNotEmpty();
+    assertThat(processesIn("postgres")).isNotEmpty();
+    Shell.run("./quickstart --stop");
+    assertThat(processesIn("")).isEmpty();
+  }
+
+  private static void runUntilCtrlC() throws Exception {
+    // If the tests run in the background of a script, they ignore SIGINT. Only GNU env can undo
+    // that.
+    String listening = "env --default-signal=INT ";
+    try (Shell quickstart =
+        Shell.start((Shell.succeeds(listening + "true") ? listening : "") + "./quickstart")) {
+      await()
+          .atMost(Duration.ofMinutes(3))
+          .until(() -> quickstart.printed().contains("Ctrl-C stops") || !quickstart.isRunning());
+      assertThat(quickstart.printed()).contains("Ctrl-C stops");
+
+      quickstart.interrupt();
+
+      await("the end after Ctrl-C")
+          .atMost(Duration.ofMinutes(1))
+          .until(() -> !quickstart.isRunning());
+      quickstart.awaitSuccess();
+    }
+  }
+
+  private static long pid(int node) throws IOException {
+    return Long.parseLong(Files.readString(DATA.resolve("n" + node + "/broker.pid")).strip());
+  }
+
+  /** Returns the command lines that name a path in {@code ./data} that begins with a prefix. */
+  private static List<String> processesIn(String prefix) {
+    return ProcessHandle.allProcesses()
+        .flatMap(process -> process.info().commandLine().stream())
+        .filter(line -> line.contains(DATA + "/" + prefix))
+        .toList();
+  }
+}

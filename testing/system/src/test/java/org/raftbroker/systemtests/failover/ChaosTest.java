@@ -1,0 +1,21 @@
+package org.raftbroker.systemtests.failover;
+
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.raftbroker.systemtests.support.Shell;
+
+/** Short runs of the presets {@code chaos} and {@code workers} of {@code testing/run}. */
+@Tag("system")
+@Tag("slow")
+class ChaosTest {
+  @Test
+  void nodeKillsCauseNoLossDuplicationOrReordering() throws Exception {
+    // How long publishing pauses depends on the machine's other load, so the limit is loose here.
+    Shell.run("testing/run --preset chaos --seconds 20 --interval 2 --max-stall 20");
+  }
+
+  @Test
+  void groupGuaranteesHoldWhileWorkersAndANodeAreKilled() throws Exception {
+    Shell.run("testing/run --preset workers --rounds 1 --job-rate 333 --workers 3 --shards 2");
+  }
+}

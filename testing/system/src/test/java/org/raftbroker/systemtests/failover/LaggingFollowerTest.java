@@ -1,0 +1,81 @@
+package org.raftbroker.systemtests.failover;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Path;
+import java.time.Duration;
+import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestReporter;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.proto.admin.Replica;
+import org.raftbroker.systemtests.cluster.ClusterSpec;
+import org.raftbroker.systemtests.cluster.LocalCluster;
+import org.raftbroker.systemtests.load.Load;
+import org.raftbroker.systemtests.load.LoadPlan;
+import org.raftbroker.systemtests.support.Ending;
+import org.raftbroker.systemtests.support.OwnCluster;
+
+/** A node was down for so long that the others have deleted the part of the log that it needs. */
+@Tag("system")
+@Tag("slow")
+class LaggingFollowerTest {
+  private static final Duration BOUND = Duration.ofMinutes(2);
+
+  /**
+   * The leader takes a snapshot every 2 MiB of log. Log segments are smaller than 3 MiB, so it has
+   * then deleted the segments that the follower needs.
+   */
+  private static final int SNAPSHOTS_BEHIND = 4;
+
+  private static final String SMALL_LOG =
+      """
+      raft:
+        logMemoryBytes: 16MiB
+        snapshotEveryBytes: 2MiB
+      """;
+
+  @RegisterExtension final OwnCluster own = new OwnCluster();
+  @TempDir Path directory;
+
+  @Test
+  void followerBehindTheCompactedLogIsRebuiltFromASnapshot(TestReporter reporter)
+      throws InterruptedException {
+    ClusterSpec oneShard = new ClusterSpec(3, 1, SMALL_LOG);
+    LocalCluster cluster = own.start(oneShard, directory);
+    LoadPlan large = LoadPlan.mixed("lagging").withBodyBytes(8_000).withMessagesPerSecond(15);
+    try (Load load = Load.start(large, cluster.clients(), 5)) {
+      load.awaitAcknowledged(100, BOUND);
+      int leader = cluster.leaderOf(0);
+      int follower = leader % cluster.size() + 1;
+      long knownToFollower = replica(cluster, leader).getCommitIndex();
+      cluster.node(follower).kill();
+
+      int snapshotsBefore = snapshotsTaken(cluster, leader);
+      Awaitility.await("snapshots far past what the follower has")
+          .atMost(BOUND)
+          .until(
+              () ->
+                  replica(cluster, leader).getSnapshotIndex() > knownToFollower
+                      && snapshotsTaken(cluster, leader) > snapshotsBefore + SNAPSHOTS_BEHIND);
+      cluster.restart(follower);
+      Awaitility.await("the follower has been sent a snapshot")
+          .atMost(BOUND)
+          .until(() -> cluster.node(follower).log().contains("store restored from snapshot"));
+
+      load.awaitAcknowledged(100, BOUND);
+      Ending.verify(load, reporter);
+      assertThat(replica(cluster, follower).getProblem()).isEmpty();
+    }
+  }
+
+  private static int snapshotsTaken(LocalCluster cluster, int n) {
+    return cluster.node(n).log().split("snapshot taken").length - 1;
+  }
+
+  private static Replica replica(LocalCluster cluster, int n) {
+    return cluster.replica(n, 0).orElse(Replica.getDefaultInstance());
+  }
+}

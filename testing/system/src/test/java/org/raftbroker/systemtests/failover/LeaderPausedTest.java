@@ -1,0 +1,43 @@
+package org.raftbroker.systemtests.failover;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestReporter;
+import org.raftbroker.systemtests.cluster.LocalCluster;
+import org.raftbroker.systemtests.load.Load;
+import org.raftbroker.systemtests.load.LoadPlan;
+import org.raftbroker.systemtests.support.Ending;
+import org.raftbroker.systemtests.support.SharedCluster;
+
+/**
+ * A leader is paused for longer than an election takes, and still believes that it leads when it
+ * resumes. Clients, subscribers and reads must not notice more than a delay.
+ */
+@Tag("system")
+@SharedCluster.Usual
+@Tag("slow")
+class LeaderPausedTest {
+  private static final Duration BOUND = Duration.ofMinutes(1);
+
+  @Test
+  void pausedLeaderResumesSafely(LocalCluster cluster, TestReporter reporter)
+      throws InterruptedException {
+    try (Load load = Load.start(LoadPlan.mixed("leader-paused"), cluster.clients(), 3)) {
+      load.awaitAcknowledged(100, BOUND);
+
+      int paused = cluster.leaderOf(0);
+      cluster.node(paused).pause();
+      int successor = cluster.leaderOf(0);
+      assertThat(successor).isNotEqualTo(paused);
+      load.awaitAcknowledged(100, BOUND);
+      cluster.node(paused).resume();
+
+      load.awaitAcknowledged(100, BOUND);
+      assertThat(load.subscribersBrokenOff()).as("subscribers that lost their stream").isEmpty();
+      Ending.verify(load, reporter);
+    }
+  }
+}

@@ -1,0 +1,77 @@
+package org.raftbroker.systemtests.failover;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import java.time.Duration;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestReporter;
+import org.raftbroker.proto.PublishRequest;
+import org.raftbroker.systemtests.cluster.LocalCluster;
+import org.raftbroker.systemtests.load.Load;
+import org.raftbroker.systemtests.load.LoadPlan;
+import org.raftbroker.systemtests.support.Ending;
+import org.raftbroker.systemtests.support.SharedCluster;
+
+/** One node, or all nodes, are killed with SIGKILL. */
+@Tag("system")
+@SharedCluster.Usual
+class NodesKilledTest {
+  private static final Duration BOUND = Duration.ofMinutes(1);
+
+  @Test
+  void leaderKilledUnderLoadLosesNothing(LocalCluster cluster, TestReporter reporter)
+      throws InterruptedException {
+    try (Load load = Load.start(LoadPlan.mixed("leader-killed"), cluster.clients(), 1)) {
+      load.awaitAcknowledged(100, BOUND);
+
+      int killed = cluster.killLeader(0);
+      load.awaitAcknowledged(100, BOUND);
+
+      assertThat(load.subscribersBrokenOff())
+          .as("subscribers that lost their stream with a node that was not killed")
+          .allMatch(name -> name.contains(cluster.node(killed).id()));
+      cluster.restart(killed);
+      load.awaitAcknowledged(100, BOUND);
+      Ending.verify(load, reporter);
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void killingAllNodesUnderLoadLosesNoMessages(LocalCluster cluster, TestReporter reporter)
+      throws InterruptedException {
+    try (Load load = Load.start(LoadPlan.mixed("all-killed"), cluster.clients(), 2)) {
+      load.awaitAcknowledged(100, BOUND);
+
+      cluster.killAll();
+      cluster.restoreAllNodes();
+
+      load.awaitAcknowledged(100, BOUND);
+      Ending.verify(load, reporter);
+    }
+  }
+
+  /**
+   * A starting node reads all entries since its newest snapshot, which may be more than its memory
+   * can hold. Regression test: such a node crashed at every start.
+   */
+  @Test
+  @Tag("slow")
+  void nodesRestartWithALogLargerThanMemory(LocalCluster cluster) {
+    ByteString body = ByteString.copyFrom(new byte[4 << 20]);
+    for (int id = 1; id <= 5; id++) {
+      for (int subject = 0; subject < 12; subject++) {
+        PublishRequest request =
+            PublishRequest.newBuilder().setSubject("long-log." + subject).setBody(body).build();
+        assertThat(cluster.client(1).broker(BOUND).publish(request).getId()).isEqualTo(id);
+      }
+    }
+
+    cluster.killAll();
+    cluster.restoreAllNodes();
+
+    assertThat(cluster.client(2).publish("long-log.0", "goes on")).isEqualTo(6);
+  }
+}

@@ -1,0 +1,21 @@
+package org.raftbroker.systemtests.messaging;
+
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.raftbroker.systemtests.cluster.LocalCluster;
+import org.raftbroker.systemtests.support.SharedCluster;
+
+/** A publish stream keeps the order of its requests. */
+@Tag("system")
+@SharedCluster.Usual
+class PublishStreamTest {
+  /** Set by a system property; a million in the long version of the test. */
+  private static final int MESSAGES =
+      Integer.getInteger("raftbroker.publishStreamMessages", 200_000);
+
+  @Test
+  void idsAreDenseAndInRequestOrder(LocalCluster cluster) throws InterruptedException {
+    // Asserts that the responses have consecutive IDs.
+    PublishBurst.publish(cluster.client(1), "publish-stream.orders", MESSAGES, 64);
+  }
+}

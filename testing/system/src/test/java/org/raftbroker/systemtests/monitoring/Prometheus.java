@@ -1,0 +1,180 @@
+package org.raftbroker.systemtests.monitoring;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.URI;
+import java.net.URLEncoder;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.awaitility.Awaitility;
+import org.raftbroker.localservers.PortBlock;
+import org.raftbroker.systemtests.support.Program;
+
+/** A real Prometheus on this machine. Not thread-safe. */
+final class Prometheus implements AutoCloseable {
+  private static final Duration START_BOUND = Duration.ofSeconds(30);
+  private static final Duration TIMEOUT = Duration.ofSeconds(10);
+
+  private final PortBlock ports = PortBlock.reserve();
+  private final HttpClient http = HttpClient.newBuilder().connectTimeout(TIMEOUT).build();
+  private final Program program;
+
+  private Prometheus(Path config, Path directory, Path log) {
+    try {
+      program =
+          Program.start(
+              log,
+              "prometheus",
+              "--config.file=" + config,
+              "--storage.tsdb.path=" + directory.resolve("prometheus"),
+              "--web.listen-address=" + address());
+    } catch (UncheckedIOException e) {
+      ports.close();
+      throw e;
+    }
+  }
+
+  /** Skips the test, with a message, if Prometheus is not installed. */
+  static void requireOrSkip() {
+    Program.requireOrSkip("apt-get install prometheus", "prometheus");
+  }
+
+  /**
+   * Starts a Prometheus, and waits until it responds.
+   *
+   * @param directory for its data
+   */
+  static Prometheus start(Path config, Path directory, Path log) {
+    Prometheus prometheus = new Prometheus(config, directory, log);
+    try {
+      Awaitility.await("Prometheus answers; " + log + " is its log")
+          .atMost(START_BOUND)
+          .ignoreExceptionsInstanceOf(UncheckedIOException.class)
+          // During startup, Prometheus already listens but responds with 503.
+          .until(() -> prometheus.send("/-/ready").statusCode() == 200);
+      return prometheus;
+    } catch (RuntimeException | Error e) {
+      prometheus.close();
+      throw e;
+    }
+  }
+
+  private String address() {
+    return "127.0.0.1:" + ports.port(1);
+  }
+
+  /**
+   * Evaluates an expression for the current time.
+   *
+   * @return the number of values
+   * @throws IllegalStateException if Prometheus does not accept the expression; the message says
+   *     why
+   */
+  int valuesOf(String expression) {
+    Yaml data = get("query?query=" + URLEncoder.encode(expression, UTF_8));
+    return data.at("result").items().size();
+  }
+
+  /** Evaluates an expression that selects alerts, and returns their names. */
+  List<String> alertsOf(String expression) {
+    Yaml data = get("query?query=" + URLEncoder.encode(expression, UTF_8));
+    return data.at("result").items().stream()
+        .map(series -> series.at("metric").at("alertname").text())
+        .toList();
+  }
+
+  /** Returns the labels of each metric that was scraped or recorded. */
+  SortedMap<String, SortedSet<String>> labelsByMetric() {
+    SortedMap<String, SortedSet<String>> labels = new TreeMap<>();
+    String everything = URLEncoder.encode("{__name__=~\".+\"}", UTF_8);
+    for (Yaml series : get("series?match[]=" + everything).items()) {
+      labels
+          .computeIfAbsent(series.at("__name__").text(), name -> new TreeSet<>())
+          .addAll(series.keys());
+    }
+    return labels;
+  }
+
+  /**
+   * Returns the state of each target by its address: {@code up}, {@code down} or {@code unknown}.
+   */
+  Map<String, String> healthByTarget() {
+    return get("targets").at("activeTargets").items().stream()
+        .collect(
+            Collectors.toMap(
+                target -> target.at("labels").at("instance").text(),
+                target -> target.at("health").text()));
+  }
+
+  /**
+   * Returns the result of the last evaluation of each rule by its name: {@code ok}, or the error.
+   */
+  Map<String, String> healthByRule() {
+    return get("rules").at("groups").items().stream()
+        .flatMap(group -> group.at("rules").items().stream())
+        .collect(
+            Collectors.toMap(
+                rule -> rule.at("name").text(),
+                rule -> rule.at("health").text() + rule.at("lastError").text()));
+  }
+
+  /** Returns the pending and the firing alerts. */
+  Stream<Alert> alerts() {
+    return get("alerts").at("alerts").items().stream()
+        .map(
+            alert ->
+                new Alert(
+                    alert.at("labels").at("alertname").text(),
+                    alert.at("labels").at("instance").text(),
+                    alert.at("state").text().equals("firing")));
+  }
+
+  /**
+   * An alert in Prometheus.
+   *
+   * @param instance empty if the alert does not concern a single node
+   */
+  record Alert(String name, String instance, boolean fires) {}
+
+  private Yaml get(String call) {
+    HttpResponse<String> response = send("/api/v1/" + call.replace("[]", "%5B%5D"));
+    Yaml answer = Yaml.parse(response.body());
+    if (!answer.at("status").text().equals("success")) {
+      throw new IllegalStateException(call + ": " + response.body());
+    }
+    return answer.at("data");
+  }
+
+  private HttpResponse<String> send(String path) {
+    URI uri = URI.create("http://" + address() + path);
+    try {
+      return http.send(
+          HttpRequest.newBuilder(uri).timeout(TIMEOUT).build(),
+          HttpResponse.BodyHandlers.ofString());
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new IllegalStateException(e);
+    }
+  }
+
+  @Override
+  public void close() {
+    program.close();
+    ports.close();
+  }
+}

@@ -1,0 +1,271 @@
+package org.raftbroker.systemtests.monitoring;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import io.grpc.Status;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeSet;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.proto.BrokerGrpc;
+import org.raftbroker.proto.FetchRequest;
+import org.raftbroker.proto.MessageResponse;
+import org.raftbroker.proto.PublishRequest;
+import org.raftbroker.proto.SubscribeRequest;
+import org.raftbroker.proto.admin.CreateGroupRequest;
+import org.raftbroker.proto.admin.GroupSettings;
+import org.raftbroker.systemtests.cluster.ClusterSpec;
+import org.raftbroker.systemtests.cluster.LocalCluster;
+import org.raftbroker.systemtests.cluster.NodeClient;
+import org.raftbroker.systemtests.support.Inbox;
+import org.raftbroker.systemtests.support.OwnCluster;
+import org.raftbroker.systemtests.support.Refusal;
+import org.raftbroker.systemtests.support.TestLogs;
+
+/**
+ * A real Prometheus with the rules of {@code deploy/prometheus}, and real nodes. Checks that
+ * everything that rules and dashboards query exists, that a healthy cluster causes no pages, and
+ * that the right alerts fire when nodes fail.
+ */
+@Tag("system")
+@Tag("slow")
+class PrometheusTest {
+  private static final Duration BOUND = Duration.ofSeconds(40);
+
+  /**
+   * Matches an alert's pending period: minutes to hours in the rules, which is too long for a test.
+   */
+  private static final Pattern PENDING = Pattern.compile("(?m)^( +for:) .+$");
+
+  /**
+   * Selects alerts that would have paged an operator. Excludes alerts about this machine's disk and
+   * speed, and the one for missing targets: Prometheus looks for targets only five seconds after
+   * its start.
+   */
+  private static final String PAGING_ALERTS =
+      "last_over_time(ALERTS{severity=\"page\", alertstate=\"firing\","
+          + " alertname!~\"RaftBroker(DiskAlmostFull|PublishVerySlow|NotScraped)\"}[5m])";
+
+  /**
+   * Panels that are empty in a healthy cluster, which rejects no requests and has no internal
+   * errors.
+   */
+  private static final Set<String> EMPTY_WHEN_WELL = Set.of("Refused for the cluster", "INTERNAL");
+
+  @RegisterExtension final OwnCluster own = new OwnCluster();
+  @TempDir Path directory;
+
+  @Test
+  void ruleAndDashboardMetricsExistAndAlertsFireWhenNodesFail() throws IOException {
+    Prometheus.requireOrSkip();
+    LocalCluster cluster = own.start(ClusterSpec.DEFAULT, directory);
+    // Without a group, the nodes export no group metrics.
+    cluster
+        .client(1)
+        .admin(BOUND)
+        .createGroup(
+            CreateGroupRequest.newBuilder()
+                .setName("watchers")
+                .setSettings(GroupSettings.newBuilder().addSubjects("watched"))
+                .build());
+    Path log = TestLogs.directory("PrometheusTest.prometheus.log");
+    try (Prometheus prometheus = Prometheus.start(config(cluster), directory, log);
+        Inbox<MessageResponse> subscription = subscribe(cluster.client(2))) {
+      assertThat(subscription).isNotNull();
+
+      Map<String, String> up =
+          targets(cluster).stream().collect(Collectors.toMap(target -> target, target -> "up"));
+      Awaitility.await("all targets are up")
+          .atMost(BOUND)
+          .untilAsserted(() -> assertThat(prometheus.healthByTarget()).isEqualTo(up));
+      Awaitility.await("every rule was evaluated")
+          .atMost(BOUND)
+          .untilAsserted(
+              () -> {
+                assertThat(prometheus.healthByRule().keySet())
+                    .isEqualTo(Rule.all().stream().map(Rule::name).collect(Collectors.toSet()));
+                assertThat(prometheus.healthByRule().values()).containsOnly("ok");
+              });
+      Awaitility.await("every panel and recording has a value")
+          .atMost(BOUND)
+          .untilAsserted(
+              () -> {
+                useAllNodes(cluster);
+                assertThat(withoutValues(prometheus)).isEmpty();
+              });
+      // Rules record a new value only at their next evaluation.
+      Awaitility.await("all metrics and labels in use exist")
+          .atMost(BOUND)
+          .untilAsserted(() -> assertThat(unknownNames(prometheus.labelsByMetric())).isEmpty());
+      assertThat(prometheus.alertsOf(PAGING_ALERTS)).as("pages of a healthy cluster").isEmpty();
+
+      String third = targets(cluster).get(2);
+      cluster.node(3).kill();
+      Awaitility.await("a dead node is noticed by Prometheus, and by the others")
+          .atMost(BOUND)
+          .untilAsserted(
+              () -> {
+                assertThat(firing(prometheus))
+                    .contains("RaftBrokerNodeDown " + third, "RaftBrokerMemberFailed ");
+                assertThat(firing(prometheus)).doesNotContain("RaftBrokerShardWithoutLeader ");
+              });
+
+      cluster.node(2).kill();
+      Awaitility.await("shards without a majority are noticed")
+          .atMost(BOUND)
+          .untilAsserted(
+              () -> assertThat(firing(prometheus)).contains("RaftBrokerShardWithoutLeader "));
+    }
+  }
+
+  private static Set<String> firing(Prometheus prometheus) {
+    return prometheus
+        .alerts()
+        .filter(Prometheus.Alert::fires)
+        .map(alert -> alert.name() + " " + alert.instance())
+        .collect(Collectors.toSet());
+  }
+
+  /** Returns expressions without a value; fails if Prometheus does not accept one. */
+  private static List<String> withoutValues(Prometheus prometheus) {
+    List<String> empty = new ArrayList<>();
+    for (Rule rule : Rule.all()) {
+      // An alert only has a value if something is wrong.
+      if (prometheus.valuesOf(hurried(rule.expression())) == 0 && !rule.isAlert()) {
+        empty.add(rule.name());
+      }
+    }
+    for (Dashboard dashboard : Dashboard.all()) {
+      for (Dashboard.Panel panel : dashboard.panels()) {
+        for (String expression : panel.expressions()) {
+          if (prometheus.valuesOf(chosen(expression)) == 0
+              && !EMPTY_WHEN_WELL.contains(panel.title())) {
+            empty.add(dashboard.file() + ", " + panel.title() + ": " + expression);
+          }
+        }
+      }
+      for (String expression : dashboard.variableExpressions()) {
+        if (prometheus.valuesOf(chosen(expression)) == 0) {
+          empty.add(dashboard.file() + ", variables: " + expression);
+        }
+      }
+    }
+    return empty;
+  }
+
+  /** Returns the metrics and labels that rules or dashboards use, but that do not exist. */
+  private static Collection<String> unknownNames(SortedMap<String, SortedSet<String>> known) {
+    Stream<String> all =
+        Stream.concat(
+            Rule.all().stream().map(Rule::expression),
+            Dashboard.all().stream()
+                .flatMap(
+                    dashboard ->
+                        Stream.concat(
+                            dashboard.panels().stream()
+                                .flatMap(panel -> panel.expressions().stream()),
+                            dashboard.variableExpressions().stream())));
+    SortedSet<String> unknown = new TreeSet<>();
+    all.forEach(
+        text -> {
+          Expression expression = new Expression(text);
+          SortedSet<String> labels = new TreeSet<>();
+          expression
+              .matchedLabelsByMetric()
+              .forEach(
+                  (metric, matched) -> {
+                    SortedSet<String> present = known.getOrDefault(metric, new TreeSet<>());
+                    labels.addAll(present);
+                    if (present.isEmpty()) {
+                      unknown.add(metric);
+                    }
+                    matched.stream()
+                        .filter(label -> !present.contains(label))
+                        .forEach(label -> unknown.add(metric + "{" + label + "}"));
+                  });
+          expression.groupingLabels().stream()
+              .filter(label -> !labels.contains(label))
+              .forEach(label -> unknown.add(label + " of " + text));
+        });
+    return unknown;
+  }
+
+  /** Replaces an offset of a minute with a second, so that the test does not have to wait. */
+  private static String hurried(String expression) {
+    return expression.replace("offset 1m", "offset 1s");
+  }
+
+  /** Replaces Grafana's variables with their defaults. */
+  private static String chosen(String expression) {
+    return hurried(expression)
+        .replace("$__rate_interval", "10s")
+        .replace("$job", "raftbroker")
+        .replace("$instance", ".*")
+        .replace("$group", ".*")
+        .replace("$shard", ".*");
+  }
+
+  private Path config(LocalCluster cluster) throws IOException {
+    String rules = hurried(Files.readString(Rule.FILE));
+    Files.writeString(directory.resolve("rules.yaml"), PENDING.matcher(rules).replaceAll("$1 5s"));
+    return Files.writeString(
+        directory.resolve("prometheus.yaml"),
+        """
+        global: {scrape_interval: 1s, scrape_timeout: 1s, evaluation_interval: 1s}
+        rule_files: [rules.yaml]
+        scrape_configs:
+          - job_name: raftbroker
+            static_configs: [{targets: ["%s"]}]
+        """
+            .formatted(String.join("\", \"", targets(cluster))));
+  }
+
+  private static List<String> targets(LocalCluster cluster) {
+    return IntStream.rangeClosed(1, cluster.size())
+        .mapToObj(n -> "127.0.0.1:" + cluster.node(n).place().httpPort())
+        .toList();
+  }
+
+  private static Inbox<MessageResponse> subscribe(NodeClient node) {
+    return Inbox.open(
+        node,
+        BrokerGrpc.getSubscribeMethod(),
+        SubscribeRequest.newBuilder().setSubject("watched").setFromId(1).build());
+  }
+
+  /** Publishes, fetches and causes a rejection at each node. */
+  private static void useAllNodes(LocalCluster cluster) {
+    for (NodeClient node : cluster.clients()) {
+      long id = node.publish("watched", "closely");
+      MessageResponse fetched =
+          node.broker(BOUND)
+              .fetch(FetchRequest.newBuilder().setSubject("watched").setId(id).build());
+      assertThat(fetched.getBody().toStringUtf8()).isEqualTo("closely");
+      PublishRequest wrong =
+          PublishRequest.newBuilder()
+              .setSubject("a..b")
+              .setBody(ByteString.copyFromUtf8("nowhere"))
+              .build();
+      assertThat(Refusal.of(() -> node.broker(BOUND).publish(wrong)).code())
+          .isEqualTo(Status.Code.INVALID_ARGUMENT);
+    }
+  }
+}

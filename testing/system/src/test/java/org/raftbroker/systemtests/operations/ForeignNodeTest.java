@@ -1,0 +1,59 @@
+package org.raftbroker.systemtests.operations;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.systemtests.cluster.BrokerProcess;
+import org.raftbroker.systemtests.cluster.ClusterSpec;
+import org.raftbroker.systemtests.cluster.DirectoryTree;
+import org.raftbroker.systemtests.cluster.LocalCluster;
+import org.raftbroker.systemtests.support.OwnCluster;
+
+/**
+ * A node of an earlier cluster returns alongside a new cluster with the same name and addresses.
+ */
+@Tag("system")
+@Tag("slow")
+class ForeignNodeTest {
+  private static final Duration BOUND = Duration.ofMinutes(1);
+
+  @RegisterExtension final OwnCluster own = new OwnCluster();
+  @TempDir Path directory;
+
+  @Test
+  void foreignNodeIsRejectedUntilItsDiskIsEmpty() {
+    LocalCluster cluster = own.start(new ClusterSpec(3, 1, ""), directory);
+    BrokerProcess survivor = cluster.node(3);
+    Path data = survivor.place().dataDirectory();
+    for (int i = 0; i < 20; i++) {
+      cluster.client(1).publish("orders", "old"); // its log would win an election
+    }
+    String oldId = cluster.describeCluster(1).getClusterId();
+    cluster.killAll();
+    DirectoryTree.copy(data, directory.resolve("kept"));
+    List.of(1, 2, 3).forEach(n -> DirectoryTree.delete(cluster.node(n).place().dataDirectory()));
+    cluster.restoreAllNodes();
+    String newId = cluster.describeCluster(1).getClusterId();
+
+    survivor.terminate();
+    survivor.awaitEnd(BOUND);
+    DirectoryTree.delete(data);
+    DirectoryTree.copy(directory.resolve("kept"), data);
+    survivor.start();
+
+    String refusal =
+        "n3 has the data of cluster %s, but n[12] of cluster %s".formatted(oldId, newId);
+    await().atMost(BOUND).untilAsserted(() -> assertThat(survivor.log()).containsPattern(refusal));
+    assertThat(cluster.client(1).publish("orders", "new")).isEqualTo(1);
+    await().atMost(BOUND).until(() -> survivor.httpStatus("/readyz") == 503);
+    cluster.replaceDisk(3);
+    assertThat(cluster.describeCluster(3).getClusterId()).isEqualTo(newId);
+  }
+}

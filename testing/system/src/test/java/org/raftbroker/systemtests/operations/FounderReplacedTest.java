@@ -1,0 +1,66 @@
+package org.raftbroker.systemtests.operations;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.systemtests.cluster.BrokerProcess;
+import org.raftbroker.systemtests.cluster.ClusterSpec;
+import org.raftbroker.systemtests.cluster.DirectoryTree;
+import org.raftbroker.systemtests.cluster.GrowingCluster;
+import org.raftbroker.systemtests.cluster.NodeClient;
+import org.raftbroker.systemtests.support.TestLogs;
+
+/**
+ * The only initial member of a grown cluster gets a new disk. It used to bootstrap a second
+ * cluster, which reused IDs. Static membership is the hardest case, because no gossip reveals the
+ * others.
+ */
+@Tag("system")
+@Tag("slow")
+class FounderReplacedTest {
+  private static final Duration BOUND = Duration.ofMinutes(2);
+
+  @Test
+  void rejoinsItsClusterAndReportsMembersThatWereUnreachable(@TempDir Path directory) {
+    ClusterSpec spec = new ClusterSpec(3, 1, "membership: {provider: static}\n");
+    try (GrowingCluster cluster =
+        GrowingCluster.bootstrap(spec, 1, directory, TestLogs.directory("FounderReplacedTest"))) {
+      BrokerProcess founder = cluster.node(1);
+      assertThat(cluster.client(1).publish("orders", "first")).isEqualTo(1);
+      cluster.grow();
+      for (int n : List.of(2, 3)) {
+        await()
+            .atMost(BOUND)
+            .until(() -> cluster.node(n).log().contains("replica is up to date and votes"));
+      }
+
+      replaceDisk(founder);
+
+      try (NodeClient client = cluster.newClient(1)) {
+        assertThat(client.publish("orders", "second")).isEqualTo(2);
+      }
+
+      cluster.node(2).kill();
+      cluster.node(3).kill();
+      replaceDisk(founder);
+      cluster.node(2).start();
+
+      await().atMost(BOUND).until(() -> founder.httpStatus("/readyz") == 503);
+      assertThat(founder.readiness()).contains("members of an earlier cluster");
+      assertThat(founder.httpBody("/metrics")).contains("broker_foreign_nodes 1");
+    }
+  }
+
+  private static void replaceDisk(BrokerProcess node) {
+    node.kill();
+    DirectoryTree.delete(node.place().dataDirectory());
+    node.start();
+    node.awaitReady(BOUND);
+  }
+}

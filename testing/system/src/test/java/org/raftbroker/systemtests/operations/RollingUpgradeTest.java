@@ -1,0 +1,268 @@
+package org.raftbroker.systemtests.operations;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import com.google.protobuf.ByteString;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Queue;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestReporter;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.client.BrokerClient;
+import org.raftbroker.proto.admin.ClusterDescription;
+import org.raftbroker.proto.admin.GroupSettings;
+import org.raftbroker.systemtests.cluster.BrokerProcess;
+import org.raftbroker.systemtests.cluster.ClusterSpec;
+import org.raftbroker.systemtests.cluster.DirectoryTree;
+import org.raftbroker.systemtests.cluster.LocalCluster;
+import org.raftbroker.systemtests.cluster.ServerProgram;
+import org.raftbroker.systemtests.load.Load;
+import org.raftbroker.systemtests.load.LoadPlan;
+import org.raftbroker.systemtests.support.Ending;
+import org.raftbroker.systemtests.support.OwnCluster;
+import org.raftbroker.systemtests.support.Shell;
+import org.raftbroker.systemtests.workers.WorkCheck;
+import org.raftbroker.systemtests.workers.WorkEvent;
+import org.raftbroker.systemtests.workers.WorkerProcess;
+
+/**
+ * An operator upgrades from the previous release, built from git history, to this build, rolls
+ * back, upgrades again, and finalizes.
+ */
+@Tag("system")
+@Tag("slow")
+class RollingUpgradeTest {
+  private static final Duration BOUND = Duration.ofMinutes(1);
+  private static final ByteString FILLER = ByteString.copyFrom(new byte[512 << 10]);
+  private static final String GROUP = "billing";
+
+  private static final String SMALL_LOG =
+      """
+      raft:
+        logMemoryBytes: 16MiB
+        snapshotEveryBytes: 2MiB
+      """;
+
+  @RegisterExtension final OwnCluster own = new OwnCluster();
+  @TempDir Path directory;
+
+  private LocalCluster cluster;
+  private Path old;
+  private int oldLevel;
+  private int nextLevel;
+
+  @BeforeEach
+  void startCluster() throws IOException, InterruptedException {
+    old = Path.of(Shell.run("testing/previous-release"), "bin", "broker-server");
+    cluster = own.startBuild(old, new ClusterSpec(3, 1, SMALL_LOG), directory);
+    await().atMost(BOUND).until(() -> hasReachedItsLevel(cluster.describeCluster(1)));
+    oldLevel = cluster.describeCluster(1).getLevel();
+    nextLevel = oldLevel + 1;
+  }
+
+  /**
+   * A new cluster starts at the first feature level, and automatically advances to the level of its
+   * binary.
+   */
+  private static boolean hasReachedItsLevel(ClusterDescription map) {
+    return map.getVersion() > 0 && map.getLevel() == map.getTargetLevel();
+  }
+
+  @Test
+  void upgradesAndRollsBackUnderLoadUntilFinalized(TestReporter reporter) throws Exception {
+    Path next = ServerProgram.launcher();
+    // With these settings, the new version would write log entries that the old version cannot
+    // read.
+    brokerctl("tenants set shop --subjects 'orders.>' --max-stored 1GiB");
+    brokerctl("retention set 'orders.>' --remove-settled --yes");
+    List<String> nodes = Stream.of(1, 2, 3).map(this::address).toList();
+    try (BrokerClient client =
+            BrokerClient.builder(nodes.toArray(String[]::new)).timeout(BOUND).build();
+        Orders orders = new Orders(client, nodes);
+        Load load =
+            Load.start(
+                LoadPlan.mixed("upgrade").withMessagesPerSecond(10), cluster.clients(), 36)) {
+      replaceAfterTheLogIsGone(1, next, client);
+      assertThatThrownBy(() -> brokerctl("cluster finalize --yes"))
+          .hasMessageContaining("not supported by n2, n3");
+      replace(next, 2, 3);
+      await().atMost(BOUND).until(() -> cluster.describeCluster(1).getFinalizeAtMillis() > 0);
+      assertThat(brokerctl("cluster"))
+          .contains("all members support level " + nextLevel + "; rollback possible until 2");
+
+      replaceAfterTheLogIsGone(1, old, client);
+      replace(old, 2, 3);
+      assertThat(brokerctl("cluster"))
+          .contains("feature level " + oldLevel)
+          .doesNotContain("rollback");
+
+      replace(next, 1, 2, 3);
+      stop(cluster.node(3));
+      assertThat(brokerctl("cluster finalize --yes"))
+          .isEqualTo("the cluster has feature level " + nextLevel);
+      assertEnds(cluster.node(3), "cannot continue"); // its disk does not know the level yet
+      start(3, next);
+      await().atMost(BOUND).until(() -> cluster.describeCluster(3).getLevel() == nextLevel);
+
+      load.awaitAcknowledged(100, BOUND);
+      Ending.verify(load, reporter);
+      orders.assertAllHandledInOrder();
+    }
+    assertRejected(cluster.node(3));
+  }
+
+  private void replace(Path version, int... nodes) {
+    for (int n : nodes) {
+      stop(cluster.node(n));
+      start(n, version);
+    }
+  }
+
+  /** Replaces a node's version so late that a node of the other version must send a snapshot. */
+  private void replaceAfterTheLogIsGone(int n, Path version, BrokerClient client) {
+    stop(cluster.node(n));
+    int leader = cluster.leaderOf(0);
+    client.publish("filler", FILLER).join();
+    long missed = cluster.replica(leader, 0).orElseThrow().getCommitIndex();
+    int restored = count(cluster.node(n), "store restored from snapshot");
+    await()
+        .atMost(BOUND)
+        .ignoreException(UncheckedIOException.class) // a file was deleted while it was listed
+        .until(
+            () -> {
+              client.publish("filler", FILLER).join();
+              return firstLogIndex(cluster.node(leader)) > missed;
+            });
+    start(n, version);
+    assertThat(count(cluster.node(n), "store restored from snapshot")).isGreaterThan(restored);
+  }
+
+  private String tooOld() {
+    return "has feature level %s, but this version of RaftBroker supports only up to level %s"
+        .formatted(nextLevel, oldLevel);
+  }
+
+  private void assertEnds(BrokerProcess node, String how) {
+    node.install(old);
+    node.start();
+    assertThat(node.awaitEnd(BOUND)).isEqualTo(1);
+    assertThat(node.log()).containsPattern(how + ".*" + tooOld());
+  }
+
+  private void assertRejected(BrokerProcess node) {
+    stop(node);
+    assertEnds(node, "cannot start");
+
+    DirectoryTree.delete(node.place().dataDirectory());
+    node.start();
+    await()
+        .atMost(BOUND)
+        .ignoreExceptions()
+        .untilAsserted(() -> assertThat(node.readiness()).contains("the cluster " + tooOld()));
+  }
+
+  private static void stop(BrokerProcess node) {
+    node.terminate();
+    assertThat(node.awaitEnd(BOUND)).as("exit code of %s", node.id()).isZero();
+  }
+
+  private void start(int n, Path version) {
+    cluster.node(n).install(version);
+    cluster.restart(n);
+    cluster.awaitAllReplicas();
+  }
+
+  private static long firstLogIndex(BrokerProcess node) throws IOException {
+    try (Stream<Path> files = Files.walk(node.place().dataDirectory().resolve("raft"), 3)) {
+      return files
+          .map(file -> file.getFileName().toString())
+          .filter(name -> name.startsWith("log_"))
+          .mapToLong(name -> Long.parseLong(name.replaceAll("log_\\D*(\\d+).*", "$1")))
+          .min()
+          .orElse(0);
+    }
+  }
+
+  private static int count(BrokerProcess node, String line) {
+    return node.log().split(line, -1).length - 1;
+  }
+
+  private String address(int n) {
+    return "127.0.0.1:" + cluster.node(n).place().grpcPort();
+  }
+
+  private String brokerctl(String arguments) throws IOException, InterruptedException {
+    return Shell.run("bin/brokerctl --server " + address(1) + " " + arguments);
+  }
+
+  /** A steady flow of orders, and two workers that handle them. */
+  private final class Orders implements AutoCloseable {
+    private static final int SUBJECTS = 20;
+    private static final long PERIOD_MILLIS = 50;
+
+    private final BrokerClient client;
+    private final List<WorkerProcess> workers;
+    private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
+    private final Queue<CompletableFuture<?>> publishes = new ConcurrentLinkedQueue<>();
+    private final Map<String, Long> heads = new ConcurrentHashMap<>();
+
+    Orders(BrokerClient client, List<String> nodes) throws IOException {
+      this.client = client;
+      client
+          .groups()
+          .create(GROUP, GroupSettings.newBuilder().addSubjects("orders.>").build())
+          .join();
+      workers =
+          List.of(
+              new WorkerProcess(0, directory, GROUP, "", nodes),
+              new WorkerProcess(1, directory, GROUP, "", nodes));
+      var unused =
+          timer.scheduleWithFixedDelay(this::publish, 0, PERIOD_MILLIS, TimeUnit.MILLISECONDS);
+    }
+
+    private void publish() {
+      String subject = "orders." + publishes.size() % SUBJECTS;
+      publishes.add(
+          client
+              .publish(subject, ByteString.copyFromUtf8("order"))
+              .thenAccept(id -> heads.merge(subject, id, Math::max)));
+    }
+
+    void assertAllHandledInOrder() throws IOException, InterruptedException {
+      timer.shutdown();
+      assertThat(timer.awaitTermination(BOUND.toSeconds(), TimeUnit.SECONDS)).isTrue();
+      publishes.forEach(CompletableFuture::join);
+      await().atMost(BOUND).until(() -> client.groups().describe(GROUP).join().getBacklog() == 0);
+      close();
+      List<WorkEvent> events =
+          Stream.concat(workers.get(0).events().stream(), workers.get(1).events().stream())
+              .toList();
+      assertThat(WorkCheck.of(heads, Set.of(), events).findings()).isEmpty();
+    }
+
+    @Override
+    public void close() {
+      timer.shutdownNow();
+      workers.forEach(WorkerProcess::close);
+    }
+  }
+}

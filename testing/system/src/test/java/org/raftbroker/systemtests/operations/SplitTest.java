@@ -1,0 +1,27 @@
+package org.raftbroker.systemtests.operations;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.Optional;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.raftbroker.systemtests.disk.ForgetfulDisk;
+import org.raftbroker.systemtests.support.Program;
+import org.raftbroker.systemtests.support.Shell;
+import org.raftbroker.testservers.NeedsPostgres;
+
+/** One cluster of {@code testing/run --preset split}. */
+@Tag("system")
+@Tag("slow")
+@NeedsPostgres
+class SplitTest {
+  @Test
+  void splitsWithPowerFailuresLoseNothing() throws Exception {
+    Optional<String> missing = ForgetfulDisk.prepare();
+    Program.skipUnless(missing.isEmpty(), missing.orElse(""));
+
+    String printed = Shell.run("testing/run --preset split --clusters 1");
+
+    assertThat(printed).contains("steps {power-during-split=2}");
+  }
+}

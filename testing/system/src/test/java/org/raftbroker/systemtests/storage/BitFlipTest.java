@@ -1,0 +1,83 @@
+package org.raftbroker.systemtests.storage;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestReporter;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.systemtests.cluster.BrokerProcess;
+import org.raftbroker.systemtests.cluster.ClusterSpec;
+import org.raftbroker.systemtests.cluster.LocalCluster;
+import org.raftbroker.systemtests.disk.BitFlips;
+import org.raftbroker.systemtests.load.Load;
+import org.raftbroker.systemtests.load.LoadPlan;
+import org.raftbroker.systemtests.support.Ending;
+import org.raftbroker.systemtests.support.OwnCluster;
+
+/** Tests bit flips on disk. */
+@Tag("system")
+@Tag("slow")
+class BitFlipTest {
+  private static final Duration BOUND = Duration.ofMinutes(1);
+
+  private static final String LOG = "raft/*/current/log_*";
+  private static final String VOTE = "raft/*/current/raft-meta";
+  private static final String MANIFEST = "store/*/*/MANIFEST-*";
+  private static final String TABLE = "store/*/*/*.sst";
+
+  /** Enough to hit data that the node reads again soon. */
+  private static final int TABLE_FLIPS = 40;
+
+  private static final String NOTICED = "replica taken out of service";
+
+  /**
+   * Frequent snapshots write messages to SST files, and with little memory nodes have to read them
+   * from there.
+   */
+  private static final String SETTINGS =
+      """
+      raft:
+        logMemoryBytes: 16MiB
+        snapshotEveryBytes: 1MiB
+      delivery:
+        tailBytes: 256KiB
+      """;
+
+  @RegisterExtension final OwnCluster own = new OwnCluster();
+  @TempDir Path directory;
+
+  @Test
+  void damagedReplicasAreRebuiltAndNothingIsLost(TestReporter reporter)
+      throws InterruptedException {
+    BitFlips flips = new BitFlips(1);
+    LocalCluster cluster = own.start(ClusterSpec.DEFAULT.withSettings(SETTINGS), directory);
+    BrokerProcess stopped = cluster.node(1);
+    BrokerProcess running = cluster.node(2);
+    LoadPlan plan = LoadPlan.mixed("bit-flips").withBodyBytes(20_000);
+    try (Load load = Load.start(plan, cluster.clients(), 1)) {
+      load.awaitAcknowledged(300, BOUND);
+
+      stopped.kill();
+      for (String files : List.of(LOG, VOTE, MANIFEST)) {
+        reporter.publishEntry("stopped", flips.flip(stopped.place().dataDirectory(), files));
+      }
+      cluster.restart(1);
+      cluster.awaitAllReplicas();
+      load.awaitAcknowledged(100, BOUND);
+
+      for (int i = 0; i < TABLE_FLIPS; i++) {
+        reporter.publishEntry("running", flips.flip(running.place().dataDirectory(), TABLE));
+      }
+      load.awaitAcknowledged(100, BOUND);
+
+      Ending.verify(load, reporter);
+      assertThat(stopped.log()).contains(NOTICED);
+      assertThat(running.log()).contains(NOTICED);
+    }
+  }
+}

@@ -1,0 +1,155 @@
+package org.raftbroker.systemtests.storage;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+import static org.raftbroker.proto.Settlement.Action.ACK;
+
+import com.google.protobuf.ByteString;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Random;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestReporter;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.proto.PublishRequest;
+import org.raftbroker.proto.admin.GroupSettings;
+import org.raftbroker.proto.admin.PurgeSubjectRequest;
+import org.raftbroker.systemtests.cluster.ClusterSpec;
+import org.raftbroker.systemtests.cluster.LocalCluster;
+import org.raftbroker.systemtests.cluster.NodeClient;
+import org.raftbroker.systemtests.load.Load;
+import org.raftbroker.systemtests.load.LoadPlan;
+import org.raftbroker.systemtests.support.Ending;
+import org.raftbroker.systemtests.support.OwnCluster;
+import org.raftbroker.systemtests.support.Receiver;
+import org.raftbroker.systemtests.support.Refusal;
+
+/**
+ * Tests disks that fill up with messages or with the files of another program. No node is
+ * restarted.
+ */
+@Tag("system")
+@Tag("slow")
+class DiskFullTest {
+  private static final Duration BOUND = Duration.ofMinutes(2);
+  private static final int MIB = 1 << 20;
+  private static final int DISK_MIB = 400;
+  private static final List<Integer> NODES = List.of(1, 2, 3);
+
+  @TempDir Path directory;
+  @RegisterExtension final OwnCluster own = new OwnCluster();
+  @RegisterExtension final SmallDisks disks = new SmallDisks();
+  private final Random random = new Random(1);
+
+  /** Regression test: all replicas stopped together, and no purge could be committed. */
+  @Test
+  void fullDisksRejectOnlyPublishesUntilAPurgeFreesThem() throws InterruptedException {
+    LocalCluster cluster = start();
+    Receiver.create(cluster.client(1), "jobs", GroupSettings.newBuilder().addSubjects("jobs.>"));
+    cluster.client(1).publish("jobs.1", "waits");
+    long emptyBytes = disks.freeBytes(1);
+
+    for (int n : NODES) {
+      Refusal refusal = Refusal.of(() -> publishLarge(cluster.client(n), DISK_MIB));
+      assertThat(refusal.code()).as("%s", refusal).isEqualTo(Status.Code.RESOURCE_EXHAUSTED);
+      assertThat(refusal.reason()).isEqualTo("DISK_FULL");
+      assertThat(refusal.message()).contains("bytes free", "purge");
+      assertThat(refusal.hasRetryInfo()).isTrue();
+      assertThat(cluster.node(n).httpStatus("/readyz")).isEqualTo(200);
+    }
+    try (Receiver worker = new Receiver(cluster.client(2), "jobs", 1)) {
+      assertThat(worker.settle(cluster.client(3), worker.next(), ACK)).isEmpty();
+    }
+    purge(cluster.client(2));
+
+    // Exclude the ballast, which may have been incomplete at first.
+    await()
+        .atMost(BOUND)
+        .until(() -> NODES.stream().allMatch(n -> disks.freeBytes(n) > emptyBytes - 50 * MIB));
+    awaitPublishes(cluster);
+
+    publishLarge(cluster.client(1), 120);
+    NODES.forEach(n -> disks.fill(n, 0));
+    await()
+        .atMost(BOUND)
+        .ignoreException(StatusRuntimeException.class) // until the ballast is gone
+        .untilAsserted(() -> purge(cluster.client(3)));
+    awaitPublishes(cluster);
+  }
+
+  @Test
+  void clusterToleratesOneFullDiskAndTheNodeRecoversAutomatically(TestReporter reporter)
+      throws InterruptedException, IOException {
+    LocalCluster cluster = start();
+    int full = cluster.leaderOf(0);
+    NodeClient other = cluster.client(full % 3 + 1);
+    publishLarge(other, 110);
+
+    // Low disk space makes the node drop its log and old snapshots, which can free enough to
+    // recover.
+    await()
+        .atMost(BOUND)
+        .until(
+            () -> {
+              disks.fill(full, 30 * MIB);
+              return cluster.node(full).readiness().contains("disk is nearly full");
+            });
+    assertThat(cluster.leaderOf(0)).isNotEqualTo(full);
+    publishLarge(other, 30);
+    assertThat(disks.freeBytes(full)).as("it is sent nothing more").isGreaterThan(5L * MIB);
+
+    purge(other);
+    await().atMost(BOUND).until(() -> disks.freeBytes(full) > 110L * MIB);
+    cluster.awaitAllReplicas();
+
+    try (Load load =
+        Load.start(LoadPlan.mixed("disk-full").withBodyBytes(20_000), cluster.clients(), 7)) {
+      load.awaitAcknowledged(100, BOUND);
+      disks.fill(full, 0);
+      load.awaitAcknowledged(300, BOUND);
+      disks.unfill(full);
+      cluster.awaitAllReplicas();
+      load.awaitAcknowledged(100, BOUND);
+      Ending.verify(load, reporter);
+    }
+  }
+
+  private LocalCluster start() {
+    return own.start(
+        new ClusterSpec(3, 1, ""), directory, place -> disks.onOwnDisk(place, DISK_MIB));
+  }
+
+  private int publishLarge(NodeClient node, int mebibytes) {
+    byte[] body = new byte[MIB];
+    for (int i = 0; i < mebibytes; i++) {
+      random.nextBytes(body);
+      var unused =
+          node.broker(BOUND)
+              .publish(
+                  PublishRequest.newBuilder()
+                      .setSubject("large")
+                      .setBody(ByteString.copyFrom(body))
+                      .build());
+    }
+    return mebibytes;
+  }
+
+  private static void purge(NodeClient node) {
+    var unused =
+        node.admin(BOUND)
+            .purgeSubject(PurgeSubjectRequest.newBuilder().setSubject("large").build());
+  }
+
+  private static void awaitPublishes(LocalCluster cluster) {
+    await()
+        .atMost(BOUND)
+        .ignoreException(StatusRuntimeException.class)
+        .untilAsserted(() -> cluster.clients().forEach(node -> node.publish("small", "again")));
+  }
+}

@@ -1,0 +1,88 @@
+package org.raftbroker.systemtests.support;
+
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import java.io.File;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+
+/** An external program that runs on this machine during a test. */
+public final class Program implements AutoCloseable {
+  private final String name;
+  private final Process process;
+
+  private Program(String name, Process process) {
+    this.name = name;
+    this.process = process;
+  }
+
+  /**
+   * Skips the test, with a message, if one of these programs is not on the path.
+   *
+   * @param how how to install them
+   */
+  public static void requireOrSkip(String how, String... names) {
+    skipUnless(
+        Stream.of(names).allMatch(Program::isInstalled),
+        String.join(", ", names) + " (" + how + ")");
+  }
+
+  /** Skips the test, with a message, if something that it needs is missing. */
+  public static void skipUnless(boolean isThere, String needed) {
+    String text = "skipped: needs " + needed;
+    if (!isThere) {
+      System.err.println(text);
+    }
+    assumeTrue(isThere, text);
+  }
+
+  private static boolean isInstalled(String name) {
+    return Stream.of(System.getenv().getOrDefault("PATH", "").split(File.pathSeparator))
+        .anyMatch(directory -> Files.isExecutable(Path.of(directory, name)));
+  }
+
+  /**
+   * Starts a program.
+   *
+   * @param log file for all its output
+   */
+  public static Program start(Path log, String... command) {
+    try {
+      Files.createDirectories(log.toAbsolutePath().getParent());
+      return new Program(
+          command[0],
+          new ProcessBuilder(command)
+              .redirectErrorStream(true)
+              .redirectOutput(log.toFile())
+              .start());
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  /**
+   * Checks that the program is running.
+   *
+   * @throws IllegalStateException if it has exited
+   */
+  public void requireRunning() {
+    if (!process.isAlive()) {
+      throw new IllegalStateException(name + " has ended with " + process.exitValue());
+    }
+  }
+
+  /** Kills the program and waits for it to exit. */
+  @Override
+  public void close() {
+    process.destroyForcibly();
+    try {
+      var unused = process.waitFor(20, TimeUnit.SECONDS);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+}

@@ -1,0 +1,73 @@
+package org.raftbroker.systemtests.support;
+
+import com.google.protobuf.Any;
+import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.rpc.BadRequest;
+import com.google.rpc.ErrorInfo;
+import com.google.rpc.RetryInfo;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import io.grpc.protobuf.StatusProto;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The error of a failed call, as a client sees it.
+ *
+ * @param reason of the {@code google.rpc.ErrorInfo}; empty if there is none
+ * @param hasBadRequest whether {@code google.rpc.BadRequest} is among the details
+ * @param hasRetryInfo whether {@code google.rpc.RetryInfo} is among the details
+ */
+public record Refusal(
+    Status.Code code, String reason, String message, boolean hasBadRequest, boolean hasRetryInfo) {
+
+  /** Makes a call that must fail, and returns its error. */
+  public static Refusal of(Supplier<?> call) {
+    Object answer;
+    try {
+      answer = call.get();
+    } catch (StatusRuntimeException e) {
+      return of(StatusProto.fromThrowable(e), e.getStatus());
+    }
+    throw new AssertionError("expected a refusal, got " + answer);
+  }
+
+  /**
+   * Converts a status.
+   *
+   * @param details from the trailers, or from a result inside a response
+   */
+  public static Refusal of(com.google.rpc.@Nullable Status details, Status plain) {
+    String reason = "";
+    boolean hasBadRequest = false;
+    boolean hasRetryInfo = false;
+    if (details != null) {
+      for (Any detail : details.getDetailsList()) {
+        hasBadRequest |= detail.is(BadRequest.class);
+        hasRetryInfo |= detail.is(RetryInfo.class);
+        if (detail.is(ErrorInfo.class)) {
+          reason = reason(detail);
+        }
+      }
+    }
+    return new Refusal(
+        plain.getCode(),
+        reason,
+        String.valueOf(plain.getDescription()),
+        hasBadRequest,
+        hasRetryInfo);
+  }
+
+  private static String reason(Any detail) {
+    try {
+      return detail.unpack(ErrorInfo.class).getReason();
+    } catch (InvalidProtocolBufferException e) {
+      throw new AssertionError("invalid ErrorInfo", e);
+    }
+  }
+
+  @Override
+  public String toString() {
+    return code + (reason.isEmpty() ? "" : "/" + reason) + ": " + message;
+  }
+}
