@@ -145,7 +145,7 @@ public final class LocalCassandra implements AutoCloseable {
         if (process.waitFor(POLL.toMillis(), TimeUnit.MILLISECONDS)) {
           leave();
           throw new IllegalStateException(
-              "Cassandra ended with exit code " + process.exitValue() + " at its start" + logEnd());
+              "Cassandra exited with code " + process.exitValue() + " during startup" + logEnd());
         }
         if (System.nanoTime() - deadline > 0) {
           String end = logEnd();
@@ -162,7 +162,7 @@ public final class LocalCassandra implements AutoCloseable {
     } catch (InterruptedException e) {
       process.destroyForcibly();
       Thread.currentThread().interrupt();
-      throw new IllegalStateException("interrupted while Cassandra started", e);
+      throw new IllegalStateException("interrupted while starting Cassandra", e);
     }
   }
 
@@ -205,7 +205,7 @@ public final class LocalCassandra implements AutoCloseable {
       throw new IllegalStateException(
           "Cassandra cannot use port "
               + port
-              + " of 127.0.0.1; stop what uses it, or choose another",
+              + " of 127.0.0.1; stop the process that uses it, or choose another port",
           e);
     }
   }
@@ -220,13 +220,13 @@ public final class LocalCassandra implements AutoCloseable {
       classes =
           Path.of(LocalCassandra.class.getProtectionDomain().getCodeSource().getLocation().toURI());
     } catch (URISyntaxException e) {
-      throw new IllegalStateException("cannot tell where the classes of this module are", e);
+      throw new IllegalStateException("cannot locate this module's classes", e);
     }
     // From target/classes or target/test-servers.jar, in the module's directory.
     Path libraries = classes.resolve("../../cassandra/target/lib").normalize();
     if (!Files.isDirectory(libraries)) {
       throw new IllegalStateException(
-          "the libraries of Cassandra are not in "
+          "the Cassandra libraries are not in "
               + libraries
               + "; run: mvn -pl testing/servers -am package");
     }
@@ -272,7 +272,7 @@ public final class LocalCassandra implements AutoCloseable {
     }
     Runtime.getRuntime().addShutdownHook(new Thread(server::close, "stop-cassandra"));
     try {
-      err.println("cassandra: ended with exit code " + server.process.waitFor());
+      err.println("cassandra: exited with code " + server.process.waitFor());
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }

@@ -375,13 +375,13 @@ public final class LocalPostgres implements AutoCloseable {
     long start = System.nanoTime();
     while (process.isAlive()) {
       if (System.nanoTime() - start > END_LIMIT.toNanos()) {
-        throw new IOException("PostgreSQL, pid " + process.pid() + ", does not end");
+        throw new IOException("PostgreSQL, pid " + process.pid() + ", did not exit");
       }
       try {
         Thread.sleep(10);
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
-        throw new InterruptedIOException("interrupted while PostgreSQL ended");
+        throw new InterruptedIOException("interrupted while stopping PostgreSQL");
       }
     }
   }

@@ -57,7 +57,7 @@ public final class PortBlock implements AutoCloseable {
       }
     }
     throw new IllegalStateException(
-        "no " + SIZE + " neighbouring free ports from " + FIRST + " on; end what uses them");
+        "no " + SIZE + " consecutive free ports from " + FIRST + " upward; stop the processes that use them");
   }
 
   private static Optional<PortBlock> tryReserve(int base) {

@@ -43,7 +43,7 @@ final class ShellCommand {
       if (!process.waitFor(limit.toMillis(), TimeUnit.MILLISECONDS)) {
         process.destroyForcibly();
         throw new IOException(
-            "gave up after " + limit + ": " + String.join(" ", command) + "\n" + text(out));
+            "timed out after " + limit + ": " + String.join(" ", command) + "\n" + text(out));
       }
       return new Answer(process.exitValue(), text(out));
     } catch (InterruptedException e) {

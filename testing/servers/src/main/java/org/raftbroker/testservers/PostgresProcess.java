@@ -37,7 +37,7 @@ final class PostgresProcess implements TestServer {
     try {
       server.kill();
     } catch (IOException e) {
-      System.err.println("cannot stop the PostgreSQL of the tests: " + e.getMessage());
+      System.err.println("cannot stop the test PostgreSQL server: " + e.getMessage());
     }
   }
 

@@ -29,7 +29,7 @@ record ProcessTree(long pid) {
               .waitFor();
       if (status != 0 && process.isAlive()) {
         throw new IllegalStateException(
-            "kill " + signal + " " + process.pid() + " ended with " + status);
+            "kill " + signal + " " + process.pid() + " exited with code " + status);
       }
     } catch (IOException e) {
       throw new UncheckedIOException(e);

@@ -39,7 +39,7 @@ final class LocalCassandraTest {
 
     assertThatThrownBy(() -> LocalCassandra.start(CassandraSettings.onFreePorts(directory)))
         .isInstanceOf(IllegalStateException.class)
-        .hasMessageContaining("ended with exit code")
+        .hasMessageContaining("exited with code")
         .hasMessageContaining("the end of " + directory.resolve("cassandra.log"));
   }
 

@@ -154,7 +154,7 @@ final class Checker {
           bodies.add(body(message)), "a publish is applied twice", message.subject(), message.id());
       Violation.unless(
           of(message.subject().name()).put(message.id(), message) == null,
-          "an id is given twice",
+          "an ID is assigned twice",
           message.subject(),
           message.id());
     }
@@ -320,7 +320,7 @@ final class Checker {
         attempt <= history(job).evidence + 1, "a message is blamed without evidence", job, attempt);
     Violation.unless(
         stored != null && granted.getMessage().equals(ByteString.copyFrom(stored.frame())),
-        "a worker gets what was not published",
+        "a worker receives a message that was never published",
         job);
     Violation.unless(!history(job).confirmed, "a settled message returns", job);
     Violation.unless(
@@ -486,7 +486,7 @@ final class Checker {
     StoredMessage stored = all.get(message.id());
     Violation.unless(
         stored != null && body(stored).equals(body(message)),
-        "a subscriber gets what was not published",
+        "a subscriber receives a message that was never published",
         message.subject(),
         message.id());
     Violation.unless(

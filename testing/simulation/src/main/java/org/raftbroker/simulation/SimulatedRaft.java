@@ -321,7 +321,7 @@ final class SimulatedRaft {
     }
 
     private IllegalStateException notLeading() {
-      return new IllegalStateException(node.id + " does not lead");
+      return new IllegalStateException(node.id + " is not the leader");
     }
 
     @Override

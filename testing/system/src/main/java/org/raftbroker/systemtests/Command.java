@@ -17,7 +17,7 @@ public final class Command {
       int code = process.waitFor();
       if (code != 0) {
         throw new IllegalStateException(
-            String.join(" ", command) + " ended with " + code + ": " + output);
+            String.join(" ", command) + " exited with code " + code + ": " + output);
       }
       return output;
     } catch (IOException e) {

@@ -155,7 +155,7 @@ final class FailingGroup {
     }
     double p99 = millis[millis.length * 99 / 100];
     out.printf(
-        "%s: %,d messages in %.0f s, %d microseconds of the nodes' processors each; another group: p50 %.1f ms, p99 %.1f ms, longest %.0f ms%n",
+        "%s: %,d messages in %.0f s, %d microseconds of node CPU time per message; another group: p50 %.1f ms, p99 %.1f ms, max %.0f ms%n",
         group,
         messages,
         (System.nanoTime() - beginNanos) / 1e9,

@@ -74,7 +74,7 @@ record Reminders(LocalCluster cluster, BrokerClient client, PrintStream out) {
     long p99 = lateMillis.get(NEAR * 99 / 100);
     return report(
         p99 <= MAX_LATE_MILLIS,
-        "%,d reminders beside %,d far ones are late by: p50 %s ms, p99 %s ms (target %s), at most %s ms"
+        "lateness of %,d reminders, with %,d others due much later: p50 %s ms, p99 %s ms (target %s), max %s ms"
             .formatted(
                 NEAR,
                 FAR,
@@ -92,7 +92,7 @@ record Reminders(LocalCluster cluster, BrokerClient client, PrintStream out) {
     boolean isCounted =
         report(
             group.getBacklog() == FAR + WAITING && group.getOldestSubject().equals("r.z"),
-            "right after the last publish, the backlog is %,d and its oldest subject %s; answered in %s ms"
+            "right after the last publish, the backlog is %,d and its oldest subject is %s; the call took %s ms"
                 .formatted(group.getBacklog(), group.getOldestSubject(), millisSince(beginNanos)));
     int killed = cluster.killLeader(0);
     cluster.leaderOf(0);
@@ -105,7 +105,7 @@ record Reminders(LocalCluster cluster, BrokerClient client, PrintStream out) {
       worker.drain();
       return report(
               first.equals("r.z"),
-              "after n%s was killed, the first message is of %s, after %s ms"
+              "after n%s was killed, the first delivery was from %s, after %s ms"
                   .formatted(killed, first, millis))
           && isCounted;
     }

@@ -76,7 +76,7 @@ public final class BrokerProcess {
   /** Starts the process. It serves once {@link #awaitReady} returns. */
   public void start() {
     if (isRunning()) {
-      throw new IllegalStateException(id() + " is running already, as process " + pid());
+      throw new IllegalStateException(id() + " is already running as process " + pid());
     }
     List<String> command = new ArrayList<>(place.commandPrefix());
     command.add((launcher == null ? ServerProgram.launcher() : launcher).toString());
@@ -121,7 +121,7 @@ public final class BrokerProcess {
     }
     if (!isRunning()) {
       throw new IllegalStateException(
-          id() + " ended with exit code " + exitCode() + "\n" + lastLogLines(60));
+          id() + " exited with code " + exitCode() + "\n" + lastLogLines(60));
     }
   }
 
@@ -226,7 +226,7 @@ public final class BrokerProcess {
     try {
       if (!started().waitFor(bound.toMillis(), TimeUnit.MILLISECONDS)) {
         throw new IllegalStateException(
-            id() + " still runs after " + bound.toSeconds() + " s\n" + lastLogLines(60));
+            id() + " is still running after " + bound.toSeconds() + " s\n" + lastLogLines(60));
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

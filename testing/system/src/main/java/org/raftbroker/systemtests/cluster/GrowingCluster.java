@@ -59,7 +59,7 @@ public final class GrowingCluster implements AutoCloseable {
       ClusterSpec spec, int founders, Path directory, Path logs) {
     if (spec.nodes() < founders) {
       throw new IllegalArgumentException(
-          "a cluster that grows begins with " + founders + " nodes, not with " + spec.nodes());
+          "the cluster needs at least " + founders + " nodes, but has " + spec.nodes());
     }
     GrowingCluster cluster = new GrowingCluster(spec, directory, logs);
     Runtime.getRuntime().addShutdownHook(cluster.endWithThisJvm);

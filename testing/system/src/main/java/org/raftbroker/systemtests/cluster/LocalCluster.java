@@ -207,7 +207,7 @@ public final class LocalCluster implements AutoCloseable {
   public int add(UnaryOperator<NodePlace> change, String settings) {
     int n = size() + 1;
     if (ports == null) {
-      throw new IllegalStateException("a cluster in places of the caller's own cannot grow");
+      throw new IllegalStateException("cannot add nodes to a cluster with custom addresses");
     }
     NodePlace place = change.apply(NodePlace.local(n, ports, directory));
     Path config = directory.resolve(place.id() + ".yaml");
@@ -256,7 +256,7 @@ public final class LocalCluster implements AutoCloseable {
    * assigned replicas, and the preferred leaders are elected.
    */
   public void awaitSpreadOver(int members) {
-    Awaitility.await("every shard is where the map wants it, on " + members + " members")
+    Awaitility.await("all replicas match their placement on " + members + " members")
         .atMost(START_BOUND)
         .pollInterval(POLL)
         .ignoreExceptionsInstanceOf(StatusRuntimeException.class)

@@ -38,7 +38,7 @@ final class Programs {
       Process process = builder.start();
       if (!process.waitFor(INSTALL_BOUND.toSeconds(), TimeUnit.SECONDS)) {
         process.destroyForcibly();
-        System.err.println("ended after " + INSTALL_BOUND.toMinutes() + " minutes");
+        System.err.println("exited after " + INSTALL_BOUND.toMinutes() + " minutes");
       }
     } catch (IOException notInstalled) {
       System.err.println(notInstalled.getMessage());

@@ -18,7 +18,7 @@ public final class Table {
     int begin = page.indexOf(BEGIN);
     int end = page.indexOf(END);
     if (begin < 0 || end < begin) {
-      throw new IllegalArgumentException("the page has no place for the table: " + BEGIN + END);
+      throw new IllegalArgumentException("the page has no table marker: " + BEGIN + END);
     }
     return page.substring(0, begin + BEGIN.length()) + "\n" + table + "\n" + page.substring(end);
   }

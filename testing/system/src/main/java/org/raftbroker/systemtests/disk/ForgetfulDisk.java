@@ -156,7 +156,7 @@ public final class ForgetfulDisk implements AutoCloseable {
       commands.write(command + "\n");
       commands.flush();
     } catch (IOException e) {
-      throw new UncheckedIOException("the disk has ended; see " + log, e);
+      throw new UncheckedIOException("the disk process has exited; see " + log, e);
     }
   }
 
@@ -169,7 +169,7 @@ public final class ForgetfulDisk implements AutoCloseable {
       String line = answers.readLine();
       if (!answer.equals(line)) {
         throw new IllegalStateException(
-            "the disk should say \"%s\", not \"%s\"; see %s".formatted(answer, line, log));
+            "expected \"%s\" from the disk process, but got \"%s\"; see %s".formatted(answer, line, log));
       }
     } catch (IOException e) {
       throw new UncheckedIOException(e);

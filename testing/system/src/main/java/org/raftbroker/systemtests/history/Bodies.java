@@ -22,7 +22,7 @@ final class Bodies {
   void add(ByteString body) {
     if (known.putIfAbsent(body, body) != null) {
       throw new IllegalArgumentException(
-          "body " + shown(body) + " was published before; give each message its own");
+          "body " + shown(body) + " was already published; each message needs a unique body");
     }
   }
 

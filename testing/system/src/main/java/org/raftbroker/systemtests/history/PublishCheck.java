@@ -87,7 +87,7 @@ final class PublishCheck {
         add(
             Finding.Kind.INVENTED,
             publish.body(),
-            publish + " was refused and yet is on " + log.node() + " at " + ids);
+            publish + " was rejected, but is stored on " + log.node() + " at " + ids);
         continue;
       }
       long beyond = ids.stream().filter(id -> !acknowledged.contains(id)).count();
@@ -152,7 +152,7 @@ final class PublishCheck {
               + log.node()
               + " have no message and no reservation, "
               + mayBeReserved
-              + " may have been reserved without an answer; the first are "
+              + " may have been reserved without a response; the first are "
               + unused.subList(0, Math.min(unused.size(), Findings.SHOWN_OF_A_KIND)));
     }
   }

@@ -44,7 +44,7 @@ public record Verdict(
             .append(fetched)
             .append(" fetched");
     if (findings.isEmpty()) {
-      return text.append("; no broken promises").toString();
+      return text.append("; no violations").toString();
     }
     Map<Finding.Kind, Integer> counts = new EnumMap<>(Finding.Kind.class);
     counts.putAll(countByKind);

@@ -74,7 +74,7 @@ final class Fetcher implements Runnable {
           try {
             return detail.unpack(ErrorInfo.class).getReason();
           } catch (InvalidProtocolBufferException e) {
-            throw new IllegalStateException("the details of a status are not what they say", e);
+            throw new IllegalStateException("cannot parse the status details", e);
           }
         }
       }

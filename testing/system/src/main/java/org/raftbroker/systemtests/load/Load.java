@@ -83,7 +83,7 @@ public final class Load implements AutoCloseable {
       addResuming("slow", plan.slow(), node, SLOW_PAUSE, new Begin.New());
     }
     subscribers.forEach(Subscriber::start);
-    Awaitility.await("all subscriptions are in place")
+    Awaitility.await("all subscriptions are established")
         .atMost(SUBSCRIBE_BOUND)
         .pollInterval(POLL)
         .until(() -> subscribers.stream().allMatch(Subscriber::isInPlace));
@@ -231,12 +231,12 @@ public final class Load implements AutoCloseable {
         throw new IllegalStateException(e);
       }
       if (thread.isAlive()) {
-        throw new IllegalStateException(thread.getName() + " does not end");
+        throw new IllegalStateException(thread.getName() + " did not terminate");
       }
     }
     threads.clear();
     if (!progress.defects().isEmpty()) {
-      throw new IllegalStateException("a client has a defect", progress.defects().peek());
+      throw new IllegalStateException("a client failed unexpectedly", progress.defects().peek());
     }
   }
 

@@ -235,7 +235,7 @@ final class StreamPublisher implements Runnable {
     @Override
     public synchronized void onCompleted() {
       // The API contract does not allow a stream to complete with in-flight messages.
-      fail(Status.UNKNOWN.withDescription("stream completed without answering all"));
+      fail(Status.UNKNOWN.withDescription("the stream completed with responses missing"));
     }
 
     private void fail(Status status) {

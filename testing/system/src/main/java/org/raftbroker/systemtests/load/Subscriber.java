@@ -143,7 +143,7 @@ public final class Subscriber implements AutoCloseable {
   public synchronized void close() {
     closed = true;
     if (connection != null) {
-      connection.call.cancel("the subscriber has seen enough", null);
+      connection.call.cancel("the subscriber is finished", null);
     }
   }
 

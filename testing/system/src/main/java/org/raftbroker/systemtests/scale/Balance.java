@@ -26,7 +26,7 @@ public record Balance(List<Integer> replicas, List<Integer> leads) {
 
   /** Waits until all members have their assigned replicas, and the leaders are spread evenly. */
   public static Balance await(GrowingCluster cluster) {
-    return Awaitility.await("replicas are where the map wants them")
+    return Awaitility.await("all replicas match their placement")
         .atMost(BOUND)
         .pollInterval(POLL)
         .ignoreExceptionsInstanceOf(StatusRuntimeException.class)

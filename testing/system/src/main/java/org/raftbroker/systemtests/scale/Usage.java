@@ -33,7 +33,7 @@ public record Usage(long liveHeapBytes, long threads, long openFiles) {
   public static Duration cpu(BrokerProcess node) {
     return ProcessHandle.of(node.pid())
         .flatMap(process -> process.info().totalCpuDuration())
-        .orElseThrow(() -> new IllegalStateException("no processor time of " + node.id()));
+        .orElseThrow(() -> new IllegalStateException("cannot read the CPU time of " + node.id()));
   }
 
   private static long entries(long pid, String directory) {
@@ -52,7 +52,7 @@ public record Usage(long liveHeapBytes, long threads, long openFiles) {
     String histogram = jcmd(pid, "GC.class_histogram");
     Matcher total = TOTAL.matcher(histogram);
     if (!total.find()) {
-      throw new IllegalStateException("jcmd does not say how full the heap is: " + histogram);
+      throw new IllegalStateException("the jcmd output has no heap total: " + histogram);
     }
     return Long.parseLong(total.group(1));
   }
