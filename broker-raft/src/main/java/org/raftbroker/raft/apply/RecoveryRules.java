@@ -2,6 +2,7 @@ package org.raftbroker.raft.apply;
 
 import com.google.protobuf.ByteString;
 import java.util.Comparator;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -14,11 +15,14 @@ import org.raftbroker.group.Progress;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.proto.log.LogGroup;
 import org.raftbroker.proto.log.LogMetadataPage;
+import org.raftbroker.raft.command.Command.AdoptedSubject;
 import org.raftbroker.retention.Recovery;
 import org.raftbroker.retention.Retention;
 import org.raftbroker.storage.ArchiveState;
+import org.raftbroker.storage.Catalog.ArchivedSubject;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.Incarnation;
@@ -123,6 +127,37 @@ public final class RecoveryRules {
       groups.replace(saved.getName(), Group.of(saved).inShard(saved.getStartMillis(), progress));
     }
     return changes();
+  }
+
+  /**
+   * Returns the subjects of a page that a dead letter has stopped, but that never reached the
+   * catalog. They must be adopted, without messages, or new messages would overtake the dead
+   * letter.
+   */
+  public static List<AdoptedSubject> missingStoppedSubjects(
+      ShardView view, LogMetadataPage page, HashRange range) {
+    Map<Subject, AdoptedSubject> missing = new LinkedHashMap<>();
+    for (LogMetadataPage.Row row : page.getRowsList()) {
+      Subject subject = Subject.accepted(row.getSubject());
+      Cursor cursor = Cursor.decode(row.hasCursor() ? row.getCursor().toByteArray() : null);
+      if (cursor.isStopped() && range.contains(subject) && view.subject(subject) == null) {
+        long lastId = Math.max(cursor.passedId(), view.retention().floor(subject));
+        var empty =
+            new ArchivedSubject(
+                subject,
+                lastId,
+                lastId,
+                0,
+                0,
+                0,
+                0,
+                lastId + 1,
+                view.lastTimeMillis(),
+                SubjectSettings.DEFAULT);
+        missing.put(subject, new AdoptedSubject(empty, List.of(), false));
+      }
+    }
+    return List.copyOf(missing.values());
   }
 
   /** Loads the cursors and dead letters of a range, after the store has adopted its subjects. */

@@ -11,15 +11,19 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Progress;
+import org.raftbroker.group.Step;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.message.SubjectSettings;
+import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.proto.log.LogGroupSettings;
+import org.raftbroker.proto.log.LogMetadataPage;
 import org.raftbroker.raft.SubjectBounds;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Entry;
@@ -29,6 +33,7 @@ import org.raftbroker.retention.Retention;
 import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.storage.ArchiveQuery;
 import org.raftbroker.storage.EvictedRange;
+import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.storage.rocksdb.RocksStores;
@@ -265,6 +270,38 @@ final class RecoveryRulesTest {
 
     assertThat(bounds().rollbackOf(1, point - HOUR)).isEmpty();
     assertThat(bounds().rollbackOf(2, point - 1)).hasValue(point);
+  }
+
+  @Test
+  void subjectMissingFromTheCatalogStaysStoppedByItsDeadLetter() {
+    var settings = LogGroupSettings.newBuilder().addSubjects(">").setStopOnDeadLetter(true).build();
+    apply(
+        new Command.ReplaceGroup(
+            "g", Group.NO_REVISION, new Group("g", settings, 1, 1, 1, 1, 0, Progress.NONE)));
+    Cursor cursor = new Cursor();
+    cursor.apply(
+        group(),
+        Step.deadLetter(
+            LogDeadLetter.newBuilder().setSubject(ORDERS.name()).setId(1).setAttempts(1).build()));
+    var page =
+        LogMetadataPage.newBuilder()
+            .addRows(
+                LogMetadataPage.Row.newBuilder()
+                    .setGroup("g")
+                    .setSubject(ORDERS.name())
+                    .setCursor(ByteString.copyFrom(cursor.encode())))
+            .build();
+
+    apply(
+        new Command.AdoptSubjects(
+            Incarnation.ofRecovery(nowMillis),
+            RecoveryRules.missingStoppedSubjects(store.view(), page, HashRange.ALL)));
+    store.write(
+        new RecoveryRules(store.view(), 1, store.appliedIndex() + 1).loadRows(page, HashRange.ALL));
+    recoverAnHourLater();
+
+    assertThat(publish(ORDERS)).isGreaterThan(SKIP);
+    assertThat(store.reader().cursor(group(), ORDERS).isStoppedBy(1)).isTrue();
   }
 
   /** Returns the recovery point. */

@@ -18,6 +18,7 @@ import org.raftbroker.proto.cluster.RecoveryPlan;
 import org.raftbroker.proto.cluster.ShardRecovery;
 import org.raftbroker.proto.cluster.ShardRecovery.Source;
 import org.raftbroker.proto.log.LogMetadataPage;
+import org.raftbroker.raft.apply.RecoveryRules;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.placement.ClusterMap;
 import org.raftbroker.raft.placement.ClusterMapCodec;
@@ -83,6 +84,7 @@ record DatabaseRestore(PostgresCatalog catalog, ClusterMap firstMap) {
     Snapshot snapshot =
         newest(catalog.recoveryTables().snapshots(), range)
             .orElse(new Snapshot(range, 0, List.of()));
+    Incarnation incarnation = Incarnation.ofRecovery(plan.getTimeMillis());
     // Downloaded first, because in a drill the running cluster soon replaces the snapshot.
     Path file = replica.scratchFile();
     try (OutputStream out = Files.newOutputStream(file)) {
@@ -96,12 +98,17 @@ record DatabaseRestore(PostgresCatalog catalog, ClusterMap firstMap) {
       long pointMillis =
           Math.max(snapshot.takenAtMillis(), plan.getShards(range.number()).getPointMillis());
       replica.write(rules -> rules.loadHeader(header, pointMillis));
-      adoptSubjects(Incarnation.ofRecovery(plan.getTimeMillis()), range, replica);
+      adoptSubjects(incarnation, range, replica);
       for (int i = 1; i < snapshot.pages().size(); i++) {
         LogMetadataPage page = LogMetadataPage.parseDelimitedFrom(in);
+        replica.apply(
+            new Command.AdoptSubjects(
+                incarnation, RecoveryRules.missingStoppedSubjects(replica.view(), page, range)));
         replica.write(rules -> rules.loadRows(page, range));
       }
     }
+    replica.apply(new Command.OpenArchive(incarnation.number()));
+    replica.apply(new Command.MarkArchived(0)); // so that the catalog records a recovery point
     while (!replica.view().searchingGroups().isEmpty()) {
       replica.apply(new Command.Expire(1)); // advances the groups' scan for pending work
     }
@@ -140,8 +147,6 @@ record DatabaseRestore(PostgresCatalog catalog, ClusterMap firstMap) {
                   .toList()));
       after = page.isEmpty() ? after : page.get(page.size() - 1).subject().name();
     } while (page.size() == PAGE_SUBJECTS);
-    replica.apply(new Command.OpenArchive(incarnation.number()));
-    replica.apply(new Command.MarkArchived(0)); // so that the catalog records a recovery point
   }
 
   /** Returns a subject whose unarchived IDs count as reserved. */

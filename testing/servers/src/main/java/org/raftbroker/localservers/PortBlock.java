@@ -57,7 +57,11 @@ public final class PortBlock implements AutoCloseable {
       }
     }
     throw new IllegalStateException(
-        "no " + SIZE + " consecutive free ports from " + FIRST + " upward; stop the processes that use them");
+        "no "
+            + SIZE
+            + " consecutive free ports from "
+            + FIRST
+            + " upward; stop the processes that use them");
   }
 
   private static Optional<PortBlock> tryReserve(int base) {

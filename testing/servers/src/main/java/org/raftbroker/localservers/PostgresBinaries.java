@@ -158,7 +158,8 @@ record PostgresBinaries(Path directory, int majorVersion) {
       for (TarArchiveEntry entry = tar.getNextEntry(); entry != null; entry = tar.getNextEntry()) {
         Path path = into.resolve(entry.getName()).normalize();
         if (!path.startsWith(into)) {
-          throw new IOException("an archive entry escapes the target directory: " + entry.getName());
+          throw new IOException(
+              "an archive entry escapes the target directory: " + entry.getName());
         }
         if (entry.isDirectory()) {
           Files.createDirectories(path);

@@ -169,7 +169,8 @@ public final class ForgetfulDisk implements AutoCloseable {
       String line = answers.readLine();
       if (!answer.equals(line)) {
         throw new IllegalStateException(
-            "expected \"%s\" from the disk process, but got \"%s\"; see %s".formatted(answer, line, log));
+            "expected \"%s\" from the disk process, but got \"%s\"; see %s"
+                .formatted(answer, line, log));
       }
     } catch (IOException e) {
       throw new UncheckedIOException(e);
