@@ -30,7 +30,7 @@ esac
 
 if [ -n "${JAVA_HOME:-}" ]; then
   java=$JAVA_HOME/bin/java
-  [ -x "$java" ] || fail "JAVA_HOME is $JAVA_HOME, which has no bin/java; set it to a Java 17 or newer"
+  [ -x "$java" ] || fail "JAVA_HOME is $JAVA_HOME, which has no bin/java; set it to Java 17 or newer"
 else
   java=$(command -v java) || fail "no java in PATH; install Java 17 or newer, or set JAVA_HOME"
 fi
@@ -44,12 +44,12 @@ else
   version=$("$java" -version 2>&1 | sed -n 's/.* version "\([^"]*\)".*/\1/p') || true
 fi
 major=${version%%[!0-9]*}
-[ -n "$major" ] || fail "cannot find out the version of $java; set JAVA_HOME to a Java 17 or newer"
+[ -n "$major" ] || fail "cannot determine the version of $java; set JAVA_HOME to Java 17 or newer"
 [ "$major" -ge 17 ] || fail "$java is version $version, but Java 17 or newer is needed; set JAVA_HOME"
 
 lib=$home/lib/$program
 [ -d "$lib" ] || lib=$home/$module/target/lib
 jars=("$lib/$module"-*.jar)
-[ -f "${jars[0]}" ] || fail "it is not built; run ./quickstart or mvn -q -DskipTests package in $home"
+[ -f "${jars[0]}" ] || fail "the project is not built; run ./quickstart or mvn -q -DskipTests package in $home"
 [ ${#jars[@]} -eq 1 ] || fail "several versions are built; run mvn -q -DskipTests clean package in $home"
 archive=${lib%/*}/$program-java-$version

@@ -31,7 +31,7 @@ const (
 var (
 	fatalForWorkers = []codes.Code{codes.InvalidArgument, codes.NotFound, codes.PermissionDenied, codes.Unauthenticated}
 	errEnded        = status.Error(codes.Unavailable, "the node ended the stream")
-	errNotDrained   = status.Error(codes.DeadlineExceeded, "the worker has not drained in time; its messages may be delivered again")
+	errNotDrained   = status.Error(codes.DeadlineExceeded, "the worker did not drain in time; its messages may be delivered again")
 )
 
 // Handler processes a message from a consumer group. Returning nil acknowledges it. An error or a panic retries it
@@ -100,10 +100,10 @@ func (c *Client) Consume(ctx context.Context, group string, handler Handler, opt
 		return fmt.Errorf("the concurrency is %d; the minimum is 1", w.batches.concurrency)
 	}
 	if w.batches.handlerTimeout <= 0 {
-		return fmt.Errorf("the handler timeout is %s; it must be above 0", w.batches.handlerTimeout)
+		return fmt.Errorf("the handler timeout is %s; it must be positive", w.batches.handlerTimeout)
 	}
 	if w.drainTimeout <= 0 {
-		return fmt.Errorf("the drain timeout is %s; it must be above 0", w.drainTimeout)
+		return fmt.Errorf("the drain timeout is %s; it must be positive", w.drainTimeout)
 	}
 	defer context.AfterFunc(ctx, func() {
 		w.change(func(b *batches, _ time.Time) { b.drain() })

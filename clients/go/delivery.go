@@ -14,9 +14,9 @@ const longestDelay = 366 * 24 * time.Hour
 // The [context.Cause] of a handler's context if the handler must stop, because another worker may receive the message.
 var (
 	// ErrLeaseLost means that the lease has ended, or that no node has confirmed it in time.
-	ErrLeaseLost = errors.New("the lease is lost")
+	ErrLeaseLost = errors.New("the lease was lost")
 	// ErrHandlerTimeout means that the handler has reached the [HandlerTimeout].
-	ErrHandlerTimeout = errors.New("the handler reached its timeout")
+	ErrHandlerTimeout = errors.New("the handler timed out")
 )
 
 // Delivery is one attempt to process a message from a consumer group.

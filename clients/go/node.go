@@ -45,7 +45,7 @@ type node struct {
 
 func newNode(address string, config Config, more ...grpc.DialOption) (*node, error) {
 	if !hostAndPort.MatchString(address) {
-		return nil, fmt.Errorf("%q is not HOST:PORT; give each address separately", address)
+		return nil, fmt.Errorf("%q is not HOST:PORT; pass each address separately", address)
 	}
 	security := insecure.NewCredentials()
 	if config.TLS != nil {

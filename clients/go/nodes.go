@@ -39,7 +39,7 @@ type nodes struct {
 
 func newNodes(config Config) (*nodes, error) {
 	if len(config.Addresses) == 0 {
-		return nil, errors.New("no address of a node; give at least one HOST:PORT")
+		return nil, errors.New("no node addresses; specify at least one HOST:PORT")
 	}
 	if config.Timeout < 0 {
 		return nil, fmt.Errorf("the timeout is %s; it must not be negative", config.Timeout)

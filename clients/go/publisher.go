@@ -31,7 +31,7 @@ const (
 )
 
 var (
-	errSilent = status.Error(codes.DeadlineExceeded, "no answer in time")
+	errSilent = status.Error(codes.DeadlineExceeded, "request timed out")
 	errMoved  = errors.New("the next stream starts at the leader")
 )
 

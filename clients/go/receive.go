@@ -28,7 +28,7 @@ const (
 // this method does not renew leases.
 func (c *Client) Receive(ctx context.Context, group string, most int, wait time.Duration) ([]ReceivedMessage, error) {
 	if most < 1 {
-		return nil, fmt.Errorf("most is %d; the minimum is 1", most)
+		return nil, fmt.Errorf("the maximum message count is %d; the minimum is 1", most)
 	}
 	r := &receive{nodes: c.nodes, self: identity(group, most), wait: max(wait, shortestWait)}
 	err := r.run(ctx)

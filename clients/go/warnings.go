@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	warnTimedOut = "the handler reached its timeout, so the attempt failed; make the handler faster, or raise HandlerTimeout"
-	warnLost     = "the lease is lost, so the message may be processed again; look for pauses of this process or its network, or raise the group's lease"
+	warnTimedOut = "the handler timed out, so the attempt failed; make the handler faster, or raise HandlerTimeout"
+	warnLost     = "the lease was lost, so the message may be processed again; look for pauses of this process or its network, or raise the group's lease"
 	warnCutOff   = "no node confirmed the lease in time, so the handler must stop; check the network and the cluster"
 	warnRollback = "history was rolled back, so messages that this subscriber received are lost"
 

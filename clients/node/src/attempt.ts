@@ -21,7 +21,7 @@ export class Attempt {
   private readonly began = performance.now();
   private timer: ReturnType<typeof setTimeout> | undefined;
   readonly cancel = () => this.abort(Code.Canceled, "the client is closed");
-  readonly expire = () => this.abort(Code.DeadlineExceeded, "no answer in time");
+  readonly expire = () => this.abort(Code.DeadlineExceeded, "request timed out");
 
   constructor(
     private readonly nodes: Nodes,

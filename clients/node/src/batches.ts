@@ -254,7 +254,7 @@ export class Batches {
 
   /** Stops all handlers when the worker shuts down. */
   stop(): void {
-    this.byToken.forEach(({ run }) => run?.stop.abort(new Error("the worker has ended")));
+    this.byToken.forEach(({ run }) => run?.stop.abort(new Error("the worker has stopped")));
   }
 
   get hasUnsent(): boolean {

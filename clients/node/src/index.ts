@@ -109,7 +109,7 @@ function node(
   lookup = rotatingLookup(),
 ): Node {
   if (!/^(\[\S+]|[^:\s/,]+):\d{1,5}$/.test(address)) {
-    throw new TypeError(`"${address}" is not HOST:PORT; give each address separately`);
+    throw new TypeError(`"${address}" is not HOST:PORT; pass each address separately`);
   }
   const baseUrl = `${tls === undefined ? "http" : "https"}://${address}`;
   const session = new Sessions(baseUrl, KEEPALIVE, { ...MEMORY, ...tls, lookup });

@@ -54,7 +54,7 @@ export class Nodes {
   ) {
     if (!Array.isArray(addresses) || addresses.length === 0) {
       throw new TypeError(
-        `the addresses are ${JSON.stringify(addresses)}; give an array with HOST:PORT of each node`,
+        `the addresses are ${JSON.stringify(addresses)}; pass an array of HOST:PORT node addresses`,
       );
     }
     this.timeoutMillis = options.timeoutMillis ?? 30_000;

@@ -16,7 +16,7 @@ function bytesOf(body: unknown): Uint8Array {
     return UTF8.encode(checked("the body", body));
   }
   if (!ArrayBuffer.isView(body)) {
-    throw new TypeError(`the body is of type ${typeof body}; give a string or a Uint8Array`);
+    throw new TypeError(`the body is of type ${typeof body}; pass a string or a Uint8Array`);
   }
   return new Uint8Array(body.buffer, body.byteOffset, body.byteLength).slice();
 }
@@ -24,7 +24,7 @@ function bytesOf(body: unknown): Uint8Array {
 /** Rejects input that the encoder would silently alter. */
 function checked(what: string, text: unknown): string {
   if (typeof text !== "string") {
-    throw new TypeError(`${what} is of type ${typeof text}; give a string`);
+    throw new TypeError(`${what} is of type ${typeof text}; pass a string`);
   }
   if (/\p{Surrogate}/u.test(text)) {
     throw new TypeError(`${what} has a lone surrogate, which UTF-8 cannot encode`);
@@ -42,7 +42,7 @@ function checkedHeaders(headers: Readonly<Record<string, string>>): typeof heade
     if (name === "__proto__") {
       throw new TypeError("a header is named __proto__, which JavaScript would drop; rename it");
     }
-    checked("the name of a header", name);
+    checked("a header name", name);
     checked(`the header ${name}`, value);
   }
   return headers;

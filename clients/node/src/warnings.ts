@@ -1,9 +1,9 @@
 import type { Lease } from "./contract/broker_pb.js";
 
 export const TIMED_OUT =
-  "the handler reached its timeout, so the attempt failed; make the handler faster, or raise handlerTimeoutMillis";
+  "the handler timed out, so the attempt failed; make the handler faster, or raise handlerTimeoutMillis";
 export const LOST =
-  "the lease is lost, so the message may be processed again; look for pauses of this process or its network, or raise the group's lease";
+  "the lease was lost, so the message may be processed again; look for pauses of this process or its network, or raise the group's lease";
 export const CUT_OFF =
   "no node confirmed the lease in time, so the handler must stop; check the network and the cluster";
 

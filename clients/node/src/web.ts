@@ -31,7 +31,7 @@ export class Client extends CommonClient {
 
 function envoy(baseUrl: string, interceptors: Interceptor[]): Node {
   if (!/^https?:\/\//.test(baseUrl) || !URL.canParse(baseUrl)) {
-    throw new TypeError(`"${baseUrl}" is not the URL of an Envoy; write https://host:port`);
+    throw new TypeError(`"${baseUrl}" is not an Envoy proxy URL; use https://host:port`);
   }
   // The browser owns the connections, and does not expose their state.
   return {
@@ -49,5 +49,5 @@ function envoy(baseUrl: string, interceptors: Interceptor[]): Node {
 /** Names both possible causes of a failure, because a browser reports them to scripts in the same way. */
 const explainedFetch: typeof fetch = (url, request) =>
   fetch(url, request).catch((cause: unknown) => {
-    throw new Error("no answer, or this page's origin is not allowed", { cause });
+    throw new Error("no response, or this page's origin is not allowed", { cause });
   });

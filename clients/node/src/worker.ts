@@ -71,11 +71,11 @@ export abstract class Worker {
     }
     // Promise.then ignores an argument that is not a function, which would acknowledge every message.
     if (typeof handler !== "function") {
-      throw new TypeError(`the handler is of type ${typeof handler}; give a function`);
+      throw new TypeError(`the handler is of type ${typeof handler}; pass a function`);
     }
     const { handlerTimeoutMillis = 3_600_000, onWarning = console.warn } = options;
     if (!(handlerTimeoutMillis > 0)) {
-      throw new RangeError(`handlerTimeoutMillis is ${handlerTimeoutMillis}; it must be above 0`);
+      throw new RangeError(`handlerTimeoutMillis is ${handlerTimeoutMillis}; it must be positive`);
     }
     const warnings = new Warnings(group, onWarning);
     this.batches = new Batches(this.concurrency, handlerTimeoutMillis, reports, warnings);
@@ -90,7 +90,7 @@ export abstract class Worker {
   readonly drain = (): void => {
     this.batches.drain();
     this.deadline ??= setTimeout(() => {
-      const text = "the worker has not drained in time; its messages may be delivered again";
+      const text = "the worker did not drain in time; its messages may be delivered again";
       const late = new ConnectError(text, Code.DeadlineExceeded);
       this.overdue.abort(new BrokerError(this.nodes.current.address, late));
     }, this.drainMillis);
@@ -259,7 +259,7 @@ function textOf(error: unknown): string {
   try {
     return String(error);
   } catch {
-    return "the handler threw a value without a text";
+    return "the handler threw a value with no string representation";
   }
 }
 

@@ -233,7 +233,7 @@ class _Answer(Future[int]):
             try:
                 fn(self)
             except Exception:
-                logging.getLogger("raftbroker").exception("the callback of a publish failed")
+                logging.getLogger("raftbroker").exception("a publish callback failed")
 
         def hand_over(_: object) -> None:
             try:

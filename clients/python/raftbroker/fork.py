@@ -37,7 +37,7 @@ def require_grpc() -> None:
     """Raises RuntimeError if a call in this process would hang forever."""
     if _lost:
         raise RuntimeError(
-            "this process was forked while its parent used gRPC, which does not survive that; fork while no call, "
+            "this process was forked while its parent used gRPC, which is not fork-safe; fork only while no call, "
             'subscription, publisher, worker or asyncio Client is open, or use multiprocessing\'s "spawn"'
         )
 

@@ -54,7 +54,7 @@ class Node:
 
     def __init__(self, address: str, options: ClientOptions, *, any_address: bool = False) -> None:
         if not re.fullmatch(r"(\[\S+]|[^:\s/,]+):\d{1,5}", address):
-            raise ValueError(f"{address!r} is not HOST:PORT; give each address separately")
+            raise ValueError(f"{address!r} is not HOST:PORT; pass each address separately")
         self.address = address
         self.created = time.monotonic()
         self.calls = 0
@@ -112,7 +112,7 @@ class Node:
         try:
             yield
         except TimeoutError:
-            raise BrokerError(self.address, grpc.StatusCode.DEADLINE_EXCEEDED, "no answer in time") from None
+            raise BrokerError(self.address, grpc.StatusCode.DEADLINE_EXCEEDED, "request timed out") from None
         except grpc.aio.AioRpcError as error:
             raise BrokerError.of(error, self.address) from None
         except (asyncio.CancelledError, grpc.aio.UsageError):

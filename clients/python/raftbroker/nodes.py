@@ -22,10 +22,10 @@ class Nodes:
 
     def __init__(self, addresses: Sequence[str], options: ClientOptions) -> None:
         if isinstance(addresses, str) or not addresses:
-            raise TypeError(f"the addresses are {addresses!r}; give a list with HOST:PORT of each node")
+            raise TypeError(f"the addresses are {addresses!r}; pass a list of HOST:PORT node addresses")
         self.timeout = options.get("timeout", 30.0)
         if self.timeout <= 0:
-            raise ValueError(f"the timeout is {self.timeout}; it must be above 0")
+            raise ValueError(f"the timeout is {self.timeout}; it must be positive")
         self.silence = max(SILENCE, self.timeout)
         self.options = options
         self._observe = options.get("observe")

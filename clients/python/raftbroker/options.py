@@ -89,4 +89,4 @@ def require_known(given: Mapping[str, object], known: frozenset[str]) -> None:
 
 def require_handler(handler: object, concurrency: int) -> None:
     if handler is None and concurrency != 1:
-        raise TypeError("a loop processes one message at a time; give a handler for another concurrency")
+        raise TypeError("a loop processes one message at a time; pass a handler for higher concurrency")

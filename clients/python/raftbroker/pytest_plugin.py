@@ -33,7 +33,7 @@ def raftbroker_address(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str
         deadline = time.monotonic() + _START_SECONDS
         while "\n" not in (rest := log.read_text().partition(_READY)[2]):
             if node.poll() is not None or time.monotonic() > deadline:
-                reason = f"cannot start {program}; RAFTBROKER_HOME must name an unpacked release:\n{log.read_text()}"
+                reason = f"cannot start {program}; RAFTBROKER_HOME must be an unpacked release:\n{log.read_text()}"
                 pytest.fail(reason, pytrace=False)
             time.sleep(0.05)  # the log is a file, so that a full pipe cannot block the node
         yield rest.partition("\n")[0]

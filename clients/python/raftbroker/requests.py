@@ -41,9 +41,9 @@ class Requests:
             raise ValueError(f"expiration_seconds is {seconds}; it must be 0 to {2**31 - 1}")
         # Protobuf would treat None as an empty body, and a buffer may change before a coroutine reads it.
         if not isinstance(body, bytes | str):
-            raise TypeError(f"the body is of type {type(body).__name__}; give bytes or str")
+            raise TypeError(f"the body is of type {type(body).__name__}; pass bytes or str")
         if not isinstance(key := options.get("idempotency_key", ""), str | None):
-            raise TypeError(f"the idempotency key is of type {type(key).__name__}; give str")
+            raise TypeError(f"the idempotency key is of type {type(key).__name__}; pass str")
         headers: dict[str, str] = {}
         if self._inject:
             self._inject(headers)

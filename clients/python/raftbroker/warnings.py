@@ -7,9 +7,9 @@ import math
 
 from raftbroker.contract.broker_pb2 import Lease
 
-TIMED_OUT = "the handler reached its timeout, so the attempt failed; make the handler faster, or raise handler_timeout"
+TIMED_OUT = "the handler timed out, so the attempt failed; make the handler faster, or raise handler_timeout"
 LOST = (
-    "the lease is lost, so the message may be processed again; look for pauses of this process or its network, or"
+    "the lease was lost, so the message may be processed again; look for pauses of this process or its network, or"
     " raise the group's lease"
 )
 CUT_OFF = "no node confirmed the lease in time, so the handler must stop; check the network and the cluster"

@@ -58,9 +58,9 @@ class Worker:
             raise ValueError(f"the concurrency is {concurrency}; the minimum is 1")
         self._drain_timeout = options.get("drain_timeout", 30.0)
         if self._drain_timeout <= 0:
-            raise ValueError(f"drain_timeout is {self._drain_timeout}; it must be above 0")
+            raise ValueError(f"drain_timeout is {self._drain_timeout}; it must be positive")
         if (handler_timeout := options.get("handler_timeout", 3600.0)) <= 0:
-            raise ValueError(f"handler_timeout is {handler_timeout}; it must be above 0")
+            raise ValueError(f"handler_timeout is {handler_timeout}; it must be positive")
         self.loop = asyncio.get_running_loop()
         self.concurrency = concurrency
         self._nodes = nodes
@@ -149,7 +149,7 @@ class Worker:
             async with asyncio.timeout(None) as self._deadline:
                 await self._consume()
         except TimeoutError:
-            text = "the worker has not drained in time; its messages may be delivered again"
+            text = "the worker did not drain in time; its messages may be delivered again"
             raise BrokerError(self._nodes.current.address, grpc.StatusCode.DEADLINE_EXCEEDED, text) from None
 
     async def _consume(self) -> None:

@@ -77,7 +77,7 @@ public record BenchResult(
     }
     line(text, "  failed", failures.isEmpty() ? "none" : failures.toString());
     if (failedOutside > 0) {
-      line(text, "  ", failedOutside + " more failed outside the measured time");
+      line(text, "  ", failedOutside + " more failed outside the measurement window");
     }
     line(text, "  verified", verified() ? "ids and order are correct" : "VIOLATED " + violations);
     line(text, "  warm-up", warmUpText());

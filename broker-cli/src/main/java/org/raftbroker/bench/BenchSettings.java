@@ -43,17 +43,20 @@ public record BenchSettings(
 
   public BenchSettings {
     servers = List.copyOf(servers);
-    require(!servers.isEmpty(), "no server to load (--server)");
+    require(!servers.isEmpty(), "no server specified (--server)");
     require(clientsPerNode >= 1, "clients per node must be at least 1 (--clients)");
     require(
         duration.compareTo(Duration.ofSeconds(1)) >= 0,
         "duration must be at least 1s (--duration)");
     require(
         bodyBytes >= MIN_BODY_BYTES,
-        "body of " + bodyBytes + " bytes, at least " + MIN_BODY_BYTES + " are needed (--body)");
+        "the body size is " + bodyBytes + " bytes; the minimum is " + MIN_BODY_BYTES + " (--body)");
     require(
         subjects >= 1 && subjects <= MAX_SUBJECTS,
-        subjects + " subjects, allowed are 1 to " + MAX_SUBJECTS + " (--subjects)");
+        subjects
+            + " subjects requested; the count must be between 1 and "
+            + MAX_SUBJECTS
+            + " (--subjects)");
     require(ratePerSecond >= 0, "rate must not be negative (--rate)");
   }
 

@@ -38,7 +38,10 @@ final class FanoutLoad implements Load {
       Meter meter) {
     if (outstanding < publisherCount) {
       throw new BenchException(
-          outstanding + " outstanding for " + publisherCount + " publishers (--outstanding)");
+          outstanding
+              + " in-flight messages are too few for "
+              + publisherCount
+              + " publishers (--outstanding)");
     }
     this.meter = meter;
     this.timeout = settings.timeout();
@@ -74,7 +77,7 @@ final class FanoutLoad implements Load {
     Waiting.forAll(
         subscribers.stream().map(Reader::inPlace).toList(),
         timeout,
-        "subscriptions to be in place");
+        "subscriptions to be established");
     callers.forEach(Caller::start);
   }
 

@@ -53,7 +53,7 @@ final class FetchLoad implements Load {
 
   @Override
   public void stop() {
-    Caller.stop(callers, timeout, "answers to fetches");
+    Caller.stop(callers, timeout, "fetch responses");
   }
 
   private void answered(

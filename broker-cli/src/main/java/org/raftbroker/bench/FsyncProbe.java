@@ -29,7 +29,8 @@ public final class FsyncProbe {
         Files.delete(file);
       }
     } catch (IOException e) {
-      throw new BenchException("cannot time fsync in " + dir + ": " + e + " (--probe-dir)", e);
+      throw new BenchException(
+          "cannot measure fsync latency in " + dir + ": " + e + " (--probe-dir)", e);
     }
   }
 

@@ -79,7 +79,7 @@ final class PublishLoad implements Load {
 
   @Override
   public void stop() {
-    Caller.stop(callers, timeout, "answers to publishes");
+    Caller.stop(callers, timeout, "publish responses");
   }
 
   @Override

@@ -34,7 +34,7 @@ final class Subjects {
   /** Records an acknowledged message. */
   void acknowledge(int subject, long id, Meter meter) {
     if (!ledgers.get(subject).acknowledge(id)) {
-      meter.violated("ids given twice or below 1", 1);
+      meter.violated("IDs duplicated or below 1", 1);
     }
   }
 

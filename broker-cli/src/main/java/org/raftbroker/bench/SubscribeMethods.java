@@ -79,7 +79,7 @@ final class SubscribeMethods {
   private record Answer(Parser parser) implements MethodDescriptor.Marshaller<List<Delivered>> {
     @Override
     public InputStream stream(List<Delivered> answer) {
-      throw new UnsupportedOperationException("a client sends no answers");
+      throw new UnsupportedOperationException("a client does not serialize responses");
     }
 
     @Override
@@ -88,7 +88,7 @@ final class SubscribeMethods {
         return parser.parse(CodedInputStream.newInstance(stream.readAllBytes()));
       } catch (IOException e) {
         throw io.grpc.Status.INTERNAL
-            .withDescription("unreadable answer")
+            .withDescription("cannot decode the response")
             .withCause(e)
             .asRuntimeException();
       }

@@ -18,7 +18,7 @@ final class Waiting {
     } catch (TimeoutException e) {
       long open = parts.stream().filter(part -> !part.isDone()).count();
       throw new BenchException(
-          "gave up after %s s waiting for %s on %s of %s (--timeout)"
+          "timed out after %s s waiting for %s on %s of %s (--timeout)"
               .formatted(timeout.toSeconds(), what, open, parts.size()),
           e);
     } catch (ExecutionException e) {

@@ -24,7 +24,7 @@ public record Workloads(BenchSettings settings, PrintStream progress) {
   private static final Duration FILL_TIMEOUT = Duration.ofMinutes(10);
 
   public BenchResult publish(PublishMode mode, int outstanding) {
-    require(outstanding >= 1, "at least 1 must be outstanding (--outstanding)");
+    require(outstanding >= 1, "at least 1 in-flight request is required (--outstanding)");
     try (Clients clients = Clients.open(settings)) {
       Meter meter = new Meter();
       Subjects subjects = new Subjects("publish", settings.subjects());
@@ -41,8 +41,8 @@ public record Workloads(BenchSettings settings, PrintStream progress) {
   public BenchResult fetch(int outstanding, int messages) {
     require(
         outstanding >= 1 && messages >= settings.subjects(),
-        "at least 1 outstanding and a message for each subject are needed (--outstanding,"
-            + " --messages)");
+        "at least 1 in-flight request and 1 message per subject are required"
+            + " (--outstanding, --messages)");
     try (Clients clients = Clients.open(settings)) {
       Meter meter = new Meter();
       Subjects subjects = filled(clients, "fetch", messages, meter);
@@ -56,8 +56,7 @@ public record Workloads(BenchSettings settings, PrintStream progress) {
   public BenchResult subscribe(int subscribers, int messages, boolean batches) {
     require(
         subscribers >= 1 && messages >= settings.subjects(),
-        "at least 1 subscriber and a message for each subject are needed (--subscribers,"
-            + " --messages)");
+        "at least 1 subscriber and 1 message per subject are required (--subscribers, --messages)");
     try (Clients clients = Clients.open(settings)) {
       Meter meter = new Meter();
       Subjects subjects = filled(clients, "subscribe", messages, meter);
@@ -73,7 +72,7 @@ public record Workloads(BenchSettings settings, PrintStream progress) {
   public BenchResult fanout(int subscribers, int publishers, int outstanding) {
     require(
         subscribers >= 1 && publishers >= 1,
-        "at least 1 subscriber and 1 publisher are needed (--subscribers, --publishers)");
+        "at least 1 subscriber and 1 publisher are required (--subscribers, --publishers)");
     try (Clients clients = Clients.open(settings)) {
       Meter meter = new Meter();
       Load load = new FanoutLoad(clients, settings, subscribers, publishers, outstanding, meter);

@@ -101,7 +101,7 @@ final class BackupCommand {
       throw Failure.usage("--rate must be at least 1MiB");
     }
     if (plan.every != null && (!plan.follow || plan.every.compareTo(MIN_INTERVAL) < 0)) {
-      throw Failure.usage("--every needs --follow, and at least 10s");
+      throw Failure.usage("--every requires --follow and must be at least 10s");
     }
     try (Repository repository = target.open()) {
       BackupRun.Result first = backUp(repository, plan);
@@ -264,7 +264,7 @@ final class BackupCommand {
         }
         if (!isWhole && isWritable) {
           verifier.markDamagedParts();
-          parent.terminal.note("create a backup now; it will not share the damaged files");
+          parent.terminal.note("create a backup now; it will not share the corrupt files");
         } else if (!isWhole) {
           parent.terminal.note(
               "delete the altered files, because later backups would share them; then create a backup");

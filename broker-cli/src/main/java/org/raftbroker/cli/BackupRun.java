@@ -89,8 +89,8 @@ final class BackupRun {
       throws BackupException {
     if (previous != null && !originOf(previous).equals(originOf(manifest))) {
       throw new BackupException(
-          ("%s has backups of the cluster \"%s\" with the id %s, but this one has the id %s; give"
-                  + " each cluster its own target")
+          ("%s has backups of the cluster \"%s\" with the id %s, but this cluster has"
+                  + " the id %s; give each cluster its own target")
               .formatted(
                   repository,
                   previous.getCluster(),
@@ -240,7 +240,8 @@ final class BackupRun {
             .getContent();
     if (content.isEmpty()) {
       throw new BackupException(
-          "%s at %s is shorter than announced".formatted(missing.file, missing.from.node().id()));
+          "%s at %s is shorter than its reported size"
+              .formatted(missing.file, missing.from.node().id()));
     }
     return content;
   }

@@ -46,7 +46,7 @@ final class BroadcastCommand implements Callable<Integer> {
     parent.print(Integer.toString(reached), answer);
     if (unreachable > 0 && !parent.json()) {
       parent.terminal.note(
-          "warning: %s nodes did not answer; their subscribers may have missed the message"
+          "warning: %s nodes did not respond; their subscribers may have missed the message"
               .formatted(unreachable));
     }
     return ExitCode.OK;

@@ -151,7 +151,7 @@ public final class Brokerctl {
       // The JVM has already replaced undecodable bytes, so the command would use different bytes
       // than the user passed.
       if (args[i].indexOf(REPLACEMENT_CHARACTER) >= 0) {
-        String text = "argument %d is not valid UTF-8; give a binary body with --file";
+        String text = "argument %d is not valid UTF-8; pass a binary body with --file";
         terminal.note(Failure.usage(text.formatted(i + 1)).line());
         return ExitCode.USAGE;
       }

@@ -87,7 +87,7 @@ final class CertsCommand implements Runnable {
     if (hostsOfAllNodes != null) {
       require("--all-nodes", List.of(hostsOfAllNodes), hosts, "*.broker-peers,broker");
     } else if (nodes.isEmpty() && clients.isEmpty() && proxies.isEmpty()) {
-      throw Failure.usage("give at least one --node, --all-nodes, --client or --proxy");
+      throw Failure.usage("specify at least one --node, --all-nodes, --client or --proxy");
     }
     if (valid.isZero() || valid.toDays() > 3650) {
       throw Failure.usage("--valid must be from 1s to 3650d");
@@ -96,7 +96,8 @@ final class CertsCommand implements Runnable {
       write();
     } catch (IOException | GeneralSecurityException | IllegalArgumentException e) {
       throw Failure.usage(
-          "cannot create certificates in %s (%s); it must be writable, and its authorities complete"
+          ("cannot create certificates in %s (%s); it must be writable, and its CA files"
+                  + " must be complete")
               .formatted(directory, e.getMessage()));
     }
   }
@@ -114,7 +115,8 @@ final class CertsCommand implements Runnable {
   private void write() throws IOException, GeneralSecurityException {
     if (!Files.exists(directory.resolve("authorities"))) {
       parent.terminal.note(
-          "creating NEW authorities in %s; to renew the certificates of a running cluster, use its directory instead"
+          ("creating NEW certificate authorities in %s; to renew the certificates of a"
+                  + " running cluster, use its directory instead")
               .formatted(directory.resolve("authorities")));
     }
     Authority ofNodes = Authority.open(directory.resolve("authorities"), "nodes");

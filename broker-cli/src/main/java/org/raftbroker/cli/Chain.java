@@ -40,10 +40,15 @@ final class Chain {
       return "id " + id + " came after id " + lastId;
     }
     if (previousId >= id || previousId < 0) {
-      return "id " + id + " names " + previousId + " as the one before it";
+      return "id " + id + " references " + previousId + " as its predecessor";
     }
     if (previousId < lastId) {
-      return "id " + id + " names " + previousId + " as the one before it, but " + lastId + " is";
+      return "id "
+          + id
+          + " references "
+          + previousId
+          + " as its predecessor, but follows "
+          + lastId;
     }
     boolean follows = previousId == lastId;
     if (!follows && !gone.test(previousId)) {

@@ -88,7 +88,7 @@ final class ClusterCommand implements Callable<Integer> {
     Optional<ShardReplicas> replicas = view.shard(shard);
     if (replicas.isEmpty()) {
       List<Integer> known = view.shards().stream().map(ShardReplicas::number).toList();
-      throw Failure.usage("no shard " + shard + "; there are " + known);
+      throw Failure.usage("shard " + shard + " does not exist; the shards are " + known);
     }
     return replicas
         .flatMap(ShardReplicas::leader)
@@ -98,7 +98,7 @@ final class ClusterCommand implements Callable<Integer> {
                 new Failure(
                     "UNAVAILABLE",
                     "NO_QUORUM",
-                    "shard " + shard + " has no leader that could hand over",
+                    "shard " + shard + " has no leader to transfer leadership from",
                     ExitCode.UNAVAILABLE));
   }
 
@@ -130,7 +130,7 @@ final class ClusterCommand implements Callable<Integer> {
       throws InterruptedException {
     change(ChangeClusterRequest.newBuilder().setActivate(id), RetryPolicy.ALWAYS);
     parent.print(
-        id + " is active: it may have replicas", Json.object("member", id, "membership", "ACTIVE"));
+        id + " is active: it can host replicas", Json.object("member", id, "membership", "ACTIVE"));
   }
 
   @Command(
@@ -153,8 +153,8 @@ final class ClusterCommand implements Callable<Integer> {
     boolean done = remove(id, before, wait);
     parent.print(
         done
-            ? id + " is not a member any more; its process can be stopped now"
-            : id + " is being removed; let its process run until it is not a member any more",
+            ? id + " is no longer a member; its process can be stopped now"
+            : id + " is being removed; keep its process running until the removal completes",
         Json.object("member", id, "membership", done ? null : "LEAVING", "done", done));
   }
 
@@ -192,9 +192,9 @@ final class ClusterCommand implements Callable<Integer> {
             .filter(other -> !other.equals(id))
             .toList();
     String tooFew =
-        ", so that shards have %s of the %s that they should have"
+        ", leaving shards with %s of their %s configured replicas"
             .formatted(others.size(), map.getReplicas());
-    return "this takes %s out of the cluster, and %s away from it; replicas will be on %s%s"
+    return "this removes %s from the cluster and moves %s off it; replicas will be on %s%s"
         .formatted(
             id,
             Quantity.count(view.wantedAt(id).size(), "replica"),
@@ -272,7 +272,7 @@ final class ClusterCommand implements Callable<Integer> {
             + " scheduled."
       })
   void pause() throws InterruptedException {
-    pause(true, "the rebalance is paused");
+    pause(true, "rebalancing is paused");
   }
 
   @Command(
@@ -281,7 +281,7 @@ final class ClusterCommand implements Callable<Integer> {
         "Does not wait for replica moves; 'cluster' shows their progress."
       })
   void resume() throws InterruptedException {
-    pause(false, "the rebalance continues");
+    pause(false, "rebalancing is resumed");
   }
 
   private void pause(boolean paused, String result) throws InterruptedException {
@@ -303,7 +303,7 @@ final class ClusterCommand implements Callable<Integer> {
           parent.terminal,
           "cluster",
           ClusterSurvey.of(parent.servers()).cluster(),
-          "after this, only a restore from a backup leads back to an older version");
+          "after this, rolling back to an older version requires a restore from a backup");
     }
     int level =
         change(ChangeClusterRequest.newBuilder().setFinalize(true), RetryPolicy.ALWAYS)
@@ -324,7 +324,8 @@ final class ClusterCommand implements Callable<Integer> {
         throw new Failure(
             "DEADLINE_EXCEEDED",
             "STILL_FINALIZING",
-            "the level has not risen yet; the cluster keeps trying, and 'brokerctl cluster' says why",
+            "the feature level has not been raised yet; the cluster keeps retrying, and"
+                + " 'brokerctl cluster' shows the reason",
             ExitCode.UNAVAILABLE);
       }
       Thread.sleep(FINALIZE_POLL_MILLIS); // the level can only be polled
@@ -348,7 +349,7 @@ final class ClusterCommand implements Callable<Integer> {
   private void warnIfPaused(ClusterDescription map) {
     if (map.getPaused()) {
       parent.terminal.note(
-          "the rebalance is paused: no replica moves away until 'brokerctl cluster resume'");
+          "rebalancing is paused: no replicas are moved until 'brokerctl cluster resume'");
     }
   }
 }

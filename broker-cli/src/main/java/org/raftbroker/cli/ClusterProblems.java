@@ -96,8 +96,7 @@ final class ClusterProblems {
     long up = staying.stream().filter(MemberView::up).count();
     // With a map, each shard is checked separately, because only some members have a replica.
     if (!view.isPlaced() && up <= staying.size() / 2) {
-      problems.add(
-          "only " + up + " of " + staying.size() + " members answer: no majority to commit");
+      problems.add("only " + up + " of " + staying.size() + " members are responding: no quorum");
     }
   }
 
@@ -113,7 +112,9 @@ final class ClusterProblems {
       problems.add(
           (missing.size() == 1 ? "shard " : "shards ")
               + missing.stream().map(String::valueOf).collect(Collectors.joining(", "))
-              + (missing.size() == 1 ? " lacks its replica at " : " lack their replicas at ")
+              + (missing.size() == 1
+                  ? " is missing its replica on "
+                  : " are missing their replicas on ")
               + id
               + " while it is down");
     }
@@ -121,7 +122,7 @@ final class ClusterProblems {
 
   private static void ofReplicas(ShardReplicas shard, List<String> problems) {
     if (shard.leader().isEmpty()) {
-      problems.add("shard " + shard.number() + " has no leader among the members that answered");
+      problems.add("shard " + shard.number() + " has no leader among the members that responded");
     }
     List<String> arriving = shard.arriving().stream().map(Arrival::memberId).toList();
     for (Placed placed : shard.replicas()) {
@@ -144,7 +145,7 @@ final class ClusterProblems {
     long answering = wanted.stream().filter(shard.answering()::contains).count();
     if (!wanted.isEmpty() && answering <= wanted.size() / 2) {
       problems.add(
-          "shard %s: members with %s of its %s answer: no majority to commit"
+          "shard %s: only %s of its %s can be reached: no quorum"
               .formatted(shard.number(), answering, Quantity.count(wanted.size(), "replica")));
     }
   }
@@ -152,7 +153,7 @@ final class ClusterProblems {
   private static void ofMissingReplicas(ShardReplicas shard, List<String> problems) {
     for (Arrival arrival : shard.arriving()) {
       problems.add(
-          "shard %s has no replica at %s, which should have one, and nothing is moving"
+          "shard %s is missing its assigned replica on %s, and no move is in progress"
               .formatted(shard.number(), arrival.memberId()));
     }
   }

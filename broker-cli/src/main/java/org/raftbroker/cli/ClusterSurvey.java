@@ -126,7 +126,7 @@ final class ClusterSurvey {
     if (e.getCause() instanceof StatusRuntimeException refused) {
       return BrokerClientException.of(refused, member.getGrpcAddress());
     }
-    throw new IllegalStateException("asking member " + member.getId() + " failed", e);
+    throw new IllegalStateException("querying member " + member.getId() + " failed", e);
   }
 
   private void takeIfNewer(@Nullable ClusterDescription other) {

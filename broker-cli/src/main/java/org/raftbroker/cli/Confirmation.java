@@ -27,7 +27,7 @@ final class Confirmation {
   void ask(Terminal terminal, String kind, String name, String warning) throws IOException {
     terminal.note(warning);
     if (!name.equals(terminal.ask("type the " + kind + "'s name to confirm: "))) {
-      throw Failure.usage("that is not the name \"" + name + "\"; nothing was changed");
+      throw Failure.usage("the input does not match \"" + name + "\"; nothing was changed");
     }
   }
 }

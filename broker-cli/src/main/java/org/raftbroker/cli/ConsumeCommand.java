@@ -64,7 +64,7 @@ final class ConsumeCommand implements Callable<Integer>, WorkerListener {
   @Override
   public Integer call() throws InterruptedException {
     if (count < 1) {
-      throw Failure.usage("--count " + count + ", at least 1 is needed");
+      throw Failure.usage("--count is " + count + "; the minimum is 1");
     }
     // The worker's shutdown hook keeps the process alive after Ctrl-C, until it has drained.
     WorkerOptions options =
@@ -110,7 +110,7 @@ final class ConsumeCommand implements Callable<Integer>, WorkerListener {
             .formatted(settlement.getLease().getId(), settlement.getLease().getSubject());
     if (repeated) {
       // Not a failure: the first acknowledgement may have taken effect.
-      parent.terminal.note("the connection broke; " + message);
+      parent.terminal.note("the connection was lost; " + message);
     } else {
       refused = true;
       parent.terminal.note(Failure.of(refusal).line() + "; " + message);
@@ -138,9 +138,9 @@ final class ConsumeCommand implements Callable<Integer>, WorkerListener {
       case NOTHING_NEW -> "every message of " + group + " is settled";
       case SUBJECTS_STOPPED ->
           "dead letters have stopped subjects; see 'brokerctl dead-letters list " + group + "'";
-      case WAITING -> "messages wait for their retry or their delay";
+      case WAITING -> "messages are waiting for a retry or a delayed delivery";
       case SUBJECTS_BUSY -> "other workers hold all subjects that have messages";
-      case SEARCHING -> "a leader is still searching the subjects for messages";
+      case SEARCHING -> "a leader is still scanning the subjects for messages";
       case NEW_LEADER -> "a new leader waits up to 10 s for the other workers";
       case PAUSED -> group + " is paused; see 'brokerctl groups resume " + group + "'";
       case NO_QUORUM -> "a shard has no leader; see 'brokerctl cluster'";

@@ -64,10 +64,11 @@ final class CredentialOptions {
     }
     if (!token.matches("[!-~]+")) {
       throw Failure.usage(
-          "the token must be one word: an API key or a JWT (--token-file, BROKERCTL_TOKEN)");
+          "the token must contain no whitespace and be an API key or a JWT (--token-file,"
+              + " BROKERCTL_TOKEN)");
     }
     if (ca == null) {
-      throw Failure.usage("a token is only sent with TLS; give --tls-ca");
+      throw Failure.usage("a token is only sent with TLS; specify --tls-ca");
     }
     return CompositeChannelCredentials.create(
         tls(), new BearerToken(Suppliers.memoizeWithExpiration(this::token, REREAD_TOKEN)));
@@ -85,11 +86,11 @@ final class CredentialOptions {
 
   private ChannelCredentials tls() {
     if ((certificate == null) != (key == null)) {
-      throw Failure.usage("--tls-cert and --tls-key belong together");
+      throw Failure.usage("--tls-cert and --tls-key must be used together");
     }
     if (ca == null) {
       if (certificate != null) {
-        throw Failure.usage("--tls-cert needs --tls-ca, too");
+        throw Failure.usage("--tls-cert requires --tls-ca");
       }
       return InsecureChannelCredentials.create();
     }
@@ -99,7 +100,7 @@ final class CredentialOptions {
     } catch (IOException e) {
       throw Failure.usage("cannot read " + ca + " (--tls-ca)");
     }
-    requireUsable(tls.build(), ca + " has no certificates that can be used (--tls-ca)");
+    requireUsable(tls.build(), ca + " contains no usable certificates (--tls-ca)");
     if (certificate != null && key != null) {
       String pair = certificate + " and " + key;
       try {

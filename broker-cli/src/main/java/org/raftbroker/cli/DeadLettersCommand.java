@@ -142,7 +142,7 @@ final class DeadLettersCommand {
           parent.terminal,
           "group",
           selection.group,
-          "this removes %s of %s for good"
+          "this permanently removes %s of %s"
               .formatted(Quantity.count(letters.size(), "dead letter"), selection.group));
     }
     remove(
@@ -166,7 +166,8 @@ final class DeadLettersCommand {
           .toList();
     }
     if (many || selection.subject == null || selection.id == null) {
-      throw Failure.usage("give either SUBJECT and ID, or some of --all, --subjects and --reason");
+      throw Failure.usage(
+          "specify either SUBJECT and ID, or one or more of --all, --subjects and --reason");
     }
     return List.of(new Key(selection.subject, selection.id));
   }

@@ -93,7 +93,7 @@ final class DevCommand {
               launcher, recover ? List.of("--recover-from-archive") : List.of(), restore.time());
       parent.terminal.note(
           started.isEmpty()
-              ? "the cluster runs already"
+              ? "the cluster is already running"
               : started.stream()
                   .map(LocalNode::id)
                   .collect(Collectors.joining(", ", "started ", "")));
@@ -123,7 +123,7 @@ final class DevCommand {
     String launcher = System.getProperty(LAUNCHER_PROPERTY, "");
     if (launcher.isEmpty() || !Files.isExecutable(Path.of(launcher))) {
       throw LocalCluster.failure(
-          "no broker-server beside brokerctl; use bin/brokerctl of a release");
+          "broker-server was not found next to brokerctl; use bin/brokerctl from a release");
     }
     return Path.of(launcher);
   }
@@ -259,7 +259,7 @@ final class DevCommand {
 
   private Failure failure(IOException cause) {
     return LocalCluster.failure(
-        "cannot use a file (%s); --dir %s must be a directory that you can write"
+        "cannot access a file (%s); --dir %s must be a writable directory"
             .formatted(cause, directory));
   }
 }

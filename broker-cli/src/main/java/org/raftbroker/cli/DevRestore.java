@@ -26,13 +26,13 @@ record DevRestore(int shards, String section, Duration time) {
   static DevRestore of(LocalCluster cluster, @Nullable String backups, @Nullable String until) {
     if (backups == null) {
       if (until != null) {
-        throw Failure.usage("--until needs --restore");
+        throw Failure.usage("--until requires --restore");
       }
       return NONE;
     }
     if (cluster.exists()) {
       throw Failure.usage(
-          "--restore needs empty nodes; choose another --dir, or use 'dev down --delete'");
+          "--restore requires empty nodes; choose another --dir, or use 'dev down --delete'");
     }
     try (Repository repository = Repository.at(backups)) {
       RestorePoint point = repository.point(until == null ? null : time(until));

@@ -18,7 +18,7 @@ final class DurationConverter implements ITypeConverter<Duration> {
     Duration duration = parse(value);
     if (duration.compareTo(LONGEST) > 0) {
       throw new TypeConversionException(
-          "'%s' is longer than the longest, %sd; write a shorter duration"
+          "'%s' exceeds the maximum of %sd; use a shorter duration"
               .formatted(value, LONGEST.toDays()));
     }
     return duration;

@@ -23,19 +23,20 @@ final class Failure extends RuntimeException {
           Map.entry("TLS", "see --tls-ca, --tls-cert"),
           Map.entry(
               "CONNECTION_LOST",
-              "the command may have taken effect; a secured node needs --tls-ca"),
+              "the command may have taken effect; a secured node requires --tls-ca"),
           Map.entry("CREDENTIAL_MISSING", "see --token-file, --tls-cert"),
           Map.entry("TIMEOUT", "the command may have taken effect; see --timeout"),
           Map.entry("NOT_A_BROKER", "is this the gRPC port of a RaftBroker node? see --server"),
           Map.entry("SERVER_TOO_OLD", "its version cannot move replicas; upgrade the nodes"),
           Map.entry(
               "STILL_MOVING",
-              "the cluster continues by itself; see 'brokerctl cluster' and --wait-timeout"),
+              "the operation continues in the background; see 'brokerctl cluster' and"
+                  + " --wait-timeout"),
           Map.entry("MOVE_CHANGED", "see 'brokerctl cluster'"),
           Map.entry("NO_QUORUM", "see 'brokerctl cluster' for which nodes are down"),
           Map.entry("TIMED_OUT", "the command may have taken effect; see --timeout"),
           Map.entry("REPLICA_UNAVAILABLE", "see 'brokerctl cluster' for the cause"),
-          Map.entry("SHUTTING_DOWN", "name other nodes in --server"));
+          Map.entry("SHUTTING_DOWN", "specify other nodes in --server"));
 
   private final String code;
   private final String reason;
@@ -119,9 +120,9 @@ final class Failure extends RuntimeException {
   private static String localMessage(BrokerClientException e) {
     return switch (localReason(e)) {
       case "CONNECT" -> "cannot connect to " + e.node() + ": " + deepest(e);
-      case "TLS" -> "no TLS connection to " + e.node() + ": " + deepest(e);
-      case "CONNECTION_LOST" -> "the connection to " + e.node() + " broke: " + deepest(e);
-      case "TIMEOUT" -> "no answer from " + e.node() + " in time";
+      case "TLS" -> "cannot establish a TLS connection to " + e.node() + ": " + deepest(e);
+      case "CONNECTION_LOST" -> "the connection to " + e.node() + " was lost: " + deepest(e);
+      case "TIMEOUT" -> "request to " + e.node() + " timed out";
       default -> e.node() + " said: " + said(e);
     };
   }

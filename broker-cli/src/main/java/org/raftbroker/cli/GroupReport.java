@@ -35,7 +35,7 @@ final class GroupReport {
         "paused: " + yesOrNo(settings.getPaused()),
         "backlog: "
             + Quantity.count(group.getBacklog(), "message")
-            + (group.getSearching() ? " so far; still searching the subjects" : ""),
+            + (group.getSearching() ? " so far; still scanning the subjects" : ""),
         "oldest: " + oldest,
         "stopped subjects: " + group.getStoppedSubjects(),
         "in flight: " + group.getInFlight(),

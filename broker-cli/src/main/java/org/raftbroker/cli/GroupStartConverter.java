@@ -19,7 +19,7 @@ final class GroupStartConverter implements ITypeConverter<GroupStart> {
         default -> start.setTimeMillis(StartAtConverter.time(text).toEpochMilli()).build();
       };
     } catch (NumberFormatException | DateTimeException e) {
-      throw new TypeConversionException("'" + text + "' is none of: " + FORMS);
+      throw new TypeConversionException("'" + text + "' is not one of: " + FORMS);
     }
   }
 }

@@ -133,7 +133,7 @@ final class GroupsCommand {
       })
   void update(@Mixin Named group, @Mixin GroupOptions options) throws InterruptedException {
     if (options.settings().build().equals(GroupSettings.getDefaultInstance())) {
-      throw Failure.usage("nothing to change; give at least one setting, such as --lease 2m");
+      throw Failure.usage("nothing to change; specify at least one setting, such as --lease 2m");
     }
     change(group, options.settings());
   }
@@ -178,7 +178,7 @@ final class GroupsCommand {
     } else if (to == null && subject != null && id != null) {
       print(groups().seek(group.name, subject, id));
     } else {
-      throw Failure.usage("give either --to, or both --subject and --id");
+      throw Failure.usage("specify either --to, or both --subject and --id");
     }
   }
 
@@ -195,7 +195,7 @@ final class GroupsCommand {
           parent.terminal,
           "group",
           group.name,
-          "this removes %s, its record of settled messages and its %s for good"
+          "this permanently removes %s, its record of settled messages and its %s"
               .formatted(group.name, Quantity.count(letters, "dead letter")));
     }
     Servers.answer(groups().delete(group.name));

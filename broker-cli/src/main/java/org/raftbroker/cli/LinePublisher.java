@@ -116,8 +116,8 @@ final class LinePublisher {
                 firstUnknown,
                 lastSent,
                 key == null
-                    ? "; with --idempotency-key a repeat is safe"
-                    : "; repeat with the same --idempotency-key");
+                    ? "; with --idempotency-key a retry is safe"
+                    : "; retry with the same --idempotency-key");
     return new Failure(cause.code(), cause.reason(), text, cause.exitCode());
   }
 }

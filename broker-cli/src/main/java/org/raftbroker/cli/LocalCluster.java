@@ -70,7 +70,7 @@ final class LocalCluster {
     }
     for (Path path : List.of(certificates(), adminToken())) {
       if (Files.exists(path)) {
-        throw Failure.usage(path + " was not made by brokerctl dev; choose another --dir");
+        throw Failure.usage(path + " was not created by brokerctl dev; choose another --dir");
       }
     }
     Files.writeString(
@@ -150,7 +150,7 @@ final class LocalCluster {
         // Check every process, because bootstrapping needs all nodes.
         for (Map.Entry<LocalNode, Process> each : started.entrySet()) {
           if (!each.getValue().isAlive()) {
-            throw failure(each.getKey(), "ended during its start");
+            throw failure(each.getKey(), "exited during startup");
           }
         }
         if (isOver(deadlineNanos)) {
@@ -182,7 +182,7 @@ final class LocalCluster {
               : "stopped " + node.id());
     }
     if (stopping.isEmpty()) {
-      report.accept("no node runs in " + directory);
+      report.accept("no node is running in " + directory);
     }
   }
 
@@ -208,7 +208,7 @@ final class LocalCluster {
 
   private static Failure failure(LocalNode node, String what) throws IOException {
     return failure(
-        "%s %s; the end of %s:%s".formatted(node.id(), what, node.log(), node.endOfLog()));
+        "%s %s; last lines of %s:%s".formatted(node.id(), what, node.log(), node.endOfLog()));
   }
 
   static Failure failure(String message) {

@@ -117,7 +117,7 @@ final class LogCopy implements AutoCloseable {
         Thread.sleep(PERIOD.toMillis()); // collects the entries of one segment
         String now = copyDespiteOutage(problem != null);
         if ((now == null) != (problem == null)) {
-          warnings.accept(now == null ? "the log is copied again" : now + "; retrying");
+          warnings.accept(now == null ? "log copying has resumed" : now + "; retrying");
         }
         problem = now;
       }

@@ -30,7 +30,7 @@ interface MoveGoal {
                   .allMatch(shard -> shard.wanted().stream().allMatch(shard::votes));
       return replaced
           ? ""
-          : memberId + " does not answer, and not all shards have their replicas elsewhere yet";
+          : memberId + " is not responding, and not all shards have their replicas elsewhere yet";
     }
   }
 
@@ -43,7 +43,7 @@ interface MoveGoal {
       }
       requireNotActive(memberId, membership.get());
       if (!view.isUp(memberId)) {
-        return memberId + " does not answer and is still a member";
+        return memberId + " is not responding and is still a member";
       }
       String replicas = replicasLeft(view, memberId);
       return replicas.isEmpty() ? memberId + " has no replicas and is still a member" : replicas;
@@ -60,9 +60,9 @@ interface MoveGoal {
             "another command has placed shard " + shard + " on " + String.join(", ", wanted));
       }
       if (!replicas.votes(toId)) {
-        return "shard " + shard + " does not vote at " + toId + " yet";
+        return "shard " + shard + " has no voting replica on " + toId + " yet";
       }
-      return replicas.at(fromId).isEmpty() ? "" : "shard " + shard + " is still at " + fromId;
+      return replicas.at(fromId).isEmpty() ? "" : "shard " + shard + " is still on " + fromId;
     }
   }
 
@@ -77,7 +77,7 @@ interface MoveGoal {
 
   private static void requireNotActive(String memberId, ClusterMember.State membership) {
     if (membership == ClusterMember.State.ACTIVE) {
-      throw changed("another command has activated \"" + memberId + "\" again");
+      throw changed("another command has reactivated \"" + memberId + "\"");
     }
   }
 

@@ -19,7 +19,7 @@ final class MoveWait {
 
   /** Matches the details that change constantly: replication lag and server errors. */
   private static final Pattern DETAILS =
-      Pattern.compile("\\([0-9]+ entr[^)]*\\)|(?<=no server answers: ).*");
+      Pattern.compile("\\([0-9]+ entr[^)]*\\)|(?<=no server is responding: ).*");
 
   private final Brokerctl brokerctl;
   private final Duration timeout;
@@ -48,13 +48,13 @@ final class MoveWait {
           throw new Failure(
               "DEADLINE_EXCEEDED",
               "STILL_MOVING",
-              "not done within --wait-timeout: " + left,
+              "not completed within --wait-timeout: " + left,
               ExitCode.UNAVAILABLE);
         }
         TimeUnit.NANOSECONDS.sleep(Math.min(leftNanos, PERIOD.toNanos()));
       }
     } catch (InterruptedException e) {
-      brokerctl.terminal.note("the cluster continues by itself; see 'brokerctl cluster'");
+      brokerctl.terminal.note("the operation continues in the background; see 'brokerctl cluster'");
       throw e;
     }
   }
@@ -68,11 +68,11 @@ final class MoveWait {
       if (e.exitCode() != ExitCode.UNAVAILABLE) {
         throw e;
       }
-      return "no server answers: " + e.text();
+      return "no server is responding: " + e.text();
     }
     ClusterDescription map = view.map();
     if (map == null || map.getVersion() < version) {
-      return "no reachable server knows of the change yet";
+      return "no reachable server has seen the change yet";
     }
     askAlso(map);
     String left = goal.left(view);

@@ -39,7 +39,7 @@ abstract class PolicyCommand {
       parent.terminal.note(
           "warning: not confirmed by "
               + String.join(", ", behind)
-              + "; a node applies the change when it reaches the others");
+              + "; a node applies the change when it reconnects to the cluster");
     }
   }
 }

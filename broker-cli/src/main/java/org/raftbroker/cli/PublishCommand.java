@@ -86,11 +86,12 @@ final class PublishCommand implements Callable<Integer> {
   @Override
   public Integer call() throws InterruptedException, IOException {
     if ((body == null) == (file == null)) {
-      throw Failure.usage("give either BODY or --file");
+      throw Failure.usage("specify either BODY or --file");
     }
     if ("-".equals(body)) {
       if (expectedLastId != null) {
-        throw Failure.usage("--expected-last-id is for one message; give BODY or --file, not -");
+        throw Failure.usage(
+            "--expected-last-id applies to a single message; specify BODY or --file, not -");
       }
       try (Publisher publisher = parent.servers().publishing().publisher()) {
         return new LinePublisher(parent, template(), key).run(publisher);

@@ -27,7 +27,7 @@ final class ReserveCommand implements Callable<Integer> {
   @Override
   public Integer call() throws InterruptedException {
     if (count < 1) {
-      throw Failure.usage("--count " + count + ", at least 1 is needed");
+      throw Failure.usage("--count is " + count + "; the minimum is 1");
     }
     long last = Servers.answer(parent.servers().client().reserve(subject, count));
     parent.print(

@@ -61,8 +61,8 @@ final class RetentionCommand {
         && !removeSettled
         && forgetAfterSeconds == 0) {
       throw Failure.usage(
-          "give at least one rule, such as --max-age 7d or --remove-settled; --max-age 0 keeps"
-              + " everything");
+          "specify at least one rule, such as --max-age 7d or --remove-settled; --max-age"
+              + " 0 keeps everything");
     }
     RetentionPolicy policy =
         RetentionPolicy.newBuilder()
@@ -102,7 +102,8 @@ final class RetentionCommand {
                 Quantity.size(effect.getRemovedBytes()),
                 Quantity.count(effect.getForgottenSubjects(), "subject"));
     return effect.getPartial()
-        ? "in the first %s, the policy %s; the others were too many to examine, and it may remove much more"
+        ? ("in the first %s, the policy %s; there were too many other subjects to"
+                + " examine, and it may remove much more")
             .formatted(subjects, removal)
         : "the policy covers %s, and %s".formatted(subjects, removal);
   }
@@ -171,7 +172,8 @@ final class RetentionCommand {
           "subjects of %s may then follow the policy of %s"
               .formatted(pattern, String.join(" or ", heirs)));
       if (confirmation.needed(parent.terminal)) {
-        confirmation.ask(parent.terminal, "pattern", pattern, "that may remove messages for good");
+        confirmation.ask(
+            parent.terminal, "pattern", pattern, "this may permanently remove messages");
       }
     }
     var request = DeleteRetentionRequest.newBuilder().setSubjects(pattern).build();

@@ -14,12 +14,12 @@ final class SecondsConverter implements ITypeConverter<Integer> {
     long seconds = duration.toSeconds();
     if (!duration.equals(Duration.ofSeconds(seconds))) {
       throw new TypeConversionException(
-          "'%s' is not a whole number of seconds; write %ss"
+          "'%s' is not a whole number of seconds; use %ss"
               .formatted(value, seconds + 1)); // never suggest 0, which means unlimited
     }
     if (seconds > Integer.MAX_VALUE) {
       throw new TypeConversionException(
-          "'%s' is longer than the longest, %sd; write a shorter duration, or 0 for no limit"
+          "'%s' exceeds the maximum of %sd; use a shorter duration, or 0 for no limit"
               .formatted(value, TimeUnit.SECONDS.toDays(Integer.MAX_VALUE)));
     }
     return (int) seconds;

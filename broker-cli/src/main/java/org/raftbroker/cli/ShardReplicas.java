@@ -32,7 +32,7 @@ record ShardReplicas(
     private String text() {
       return "%s (%s)"
           .formatted(
-              memberId, behind == null ? "not there yet" : Quantity.entries(behind) + " behind");
+              memberId, behind == null ? "not created yet" : Quantity.entries(behind) + " behind");
     }
   }
 
@@ -108,7 +108,7 @@ record ShardReplicas(
     String from = String.join(", ", leaving());
     String to = arriving().stream().map(Arrival::text).collect(Collectors.joining(", "));
     if (from.isEmpty()) {
-      return "shard " + number + " comes to " + to;
+      return "shard " + number + " is being added to " + to;
     }
     return "shard " + number + (to.isEmpty() ? " leaves " + from : " moves " + from + " -> " + to);
   }

@@ -109,7 +109,7 @@ record SplitPlan(int shards) implements MoveGoal {
     ClusterDescription map = Objects.requireNonNull(view.map());
     String splitting = splitting(view, map);
     boolean isSpread = view.moving().isEmpty() && map.getMisplacedCount() == 0;
-    return splitting.isEmpty() && !isSpread ? "spreading the replicas" : splitting;
+    return splitting.isEmpty() && !isSpread ? "rebalancing the replicas" : splitting;
   }
 
   private String splitting(ClusterView view, ClusterDescription map) {
@@ -123,7 +123,7 @@ record SplitPlan(int shards) implements MoveGoal {
               view.shard(next).flatMap(SplitPlan::unhealthy).map(why -> ", but " + why).orElse(""));
     }
     long pruning = view.shards().stream().filter(SplitPlan::isPruning).count();
-    return pruning == 0 ? "" : "deleting the other half from " + Quantity.count(pruning, "shard");
+    return pruning == 0 ? "" : "pruning moved subjects from " + Quantity.count(pruning, "shard");
   }
 
   /** Ignores learners, which repeat the pruning as they replay the log. */

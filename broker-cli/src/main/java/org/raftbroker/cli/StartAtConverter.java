@@ -21,7 +21,7 @@ final class StartAtConverter implements ITypeConverter<StartAt> {
   private static final int TIME_DIGITS = 13;
 
   static final String TIMES =
-      "a time (2026-01-31T12:00:00Z, 2026-01-31, @1769860800000) or a time ago (10m)";
+      "a time (2026-01-31T12:00:00Z, 2026-01-31, @1769860800000) or a relative time (10m)";
 
   private static final String POSITION = "position:";
 
@@ -55,7 +55,8 @@ final class StartAtConverter implements ITypeConverter<StartAt> {
       return StartAt.time(time(text));
     } catch (IllegalArgumentException | DateTimeException e) {
       throw new TypeConversionException(
-          "'%s' is none of: new, earliest, an id (42 or id:42), position:P with a position that --output json has printed, %s"
+          ("'%s' is not one of: new, earliest, an id (42 or id:42), position:P with a"
+                  + " position printed by --output json, %s")
               .formatted(text, TIMES));
     }
   }

@@ -91,7 +91,7 @@ final class StorageCommand {
           parent.terminal,
           "command",
           "skip-lost",
-          "These messages will never be delivered, even if Cassandra gets them back.");
+          "These messages will never be delivered, even if they are restored in Cassandra.");
     }
     long skipped = 0;
     for (MessageIdRange range : lost) {

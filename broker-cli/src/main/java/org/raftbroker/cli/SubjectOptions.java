@@ -70,7 +70,7 @@ final class SubjectOptions {
     if (bytes > Integer.MAX_VALUE) {
       throw Failure.usage(
           String.format(
-              "--max-body %s is above %s bytes; write a smaller size, or 0 for"
+              "--max-body %s exceeds %s bytes; use a smaller size, or 0 for"
                   + " limits.maxBodyBytes of the nodes",
               Units.format(bytes), Integer.MAX_VALUE));
     }

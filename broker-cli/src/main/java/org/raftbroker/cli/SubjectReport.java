@@ -99,7 +99,7 @@ final class SubjectReport {
                   position.getNextId(),
                   position.getBacklog(),
                   position.getStopped() ? ", stopped by a dead letter" : "",
-                  holds ? "; keeps remove-settled from removing more" : ""));
+                  holds ? "; blocks further removal by remove-settled" : ""));
     }
     return lines;
   }

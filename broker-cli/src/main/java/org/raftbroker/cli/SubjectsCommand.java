@@ -62,7 +62,7 @@ final class SubjectsCommand {
       throws InterruptedException {
     SubjectSettings settings = options.settings();
     if (settings.equals(SubjectSettings.getDefaultInstance())) {
-      throw Failure.usage("nothing to change; give at least one setting, such as --max-age 30d");
+      throw Failure.usage("nothing to change; specify at least one setting, such as --max-age 30d");
     }
     print(Servers.answer(parent.servers().retrying().subjects().update(subject, settings)));
   }
@@ -131,7 +131,7 @@ final class SubjectsCommand {
           long limit)
       throws InterruptedException {
     if (limit < 1) {
-      throw Failure.usage("--limit " + limit + ", at least 1 is needed");
+      throw Failure.usage("--limit is " + limit + "; the minimum is 1");
     }
     TextTable table = SubjectReport.table();
     ListSubjectsRequest.Builder request = ListSubjectsRequest.newBuilder().setPrefix(prefix);
@@ -177,7 +177,7 @@ final class SubjectsCommand {
       throws InterruptedException, IOException {
     // The server treats 0 as "all messages", which is not what a script that computed 0 intends.
     if (upToId != null && upToId < 1) {
-      throw Failure.usage("--up-to " + upToId + ": ids start at 1; without it, all are removed");
+      throw Failure.usage("--up-to " + upToId + ": ids start at 1; omit it to remove all messages");
     }
     if (confirmation.needed(parent.terminal)) {
       String removed =
@@ -220,7 +220,7 @@ final class SubjectsCommand {
     } else if (subject == null && prefix != null) {
       deleteAll(prefix, confirmation);
     } else {
-      throw Failure.usage("give either SUBJECT or --prefix");
+      throw Failure.usage("specify either SUBJECT or --prefix");
     }
   }
 
@@ -235,7 +235,9 @@ final class SubjectsCommand {
           parent.terminal,
           "prefix",
           prefix,
-          "this removes all subjects that begin with " + prefix + " and their messages for good");
+          "this permanently removes all subjects that begin with "
+              + prefix
+              + " and their messages");
     }
     ListSubjectsRequest.Builder request =
         ListSubjectsRequest.newBuilder().setPrefix(prefix).setPageSize(DELETIONS_AT_A_TIME);
@@ -283,7 +285,7 @@ final class SubjectsCommand {
         parent.terminal,
         "subject",
         subject,
-        "this removes %s for good; %s"
+        "this permanently removes %s; %s"
             .formatted(removed, SubjectReport.contents(description(subject))));
   }
 }

@@ -88,7 +88,7 @@ final class SubscribeCommand implements Callable<Integer> {
   @Override
   public Integer call() throws InterruptedException {
     if (count < 1) {
-      throw Failure.usage("--count " + count + ", at least 1 is needed");
+      throw Failure.usage("--count is " + count + "; the minimum is 1");
     }
     Terminal terminal = parent.terminal;
     boolean withSubjects = isPattern() && !raw;
@@ -174,8 +174,8 @@ final class SubscribeCommand implements Callable<Integer> {
         return "from its position";
       }
       return from.equals(StartAt.newMessages())
-          ? "from new messages on; the break came before the first message or progress, so messages"
-              + " published meanwhile may be missed"
+          ? "from new messages; the connection was lost before the first message or"
+              + " progress update, so messages published meanwhile may be missed"
           : "from the same start";
     }
 

@@ -13,7 +13,7 @@ record UpgradeReport(ClusterDescription map) {
   String text() {
     String level = "feature level " + map.getLevel();
     if (map.getTargetLevel() > map.getLevel()) {
-      return "%s, rising to %s; a rollback is no longer possible"
+      return "%s, upgrading to %s; a rollback is no longer possible"
           .formatted(level, map.getTargetLevel());
     }
     if (!isUpgrading()) {

@@ -117,7 +117,7 @@ final class VerifyCommand implements Callable<Integer> {
       return new Verdict(
           verdict.server,
           verdict.chain,
-          "has the same last id, but another checksum, as " + reference.server);
+          "has the same last id but a different checksum than " + reference.server);
     }
     return verdict;
   }

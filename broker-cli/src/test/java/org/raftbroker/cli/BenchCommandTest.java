@@ -158,7 +158,7 @@ class BenchCommandTest {
               "1s");
 
       assertThat(run.exitCode()).isEqualTo(ExitCode.REFUSED);
-      assertThat(run.out()).contains("VIOLATED").contains("ids given twice");
+      assertThat(run.out()).contains("VIOLATED").contains("IDs duplicated");
     }
   }
 
@@ -188,9 +188,10 @@ class BenchCommandTest {
 
   @Test
   void rejectsInvalidSettings() {
-    assertThat(bench("publish", "--body", "3").err()).startsWith("error: BENCH body of 3 bytes");
+    assertThat(bench("publish", "--body", "3").err())
+        .startsWith("error: BENCH the body size is 3 bytes");
     assertThat(bench("publish", "--outstanding", "0").err())
-        .contains("at least 1 must be outstanding");
+        .contains("at least 1 in-flight request is required");
     assertThat(bench().exitCode()).isEqualTo(ExitCode.USAGE);
   }
 

@@ -135,7 +135,7 @@ class BrokerctlTest {
     Ctl run = ctl("publish", "orders");
 
     assertThat(run.exitCode()).isEqualTo(ExitCode.USAGE);
-    assertThat(run.err()).startsWith("error: USAGE give either BODY or --file");
+    assertThat(run.err()).startsWith("error: USAGE specify either BODY or --file");
     assertThat(broker.calls()).isZero();
   }
 
@@ -251,7 +251,7 @@ class BrokerctlTest {
     assertThat(run.lines()).isEmpty();
     assertThat(run.err())
         .contains("0 lines were published; it is unknown whether lines 1 to 10 were published")
-        .contains("with --idempotency-key a repeat is safe");
+        .contains("with --idempotency-key a retry is safe");
   }
 
   @Test
@@ -389,7 +389,7 @@ class BrokerctlTest {
     Ctl run = ctl("subscribe", "orders", "--from", from);
 
     assertThat(run.exitCode()).isEqualTo(ExitCode.USAGE);
-    assertThat(run.err()).contains("is none of: new, earliest, an id");
+    assertThat(run.err()).contains("is not one of: new, earliest, an id");
   }
 
   @Test
@@ -605,8 +605,8 @@ class BrokerctlTest {
         .contains("for ID: 'first' is not a whole number");
     assertThat(ctl("fetch", "orders", "1", "2").err()).contains("Unknown argument: '2'");
     assertThat(ctl("cluster", "--output", "xml").err()).contains("'xml' is not text or json");
-    assertThat(ctl("subscribe", "orders", "--count", "0").err()).contains("at least 1");
-    assertThat(ctl("subjects", "list", "--limit", "0").err()).contains("at least 1");
+    assertThat(ctl("subscribe", "orders", "--count", "0").err()).contains("the minimum is 1");
+    assertThat(ctl("subjects", "list", "--limit", "0").err()).contains("the minimum is 1");
   }
 
   @ParameterizedTest
@@ -615,18 +615,18 @@ class BrokerctlTest {
       textBlock =
           """
           groups create g                            | Missing required option
-          groups create g --subjects a --from 42     | is none of: earliest, now, a time
+          groups create g --subjects a --from 42     | is not one of: earliest, now, a time
           groups update g                            | nothing to change
           groups seek g --subject a                  | either --to, or both --subject and --id
           groups seek g --to now --subject a --id 1  | either --to, or both --subject and --id
           groups delete g                            | add --yes
-          dead-letters resend g                      | either SUBJECT and ID, or some of --all
-          dead-letters resend g a                    | either SUBJECT and ID, or some of --all
-          dead-letters drop g a 1 --all --yes        | either SUBJECT and ID, or some of --all
-          dead-letters drop g a 1 --reason x --yes   | either SUBJECT and ID, or some of --all
+          dead-letters resend g                      | either SUBJECT and ID, or one or more of --all
+          dead-letters resend g a                    | either SUBJECT and ID, or one or more of --all
+          dead-letters drop g a 1 --all --yes        | either SUBJECT and ID, or one or more of --all
+          dead-letters drop g a 1 --reason x --yes   | either SUBJECT and ID, or one or more of --all
           dead-letters drop g a 1                    | add --yes
-          consume g --count 0                        | at least 1
-          publish a - --expected-last-id 0           | is for one message
+          consume g --count 0                        | the minimum is 1
+          publish a - --expected-last-id 0           | applies to a single message
           """)
   void groupsUsageErrorsSuggestAFix(String words, String fix) {
     Ctl run = ctl(words.split(" ", -1));

@@ -155,7 +155,7 @@ class ClusterCommandTest {
     assertThat(run.exitCode()).isEqualTo(ExitCode.REFUSED);
     assertThat(run.out())
         .contains("problems:\n  member n3 is down: cannot connect to " + nodes.get(2).address())
-        .doesNotContain("no majority");
+        .doesNotContain("no quorum");
     assertThat(ctl("cluster").exitCode()).isZero();
   }
 
@@ -178,7 +178,7 @@ class ClusterCommandTest {
     assertThat(ctl("cluster").lines())
         .contains(
             "  member n1 is not ready",
-            "  shard 0 has no leader among the members that answered",
+            "  shard 0 has no leader among the members that responded",
             "  shard 1 at n1 is 10001 entries behind",
             "  shard 1 at n3 is quarantined: checksum of log segment 3");
   }
@@ -208,7 +208,7 @@ class ClusterCommandTest {
     Ctl run = ctl("cluster", "transfer", "9");
 
     assertThat(run.exitCode()).isEqualTo(ExitCode.USAGE);
-    assertThat(run.err()).isEqualTo("error: USAGE no shard 9; there are [0, 1]\n");
+    assertThat(run.err()).isEqualTo("error: USAGE shard 9 does not exist; the shards are [0, 1]\n");
   }
 
   private Ctl ctl(String... args) {

@@ -59,7 +59,7 @@ class ClusterMapTest {
     assertThat(rebalance()).isEqualTo("rebalance: 2 shards to go");
     nodes.cluster().step();
     assertThat(rebalance())
-        .isEqualTo("rebalance: shard 0 moves n1 -> n4 (not there yet); 1 shard to go");
+        .isEqualTo("rebalance: shard 0 moves n1 -> n4 (not created yet); 1 shard to go");
     nodes.cluster().step();
     assertThat(rebalance())
         .isEqualTo("rebalance: shard 0 moves n1 -> n4 (42 entries behind); 1 shard to go");
@@ -87,7 +87,8 @@ class ClusterMapTest {
     ctl("cluster", "pause");
     ctl("cluster", "move", "0", "--from", "n1", "--to", "n5", "--no-wait");
 
-    assertThat(rebalance()).isEqualTo("rebalance: shard 0 moves n1 -> n5 (not there yet); paused");
+    assertThat(rebalance())
+        .isEqualTo("rebalance: shard 0 moves n1 -> n5 (not created yet); paused");
   }
 
   @Test
@@ -151,12 +152,12 @@ class ClusterMapTest {
 
     assertThat(ctl("cluster").lines())
         .contains(
-            "  shards 0, 1 lack their replicas at n3 while it is down",
-            "  shard 1 lacks its replica at n4 while it is down",
-            "  shard 1: members with 1 of its 3 replicas answer: no majority to commit")
+            "  shards 0, 1 are missing their replicas on n3 while it is down",
+            "  shard 1 is missing its replica on n4 while it is down",
+            "  shard 1: only 1 of its 3 replicas can be reached: no quorum")
         .anyMatch(line -> line.startsWith("  member n5 is down: "))
-        .noneMatch(line -> line.startsWith("  shard 0: members"))
-        .noneMatch(line -> line.contains("members answer"));
+        .noneMatch(line -> line.startsWith("  shard 0: only"))
+        .noneMatch(line -> line.contains("members are responding"));
   }
 
   @Test
@@ -190,13 +191,13 @@ class ClusterMapTest {
 
     assertThat(ctl("cluster").lines())
         .contains(
-            "rebalance: shard 0 comes to n3 (not there yet)",
-            "  shard 0 has no replica at n3, which should have one, and nothing is moving");
+            "rebalance: shard 0 is being added to n3 (not created yet)",
+            "  shard 0 is missing its assigned replica on n3, and no move is in progress");
 
     nodes.cluster().step();
 
     assertThat(ctl("cluster").lines())
-        .contains("rebalance: shard 0 comes to n3 (42 entries behind)")
+        .contains("rebalance: shard 0 is being added to n3 (42 entries behind)")
         .anyMatch(line -> line.endsWith("no problems"));
   }
 
@@ -208,7 +209,7 @@ class ClusterMapTest {
 
     assertThat(ctl("cluster").lines())
         .anyMatch(line -> line.startsWith("cluster local: 5 members, 2 shards, "))
-        .contains("  shard 1 has no leader among the members that answered");
+        .contains("  shard 1 has no leader among the members that responded");
   }
 
   private String rebalance() {

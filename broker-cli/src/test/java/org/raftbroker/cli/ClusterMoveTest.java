@@ -29,7 +29,7 @@ class ClusterMoveTest {
     try (RunningCtl run = running("n1", "cluster", "drain", "n1")) {
       run.awaitErr("n1 has 1 replica; 1 shard to go\n");
       nodes.cluster().step();
-      run.awaitErr("n1 has 1 replica; shard 0 moves n1 -> n4 (not there yet)\n");
+      run.awaitErr("n1 has 1 replica; shard 0 moves n1 -> n4 (not created yet)\n");
       nodes.cluster().step();
       run.awaitErr("n1 has 1 replica; shard 0 moves n1 -> n4 (42 entries behind)\n");
       nodes.cluster().step();
@@ -66,7 +66,7 @@ class ClusterMoveTest {
   void drainOfADeadMemberCompletesWhenItIsReplaced() throws Exception {
     nodes.stop("n1");
     try (RunningCtl run = running("n2", "cluster", "drain", "n1")) {
-      run.awaitErr("n1 does not answer, and not all shards have their replicas elsewhere yet");
+      run.awaitErr("n1 is not responding, and not all shards have their replicas elsewhere yet");
       nodes.cluster().steps(3);
 
       assertThat(run.await().out()).isEqualTo("n1 is drained: it has no replicas\n");
@@ -89,7 +89,7 @@ class ClusterMoveTest {
 
       assertThat(interrupted.exitCode()).isEqualTo(ExitCode.INTERRUPTED);
       assertThat(interrupted.err())
-          .endsWith("the cluster continues by itself; see 'brokerctl cluster'\n");
+          .endsWith("the operation continues in the background; see 'brokerctl cluster'\n");
       assertThat(interrupted.out()).isEmpty();
     }
   }
@@ -101,9 +101,9 @@ class ClusterMoveTest {
     assertThat(run.exitCode()).isEqualTo(ExitCode.UNAVAILABLE);
     assertThat(run.err())
         .endsWith(
-            "error: DEADLINE_EXCEEDED STILL_MOVING not done within --wait-timeout: n1 has 1"
-                + " replica; 1 shard to go (the cluster continues by itself; see 'brokerctl"
-                + " cluster' and --wait-timeout)\n");
+            "error: DEADLINE_EXCEEDED STILL_MOVING not completed within --wait-timeout: n1"
+                + " has 1 replica; 1 shard to go (the operation continues in the background; see"
+                + " 'brokerctl cluster' and --wait-timeout)\n");
   }
 
   @Test
@@ -112,7 +112,7 @@ class ClusterMoveTest {
       // The command checks the map every half second, so this takes longer than the timeout.
       run.awaitErr("n1 has 1 replica; 1 shard to go\n");
       nodes.cluster().step();
-      run.awaitErr("(not there yet)\n");
+      run.awaitErr("(not created yet)\n");
       nodes.cluster().step();
       run.awaitErr("(42 entries behind)\n");
       nodes.cluster().step();
@@ -129,25 +129,25 @@ class ClusterMoveTest {
       run.awaitErr("1 shard to go\n");
 
       assertThat(ctl("cluster", "activate", "n1").out())
-          .isEqualTo("n1 is active: it may have replicas\n");
+          .isEqualTo("n1 is active: it can host replicas\n");
 
       Ctl ended = run.await();
       assertThat(ended.exitCode()).isEqualTo(ExitCode.REFUSED);
       assertThat(ended.err())
           .contains(
-              "MOVE_CHANGED another command has activated \"n1\" again (see 'brokerctl cluster')");
+              "MOVE_CHANGED another command has reactivated \"n1\" (see 'brokerctl cluster')");
     }
   }
 
   @Test
   void drainWarnsWhenRebalanceIsPaused() {
-    assertThat(ctl("cluster", "pause").out()).isEqualTo("the rebalance is paused\n");
+    assertThat(ctl("cluster", "pause").out()).isEqualTo("rebalancing is paused\n");
 
     Ctl run = ctl("cluster", "drain", "n1", "--no-wait");
 
     assertThat(run.err())
         .isEqualTo(
-            "the rebalance is paused: no replica moves away until 'brokerctl cluster resume'\n");
+            "rebalancing is paused: no replicas are moved until 'brokerctl cluster resume'\n");
     assertThat(ctl("cluster", "resume", "--output", "json").out())
         .isEqualTo("{\"paused\":false}\n");
     assertThat(ctl("cluster").lines()).contains("rebalance: 1 shard to go");
@@ -162,7 +162,7 @@ class ClusterMoveTest {
       nodes.cluster().step();
 
       assertThat(run.await().out())
-          .isEqualTo("n1 is not a member any more; its process can be stopped now\n");
+          .isEqualTo("n1 is no longer a member; its process can be stopped now\n");
     }
 
     Ctl refused = Ctl.atTerminal("n3\n", nodes.asking("n2", "cluster", "remove", "n2"));
@@ -170,9 +170,9 @@ class ClusterMoveTest {
     assertThat(refused.exitCode()).isEqualTo(ExitCode.USAGE);
     assertThat(refused.err())
         .startsWith(
-            "this takes n2 out of the cluster, and 2 replicas away from it; replicas will be on n3,"
+            "this removes n2 from the cluster and moves 2 replicas off it; replicas will be on n3,"
                 + " n4, n5\ntype the member's name to confirm: ")
-        .contains("that is not the name \"n2\"; nothing was changed");
+        .contains("the input does not match \"n2\"; nothing was changed");
     assertThat(nodes.cluster().state("n2")).isEqualTo(State.ACTIVE);
   }
 
@@ -187,9 +187,9 @@ class ClusterMoveTest {
     assertThat(run.exitCode()).isZero();
     assertThat(run.err())
         .contains(
-            "replicas will be on n1, n2, so that shards have 2 of the 3 that they should have");
+            "replicas will be on n1, n2, leaving shards with 2 of their 3 configured replicas");
     assertThat(run.out())
-        .isEqualTo("n3 is being removed; let its process run until it is not a member any more\n");
+        .isEqualTo("n3 is being removed; keep its process running until the removal completes\n");
   }
 
   @Test
@@ -221,7 +221,7 @@ class ClusterMoveTest {
       run.awaitErr("1 shard to go\n");
       nodes.cluster().steps(3);
       nodes.stop("n1");
-      run.awaitErr("n1 does not answer and is still a member");
+      run.awaitErr("n1 is not responding and is still a member");
       nodes.cluster().steps(2);
 
       assertThat(run.await().exitCode()).isZero();
@@ -253,9 +253,10 @@ class ClusterMoveTest {
   @Test
   void moveWaitsUntilTheReplicaHasMoved() throws Exception {
     try (RunningCtl run = running("n1", "cluster", "move", "0", "--from", "n1", "--to", "n5")) {
-      run.awaitErr("shard 0 does not vote at n5 yet; shard 0 moves n1 -> n5 (not there yet)\n");
+      run.awaitErr(
+          "shard 0 has no voting replica on n5 yet; shard 0 moves n1 -> n5 (not created yet)\n");
       nodes.cluster().steps(2);
-      run.awaitErr("shard 0 is still at n1; shard 0 leaves n1\n");
+      run.awaitErr("shard 0 is still on n1; shard 0 leaves n1\n");
       nodes.cluster().step();
 
       assertThat(run.await().out()).isEqualTo("shard 0 has moved n1 -> n5\n");
@@ -287,7 +288,7 @@ class ClusterMoveTest {
   @Test
   void moveStopsWhenTheReplicaIsReassigned() throws Exception {
     try (RunningCtl run = running("n1", "cluster", "move", "0", "--from", "n1", "--to", "n5")) {
-      run.awaitErr("(not there yet)\n");
+      run.awaitErr("(not created yet)\n");
       ctl("cluster", "move", "0", "--from", "n5", "--to", "n4", "--no-wait");
 
       Ctl ended = run.await();

@@ -31,7 +31,7 @@ class SecondsConverterTest {
   void rejectsFractionsOfASecond(String text, String instead) {
     assertThatThrownBy(() -> converter.convert(text))
         .isInstanceOf(TypeConversionException.class)
-        .hasMessage("'" + text + "' is not a whole number of seconds; write " + instead);
+        .hasMessage("'" + text + "' is not a whole number of seconds; use " + instead);
   }
 
   @Test
@@ -39,7 +39,6 @@ class SecondsConverterTest {
     assertThatThrownBy(() -> converter.convert("24856d"))
         .isInstanceOf(TypeConversionException.class)
         .hasMessage(
-            "'24856d' is longer than the longest, 24855d; write a shorter duration, or 0 for no"
-                + " limit");
+            "'24856d' exceeds the maximum of 24855d; use a shorter duration, or 0 for no limit");
   }
 }

@@ -47,13 +47,14 @@ class SplitPlanTest {
     map.setTargetShards(2);
     n2.clearReplicas();
     SplitPlan plan = SplitPlan.of(view(), null);
-    assertThat(plan.left(view())).startsWith("splitting shard 0 (1 of 1), but shard 0 comes to n2");
+    assertThat(plan.left(view()))
+        .startsWith("splitting shard 0 (1 of 1), but shard 0 is being added to n2");
 
     map.addShards(ShardPlacement.newBuilder().setShard(1).addReplicas("n1"));
     n1.getReplicasBuilder(0).setPruning(true);
 
     assertThat(SplitPlan.of(view(), null)).isEqualTo(plan).isEqualTo(new SplitPlan(2));
-    assertThat(plan.left(view())).isEqualTo("deleting the other half from 1 shard");
+    assertThat(plan.left(view())).isEqualTo("pruning moved subjects from 1 shard");
   }
 
   @Test

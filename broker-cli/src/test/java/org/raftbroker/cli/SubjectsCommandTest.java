@@ -135,10 +135,10 @@ class SubjectsCommandTest {
       quoteCharacter = '"',
       value = {
         "--max-age, 90, '90' is not a duration such as",
-        "--max-age, 1500ms, '1500ms' is not a whole number of seconds; write 2s",
-        "--default-expiration, 25000d, '25000d' is longer than the longest, 24855d;",
+        "--max-age, 1500ms, '1500ms' is not a whole number of seconds; use 2s",
+        "--default-expiration, 25000d, '25000d' exceeds the maximum of 24855d;",
         "--max-bytes, 10GB, '10GB' is not a size such as",
-        "--max-body, 2GiB, --max-body 2GiB is above 2147483647 bytes; write a smaller size",
+        "--max-body, 2GiB, --max-body 2GiB exceeds 2147483647 bytes; use a smaller size",
         "--max-messages, many, 'many' is not a whole number"
       })
   void invalidSettingIsAUsageError(String option, String value, String message) {
@@ -197,7 +197,8 @@ class SubjectsCommandTest {
         .endsWith(
             "retention policy: jobs.> remove-settled",
             "group a: next id 4, backlog 2",
-            "group b: next id 2, backlog 4, stopped by a dead letter; keeps remove-settled from removing more");
+            "group b: next id 2, backlog 4, stopped by a dead letter; blocks further"
+                + " removal by remove-settled");
   }
 
   @ParameterizedTest
@@ -237,7 +238,8 @@ class SubjectsCommandTest {
     Ctl run = ctl("subjects", "update", "orders");
 
     assertThat(run.exitCode()).isEqualTo(ExitCode.USAGE);
-    assertThat(run.err()).startsWith("error: USAGE nothing to change; give at least one setting");
+    assertThat(run.err())
+        .startsWith("error: USAGE nothing to change; specify at least one setting");
     assertThat(broker.calls()).isZero();
   }
 
@@ -464,17 +466,17 @@ class SubjectsCommandTest {
     assertThat(purge.err())
         .isEqualTo(
             """
-            this removes the messages of orders up to id 1 for good; it has 3 messages, ids 1 to 3
+            this permanently removes the messages of orders up to id 1; it has 3 messages, ids 1 to 3
             type the subject's name to confirm: \
             """);
     assertThat(purge.out()).isEqualTo("purged orders: the first id that may still exist is 2\n");
     assertThat(purgeAll.err())
         .startsWith(
-            "this removes all messages of orders for good; it has 2 messages, ids 2 to 3\n");
+            "this permanently removes all messages of orders; it has 2 messages, ids 2 to 3\n");
     assertThat(purgeAll.exitCode()).isZero();
     assertThat(delete.err())
         .startsWith(
-            "this removes orders, its messages and its settings for good; it has no messages\n");
+            "this permanently removes orders, its messages and its settings; it has no messages\n");
     assertThat(delete.out()).startsWith("deleted orders");
   }
 
@@ -489,7 +491,7 @@ class SubjectsCommandTest {
       assertThat(run.exitCode()).isEqualTo(ExitCode.USAGE);
       assertThat(run.out()).isEmpty();
       assertThat(run.err())
-          .endsWith("error: USAGE that is not the name \"orders\"; nothing was changed\n");
+          .endsWith("error: USAGE the input does not match \"orders\"; nothing was changed\n");
       assertThat(describe("orders").getMessages()).isEqualTo(3);
     }
   }

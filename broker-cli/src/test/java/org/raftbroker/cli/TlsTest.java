@@ -117,7 +117,10 @@ class TlsTest {
 
     assertThat(run.exitCode()).isEqualTo(ExitCode.UNAVAILABLE);
     assertThat(run.err())
-        .startsWith("error: UNAVAILABLE TLS no TLS connection to " + broker.address() + ": ")
+        .startsWith(
+            "error: UNAVAILABLE TLS cannot establish a TLS connection to "
+                + broker.address()
+                + ": ")
         .contains("certification path")
         .endsWith("(see --tls-ca, --tls-cert)\n");
     assertThat(broker.calls()).isZero();
@@ -129,7 +132,8 @@ class TlsTest {
     String absent = file("absent");
 
     assertThat(usage("--tls-ca", absent)).contains("cannot read " + absent + " (--tls-ca)");
-    assertThat(usage("--tls-ca", text.toString())).contains(text + " has no certificates");
+    assertThat(usage("--tls-ca", text.toString()))
+        .contains(text + " contains no usable certificates");
     assertThat(
             usage(
                 "--tls-ca",
@@ -140,9 +144,9 @@ class TlsTest {
                 text.toString()))
         .contains(text + " are not a certificate and its PKCS#8 key");
     assertThat(usage("--tls-ca", file("ca.crt"), "--tls-cert", file("client.crt")))
-        .contains("--tls-cert and --tls-key belong together");
+        .contains("--tls-cert and --tls-key must be used together");
     assertThat(usage("--tls-cert", file("client.crt"), "--tls-key", file("client.key")))
-        .contains("--tls-cert needs --tls-ca");
+        .contains("--tls-cert requires --tls-ca");
   }
 
   private String usage(String... options) {

@@ -129,7 +129,8 @@ class VerifyCommandTest {
       assertThat(run.exitCode()).isEqualTo(ExitCode.REFUSED);
       assertThat(run.lines().get(0)).contains("verified");
       assertThat(run.lines().get(1))
-          .contains("BROKEN: has the same last id, but another checksum, as " + broker.address());
+          .contains(
+              "BROKEN: has the same last id but a different checksum than " + broker.address());
     }
   }
 

@@ -32,7 +32,7 @@ public record Address(String host, int port) {
       throw new IllegalArgumentException("\"" + text + "\" has no port number after the colon", e);
     }
     if (port < 1 || port > 65_535) {
-      throw new IllegalArgumentException("port " + port + " is not from 1 to 65535");
+      throw new IllegalArgumentException("port " + port + " is out of range (1 to 65535)");
     }
     return new Address(host, port);
   }

@@ -301,7 +301,7 @@ public final class Cursor {
         out.writeSInt64NoTag(open.dueMillis(i) - (i == 0 ? 0 : open.dueMillis(i - 1)));
       }
     } catch (IOException e) {
-      throw new IllegalStateException("the size of a cursor was computed wrongly", e);
+      throw new IllegalStateException("encoded cursor size does not match the computed size", e);
     }
     return Arrays.copyOf(row, out.getTotalBytesWritten());
   }
@@ -333,7 +333,7 @@ public final class Cursor {
             cursor.open.size(), new Open(id, failures, suspicions, dueMillis, token));
       }
     } catch (IOException e) {
-      throw new IllegalStateException("a cursor cannot be decoded", e);
+      throw new IllegalStateException("cannot decode a cursor", e);
     }
     return cursor;
   }

@@ -22,7 +22,7 @@ public final class ChecksumOutput extends ByteOutput {
     try {
       UnsafeByteOperations.unsafeWriteTo(bytes, new ChecksumOutput(checksum));
     } catch (IOException e) {
-      throw new IllegalStateException("a checksum does not fail", e);
+      throw new IllegalStateException("unexpected I/O error while computing a checksum", e);
     }
   }
 

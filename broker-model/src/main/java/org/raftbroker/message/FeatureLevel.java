@@ -40,8 +40,8 @@ public final class FeatureLevel {
     return new BrokerException(
         Reason.LEVEL_TOO_LOW,
         String.format(
-            "this request needs feature level %s, but the cluster has level %s; upgrade all nodes,"
-                + " then run \"brokerctl cluster finalize\"",
+            "this request requires feature level %s, but the cluster has level %s; upgrade"
+                + " all nodes, then run \"brokerctl cluster finalize\"",
             needed, level));
   }
 }

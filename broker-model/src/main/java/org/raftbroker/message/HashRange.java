@@ -12,7 +12,7 @@ public record HashRange(int number, int modulus) {
 
   public HashRange {
     if (number < 0 || number >= modulus) {
-      throw new IllegalArgumentException(number + " is no remainder of " + modulus);
+      throw new IllegalArgumentException(number + " is not a valid remainder modulo " + modulus);
     }
   }
 

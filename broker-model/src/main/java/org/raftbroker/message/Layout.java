@@ -13,7 +13,8 @@ public record Layout(int first, int count) {
 
   public Layout {
     if (first < 1 || count < first) {
-      throw new IllegalArgumentException(first + " shards cannot become " + count);
+      throw new IllegalArgumentException(
+          first + " initial shards are incompatible with a shard count of " + count);
     }
   }
 

@@ -101,7 +101,7 @@ public final class MessageFrame {
       }
       out.checkNoSpaceLeft();
     } catch (IOException e) {
-      throw new IllegalStateException("the size of a frame was computed wrongly", e);
+      throw new IllegalStateException("encoded frame size does not match the computed size", e);
     }
     return frame;
   }

@@ -85,17 +85,17 @@ public final class Subject implements Comparable<Subject> {
 
   private static void validate(String name) {
     if (name.isEmpty()) {
-      throw invalid("subject is empty; name one, such as \"orders.created\"");
+      throw invalid("subject is empty; specify a subject, such as \"orders.created\"");
     }
     if (name.getBytes(StandardCharsets.UTF_8).length > MAX_BYTES) {
-      throw invalid(
-          "subject has more than " + MAX_BYTES + " bytes of UTF-8; shorten it: " + shown(name));
+      throw invalid("subject exceeds " + MAX_BYTES + " bytes of UTF-8; shorten it: " + shown(name));
     }
     if (name.charAt(0) == '$') {
       throw new BrokerException(
           Reason.SUBJECT_RESERVED,
           String.format(
-              "subject %s starts with '$', which is kept for the system; choose another name",
+              "subject %s starts with '$', which is reserved for system subjects; choose"
+                  + " another name",
               shown(name)));
     }
     int tokenStart = 0;
@@ -110,13 +110,13 @@ public final class Subject implements Comparable<Subject> {
         throw new BrokerException(
             Reason.WILDCARD_NOT_ALLOWED,
             String.format(
-                "subject %s has the wildcard '%c' at character %s; name one subject",
+                "subject %s contains the wildcard '%c' at character %s; specify a single subject",
                 shown(name), codePoint, i + 1));
       } else if (!isAllowed(codePoint)) {
         throw invalid(
             String.format(
-                "subject %s has U+%04X at character %s; white space, control and invisible"
-                    + " characters are not allowed",
+                "subject %s contains U+%04X at character %s; whitespace, control and"
+                    + " invisible characters are not allowed",
                 shown(name), codePoint, i + 1));
       }
       i += Character.charCount(codePoint);
@@ -146,7 +146,7 @@ public final class Subject implements Comparable<Subject> {
   private static BrokerException emptyToken(String name, int at) {
     return invalid(
         String.format(
-            "subject %s has an empty token at character %s; write tokens joined by single dots",
+            "subject %s has an empty token at character %s; separate tokens with single dots",
             shown(name), at + 1));
   }
 

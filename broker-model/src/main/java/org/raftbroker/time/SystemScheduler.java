@@ -57,7 +57,7 @@ public record SystemScheduler(ScheduledExecutorService threads, BackgroundTasks 
     try {
       threads.execute(() -> run(task));
     } catch (RejectedExecutionException closed) {
-      log.atDebug().log("a task arrived after the shutdown");
+      log.atDebug().log("task submitted after shutdown");
     }
   }
 

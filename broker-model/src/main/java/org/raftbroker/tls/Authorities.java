@@ -49,7 +49,7 @@ public final class Authorities {
       context.init(own, new TrustManager[] {others}, null);
       return context;
     } catch (GeneralSecurityException e) {
-      throw new IllegalStateException("every Java has TLS", e);
+      throw new IllegalStateException("TLS is not available in this JVM", e);
     }
   }
 

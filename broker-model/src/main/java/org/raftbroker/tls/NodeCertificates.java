@@ -83,7 +83,9 @@ public final class NodeCertificates {
     } catch (CertificateException e) {
       throw new IOException(
           String.format(
-              "other nodes would refuse %s: %s; it must be valid for servers and clients, be signed by ca.crt, and have the URI %snodes/%s (brokerctl certs)",
+              "other nodes would reject %s: %s; it must be valid for server and client"
+                  + " authentication, be signed by ca.crt, and have the URI %snodes/%s"
+                  + " (brokerctl certs)",
               texts.chain.file(), e.getMessage(), prefix, nodeId),
           e);
     }
@@ -147,7 +149,8 @@ public final class NodeCertificates {
 
   private static void requireNode(PeerIdentity holder, String id) throws CertificateException {
     if (!holder.isNode(id)) {
-      throw new CertificateException("the certificate is of " + holder + ", not of node " + id);
+      throw new CertificateException(
+          "the certificate belongs to " + holder + ", not to node " + id);
     }
   }
 

@@ -37,8 +37,8 @@ public record NodeCredentials(
   /** Returns the error message for rejecting a node whose cluster ID {@link #isForeign}. */
   public String whyForeign(String otherNodeId, String otherClusterId) {
     return String.format(
-        "%s has the data of cluster %s, but %s of cluster %s; stop the node of the wrong cluster,"
-            + " or start it with an empty directory (node.dataDir)",
+        "%s belongs to cluster %s, but %s belongs to cluster %s; stop the node of the"
+            + " wrong cluster, or start it with an empty directory (node.dataDir)",
         otherNodeId, otherClusterId, id, clusterId.get());
   }
 

@@ -27,7 +27,7 @@ public record Pem(Path file, Secret text) {
 
   public static Pem read(Path file) throws IOException {
     if (!Files.isRegularFile(file) || !Files.isReadable(file)) {
-      throw new IOException(file + " does not exist, or this user may not read it");
+      throw new IOException(file + " does not exist or is not readable by this user");
     }
     return new Pem(file, new Secret(Files.readString(file, StandardCharsets.ISO_8859_1)));
   }
@@ -60,7 +60,8 @@ public record Pem(Path file, Secret text) {
     if (!found.find()) {
       throw new IOException(
           file
-              + " has no PKCS#8 key without a password; convert it with \"openssl pkcs8 -topk8 -nocrypt\"");
+              + " contains no unencrypted PKCS#8 key; convert it with \"openssl pkcs8"
+              + " -topk8 -nocrypt\"");
     }
     String algorithm = certificate.getPublicKey().getAlgorithm();
     try {
@@ -74,7 +75,7 @@ public record Pem(Path file, Secret text) {
       byte[] signed = probe.sign();
       probe.initVerify(certificate.getPublicKey());
       if (!probe.verify(signed)) {
-        throw new IOException(file + " has the key of another certificate");
+        throw new IOException(file + " contains a key that does not match the certificate");
       }
       return key;
     } catch (GeneralSecurityException | IllegalArgumentException e) {

@@ -39,7 +39,7 @@ final class SubjectTest {
     assertThat(new Subject("€".repeat(85)).utf8()).hasSize(255);
 
     assertThat(refusal("x".repeat(256)).getMessage())
-        .contains("more than 255 bytes")
+        .contains("exceeds 255 bytes")
         .contains("shorten it");
     assertThat(refusal("€".repeat(86)).reason()).isEqualTo(Reason.SUBJECT_INVALID);
     assertThat(refusal("€".repeat(85) + "x").reason()).isEqualTo(Reason.SUBJECT_INVALID);
@@ -108,7 +108,9 @@ final class SubjectTest {
   @ValueSource(strings = {"*", ">", "orders.>", "orders.*.x", "a*b"})
   void rejectsWildcards(String name) {
     assertThat(refusal(name).reason()).isEqualTo(Reason.WILDCARD_NOT_ALLOWED);
-    assertThat(refusal(name).getMessage()).contains("wildcard").contains("name one subject");
+    assertThat(refusal(name).getMessage())
+        .contains("wildcard")
+        .contains("specify a single subject");
   }
 
   @ParameterizedTest

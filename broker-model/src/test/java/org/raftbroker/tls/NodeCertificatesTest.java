@@ -42,7 +42,7 @@ final class NodeCertificatesTest {
     writeCertificate(node("n1").buildIssuedBy(authority));
 
     assertThatThrownBy(files::reload)
-        .hasMessageEndingWith("tls.key has the key of another certificate");
+        .hasMessageEndingWith("tls.key contains a key that does not match the certificate");
     var own = (OwnCertificate) files.own();
     assertThat(
             own.getCertificateChain(own.getServerAliases("EC", new java.security.Principal[0])[0]))
@@ -52,7 +52,7 @@ final class NodeCertificatesTest {
   @Test
   void startupFailsWithCertificateThatPeersWouldReject() {
     assertThatThrownBy(() -> start(node("n2").buildIssuedBy(authority)))
-        .hasMessageContaining("is of node n2, not of node n1");
+        .hasMessageContaining("belongs to node n2, not to node n1");
     assertThatThrownBy(() -> start(node("n1").buildIssuedBy(SelfSigned.forLoopback())))
         .hasMessageContaining("signed by ca.crt");
     assertThatThrownBy(
@@ -70,7 +70,7 @@ final class NodeCertificatesTest {
             () ->
                 check.checkServerTrusted(
                     node("n3").buildIssuedBy(authority).getCertificatePath(), "EC"))
-        .hasMessageContaining("not of node n2");
+        .hasMessageContaining("not to node n2");
   }
 
   @Test
@@ -86,7 +86,7 @@ final class NodeCertificatesTest {
 
     check.checkServerTrusted(shared.getCertificatePath(), "EC");
     assertThatThrownBy(() -> check.checkServerTrusted(ofAllProxies.getCertificatePath(), "EC"))
-        .hasMessageContaining("not of node n2");
+        .hasMessageContaining("not to node n2");
   }
 
   private static CertificateBuilder node(String id) throws URISyntaxException {

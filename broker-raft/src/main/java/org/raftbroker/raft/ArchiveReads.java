@@ -122,7 +122,8 @@ final class ArchiveReads {
                     Reason.MESSAGE_LOST,
                     "Cassandra does not return "
                         + lost
-                        + ", and the nodes have no local copy; repair or restore the keyspace, or run \"brokerctl storage skip-lost\" to continue without what is lost");
+                        + ", and the nodes have no local copy; repair or restore the keyspace,"
+                        + " or run \"brokerctl storage skip-lost\" to skip the lost messages");
               }
             });
   }

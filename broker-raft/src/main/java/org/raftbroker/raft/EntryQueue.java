@@ -76,7 +76,7 @@ final class EntryQueue {
   CompletableFuture<Outcome> add(Submission submission) {
     if (!log.leads()) {
       return CompletableFuture.failedFuture(
-          new IllegalStateException("shard " + shard + " is not led by this node"));
+          new IllegalStateException("this node is not the leader of shard " + shard));
     }
     Waiting added =
         new Waiting(submission, submission.command().weight(), new CompletableFuture<>());

@@ -179,7 +179,7 @@ final class GroupCommit {
   private @Nullable BrokerException refusal(Request first, long bytes) {
     if (closed) {
       return new BrokerException(
-          Reason.SHUTTING_DOWN, "this node is shutting down; retry at another node");
+          Reason.SHUTTING_DOWN, "this node is shutting down; retry on another node");
     }
     long limit = Math.min(config.maxPendingBytes(), diskPendingBytes.applyAsLong(range.modulus()));
     long pendingBytes = queue.bytes() + inFlightBytes();
@@ -190,9 +190,9 @@ final class GroupCommit {
       return new BrokerException(
           Reason.TOO_MANY_PENDING,
           String.format(
-              "%s bytes of messages wait for their acknowledgement at this node, the limit is %s"
-                  + " for each shard (groupCommit.maxPendingBytes), and a tenant gets half of what"
-                  + " the others leave; retry later",
+              "%s bytes of messages are awaiting acknowledgement on this node; the limit"
+                  + " is %s per shard (groupCommit.maxPendingBytes), and a tenant may use half"
+                  + " of the capacity that other tenants leave free; retry later",
               pendingBytes, limit));
     }
     if (queue.isEmpty()
@@ -426,7 +426,8 @@ final class GroupCommit {
         } else { // a caller bug, which must not be mistaken for another split
           lost =
               new BrokerException(
-                  Reason.SHARD_INVALID, "shard " + shard + " was sent a subject of another shard");
+                  Reason.SHARD_INVALID,
+                  "shard " + shard + " received a subject that belongs to another shard");
           done = giveUpFlights();
         }
         attempts = sendReady();
@@ -437,7 +438,9 @@ final class GroupCommit {
           lost =
               new BrokerException(
                   Reason.TIMED_OUT,
-                  "shard " + shard + " no longer knows whether this was applied; retry");
+                  "shard "
+                      + shard
+                      + " can no longer determine whether the request was applied; retry");
           done = giveUpFlights();
         } else {
           requeue(flight);

@@ -167,7 +167,7 @@ final class LocalReplica implements ShardQueries {
       return new BrokerException(
           Reason.MESSAGE_REMOVED,
           String.format(
-              "%s was removed by a purge or a limit; the first id that is kept is %s",
+              "%s was removed by a purge or a limit; the first retained ID is %s",
               which(subject, id), firstId));
     }
     EvictedRange range = reader.evictedRange(subject, id);
@@ -218,7 +218,7 @@ final class LocalReplica implements ShardQueries {
 
   private static BrokerException stopped(StoreException e) {
     return new BrokerException(
-        Reason.REPLICA_UNAVAILABLE, String.valueOf(e.getMessage()) + "; retry at another node");
+        Reason.REPLICA_UNAVAILABLE, String.valueOf(e.getMessage()) + "; retry on another node");
   }
 
   @Override
@@ -242,8 +242,8 @@ final class LocalReplica implements ShardQueries {
                 throw new BrokerException(
                     Reason.REPLICA_UNAVAILABLE,
                     String.format(
-                        "this replica of shard %s has lost messages and is being rebuilt; retry at"
-                            + " another node",
+                        "this replica of shard %s has lost messages and is being rebuilt;"
+                            + " retry on another node",
                         number));
               }
               return run;
@@ -392,8 +392,8 @@ final class LocalReplica implements ShardQueries {
     return problem == null
         ? new BrokerException(
             Reason.NO_QUORUM,
-            "no majority of shard " + number + " confirmed the newest state; retry later")
-        : new BrokerException(Reason.REPLICA_UNAVAILABLE, problem + "; retry at another node");
+            "cannot confirm the latest state with a quorum of shard " + number + "; retry later")
+        : new BrokerException(Reason.REPLICA_UNAVAILABLE, problem + "; retry on another node");
   }
 
   /** A majority has confirmed the commit index, but this replica has not applied it in time. */

@@ -116,8 +116,8 @@ final class OtherReplicas {
       return new BrokerException(
           Reason.NO_QUORUM,
           String.format(
-              "no replica of shard %s answered within %s ms, and this node has none that serves;"
-                  + " asked %s%s; retry later",
+              "no replica of shard %s responded within %s ms, and this node has no serving"
+                  + " replica; tried %s%s; retry later",
               shard,
               shared.leaderlessTimeoutMillis(),
               shared.directory().replicas(shard),

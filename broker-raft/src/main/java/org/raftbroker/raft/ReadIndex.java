@@ -58,7 +58,7 @@ record ReadIndex(String selfId, ReplicatedLog own, Function<String, ShardQueries
       if (leader.leads()) {
         agree.add(leaderId);
       } else {
-        index.completeExceptionally(new IllegalStateException(leaderId + " does not lead"));
+        index.completeExceptionally(new IllegalStateException(leaderId + " is not the leader"));
       }
     }
 
@@ -66,7 +66,7 @@ record ReadIndex(String selfId, ReplicatedLog own, Function<String, ShardQueries
       if (raftState != null && raftState.term() > leader.term()) {
         index.completeExceptionally(
             new IllegalStateException(
-                member + " knows a newer leader, of term " + raftState.term()));
+                member + " reports a newer leader in term " + raftState.term()));
       } else if (raftState != null) {
         agree.add(member);
       }
@@ -99,7 +99,7 @@ record ReadIndex(String selfId, ReplicatedLog own, Function<String, ShardQueries
       with(member, raftState);
       if (--open == 0 && !index.isDone()) {
         index.completeExceptionally(
-            new IllegalStateException("no majority confirms the leader of term " + leader.term()));
+            new IllegalStateException("no quorum confirmed the leader of term " + leader.term()));
       }
     }
   }

@@ -326,7 +326,7 @@ public final class ReplicatedShard implements Shard {
     String own = replica.impairment();
     return own != null || reachesLeader() || leaders.leaderHint() == null
         ? own
-        : "has a leader that does not answer this node on its gRPC port";
+        : "has a leader that is not responding to this node on its gRPC port";
   }
 
   /** Writes a no-op entry. */
@@ -406,7 +406,7 @@ public final class ReplicatedShard implements Shard {
     }
     if (awaitsOpening() && !areOfTheClusterMap(submissions)) {
       return CompletableFuture.failedFuture(
-          new IllegalStateException("shard " + number + " does not give out ids yet"));
+          new IllegalStateException("shard " + number + " is not assigning IDs yet"));
     }
     List<CompletableFuture<Outcome>> outcomes = submissions.stream().map(entries::add).toList();
     return CompletableFuture.allOf(outcomes.toArray(CompletableFuture[]::new))
@@ -420,7 +420,7 @@ public final class ReplicatedShard implements Shard {
     // at all.
     String leader = leaders.leaderHint();
     return leader == null || leader.equals(shared.selfId)
-        ? new IllegalStateException("shard " + number + " is not led by this node")
+        ? new IllegalStateException("this node is not the leader of shard " + number)
         : new NotLeaderException(number, leader);
   }
 
@@ -687,8 +687,8 @@ public final class ReplicatedShard implements Shard {
         new BrokerException(
             Reason.TRANSFER_FAILED,
             String.format(
-                "this node has no replica of shard %s; ask %s",
-                number, leader == null ? "a member that has one" : leader)));
+                "this node has no replica of shard %s; send the request to %s",
+                number, leader == null ? "a member that hosts a replica" : leader)));
   }
 
   /**

@@ -64,7 +64,7 @@ public interface Shard extends ShardQueries {
                 throw new BrokerException(
                     Reason.ARCHIVE_BACKLOG_FULL,
                     String.format(
-                        "shard %s has %s ids that are not archived, which is the limit; retry later",
+                        "shard %s has reached the limit of %s unarchived IDs; retry later",
                         number(), ArchiveState.MAX_BACKLOG_IDS));
               }
               return lastId;

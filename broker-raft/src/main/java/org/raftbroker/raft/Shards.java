@@ -33,7 +33,7 @@ public interface Shards {
     if (number < 0 || number >= all.size()) {
       throw new BrokerException(
           Reason.SHARD_INVALID,
-          "shard is " + number + "; this cluster has 0 to " + (all.size() - 1));
+          "shard is " + number + "; this cluster has shards 0 to " + (all.size() - 1));
     }
     return all.get(number);
   }
@@ -46,7 +46,7 @@ public interface Shards {
     if (number < 0 || number >= byShard.size()) {
       throw new BrokerException(
           Reason.REPLICA_UNAVAILABLE,
-          "shard is " + number + "; this node knows only 0 to " + (byShard.size() - 1));
+          "shard is " + number + "; this node knows only shards 0 to " + (byShard.size() - 1));
     }
     return byShard.get(number);
   }

@@ -25,8 +25,8 @@ public record SharedArchive(Archive archive, long maxBacklogBytes) {
         : new BrokerException(
             Reason.ARCHIVE_NOT_OPEN,
             String.format(
-                "shard %s gives out no ids until it has read from the catalog which ones are taken;"
-                    + " the log of the leader's node says what it is waiting for",
+                "shard %s cannot assign IDs until it has read the used IDs from the"
+                    + " catalog; see the leader's log for the cause of the delay",
                 shard));
   }
 
@@ -39,9 +39,9 @@ public record SharedArchive(Archive archive, long maxBacklogBytes) {
         : new BrokerException(
             Reason.ARCHIVE_BACKLOG_FULL,
             String.format(
-                "shard %s has %s messages of %s bytes that are not archived, the limit is %s bytes"
-                    + " a shard (archive.maxBacklogBytes) and %s ids; check that Cassandra and"
-                    + " PostgreSQL work, and retry later",
+                "shard %s has %s unarchived messages (%s bytes); the limit per shard is %s"
+                    + " bytes (archive.maxBacklogBytes) and %s IDs; check that Cassandra and"
+                    + " PostgreSQL are healthy, and retry later",
                 shard.number(),
                 state.backlogMessages(),
                 state.backlogBytes(),

@@ -99,7 +99,7 @@ final class OtherReplicasTest {
         .cause()
         .isInstanceOfSatisfying(
             BrokerException.class, e -> assertThat(e.reason()).isEqualTo(Reason.NO_QUORUM))
-        .hasMessageContaining("no replica of shard 7 answered within 300 ms")
+        .hasMessageContaining("no replica of shard 7 responded within 300 ms")
         .hasMessageContaining("gone");
     assertThat(asked).hasSizeGreaterThan(3).hasSizeLessThan(60);
   }

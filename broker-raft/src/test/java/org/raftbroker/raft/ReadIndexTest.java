@@ -46,7 +46,7 @@ class ReadIndexTest {
     stands("n1", 4, true, 100, THREE, NONE);
     stands("n3", 5, false, 90, THREE, NONE);
 
-    assertThatThrownBy(this::find).hasMessageContaining("n3 knows a newer leader, of term 5");
+    assertThatThrownBy(this::find).hasMessageContaining("n3 reports a newer leader in term 5");
   }
 
   @Test
@@ -54,7 +54,7 @@ class ReadIndexTest {
     stands("n1", 5, false, 90, THREE, NONE);
     stands("n2", 4, true, 100, THREE, NONE);
 
-    assertThatThrownBy(this::find).hasMessageContaining("n1 knows a newer leader");
+    assertThatThrownBy(this::find).hasMessageContaining("n1 reports a newer leader");
   }
 
   @Test
@@ -62,14 +62,14 @@ class ReadIndexTest {
     stands("n1", 4, false, 90, THREE, NONE);
     stands("n2", 4, false, 100, THREE, NONE);
 
-    assertThatThrownBy(this::find).hasMessageContaining("n2 does not lead");
+    assertThatThrownBy(this::find).hasMessageContaining("n2 is not the leader");
   }
 
   @Test
   void failsWithoutQuorum() {
     stands("n1", 4, true, 100, THREE, NONE);
 
-    assertThatThrownBy(this::find).hasMessageContaining("no majority confirms");
+    assertThatThrownBy(this::find).hasMessageContaining("no quorum confirmed");
     leaderId = null;
     stands("n1", 4, false, 100, THREE, NONE);
     assertThatThrownBy(this::find).hasMessageContaining("no leader is known");
@@ -81,7 +81,7 @@ class ReadIndexTest {
     stands("n1", 4, true, 100, later, THREE);
     stands("n4", 4, false, 90, later, THREE);
 
-    assertThatThrownBy(this::find).hasMessageContaining("no majority confirms");
+    assertThatThrownBy(this::find).hasMessageContaining("no quorum confirmed");
     stands("n3", 4, false, 90, later, THREE);
     assertThat(find()).isEqualTo(100);
   }
@@ -92,7 +92,7 @@ class ReadIndexTest {
     stands("n1", 4, false, 90, others, NONE);
     stands("n2", 4, true, 100, others, NONE);
 
-    assertThatThrownBy(this::find).hasMessageContaining("no majority confirms");
+    assertThatThrownBy(this::find).hasMessageContaining("no quorum confirmed");
     stands("n4", 4, false, 90, others, NONE);
     assertThat(find()).isEqualTo(100);
   }

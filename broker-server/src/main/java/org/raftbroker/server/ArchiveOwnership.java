@@ -75,7 +75,7 @@ record ArchiveOwnership(MapEditor editor, CassandraArchive archive, Catalog cata
     // meantime.
     if (isNew && catalog.shard(0).isPresent() && !catalog.isClaimedBy(archiveId)) {
       throw new ArchiveException(
-          "the catalog has subjects of another cluster; set another postgres.schema");
+          "the catalog contains subjects from another cluster; set a different postgres.schema");
     }
     if (isNew) {
       ArchiveException.join(archive.create());
@@ -93,7 +93,7 @@ record ArchiveOwnership(MapEditor editor, CassandraArchive archive, Catalog cata
             .exceptionally(
                 failure -> {
                   throw new ArchiveException(
-                      "the cluster map cannot record the archive ID now", failure);
+                      "cannot record the archive ID in the cluster map right now", failure);
                 }));
     ArchiveException.join(archive.refresh());
   }

@@ -550,7 +550,7 @@ public final class BrokerNode {
     for (ReplicatedShard shard : ratis.shards().all()) {
       BrokerException error = shard.publishError();
       if (error != null) {
-        reasons.add("shard " + shard.number() + " refuses publishes: " + error.getMessage());
+        reasons.add("shard " + shard.number() + " is rejecting publishes: " + error.getMessage());
       }
     }
     if (sharedStorage != null) {
@@ -564,7 +564,7 @@ public final class BrokerNode {
     String impairment = shard.impairment(); // first, because status may block on the disk
     return Stream.of(
             impairment != null ? impairment : problem(shard),
-            catchUp.isBehind(shard) ? "is catching up after the start" : null)
+            catchUp.isBehind(shard) ? "is catching up after startup" : null)
         .filter(Objects::nonNull)
         .map(problem -> "shard " + shard.number() + " " + problem)
         .toList();
@@ -608,11 +608,11 @@ public final class BrokerNode {
     delivery.endAll(
         new BrokerException(
             Reason.SHUTTING_DOWN,
-            "this node is stopping; resume at another node after the last id received"));
+            "this node is stopping; resume on another node after the last ID received"));
     patterns.endAll(
         new BrokerException(
             Reason.SHUTTING_DOWN,
-            "this node is stopping; resume at another node from the last position"));
+            "this node is stopping; resume on another node from the last position"));
     peerService.endStreams();
     if (!grpc.close(Duration.ofNanos(Math.max(0, deadline - System.nanoTime())))) {
       log.atWarn().log("some calls were still running after shutdown.timeout and were cancelled");

@@ -303,7 +303,9 @@ final class ControlPlane {
   void start(Scheduler upkeep) {
     if (config.restore().hasSource() && !ratis.isUndecided() && ratis.restorePoint().isEmpty()) {
       log.atWarn()
-          .log("the restore settings have no effect, because this disk belongs to a cluster");
+          .log(
+              "the restore settings have no effect, because this disk already belongs to a"
+                  + " cluster");
     }
     follower.start(upkeep);
     discovery.start(upkeep);

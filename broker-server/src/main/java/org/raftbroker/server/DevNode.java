@@ -69,7 +69,7 @@ final class DevNode {
     }
     Path file = Files.createDirectories(directory).resolve("dev.yaml");
     if (Files.exists(file) && !Files.readString(file).startsWith(HEADER)) {
-      throw new FileAlreadyExistsException(file.toString(), null, "it is not a file of --dev");
+      throw new FileAlreadyExistsException(file.toString(), null, "it was not created by --dev");
     }
     return Files.writeString(file, HEADER + config(directory.toAbsolutePath()));
   }

@@ -50,7 +50,7 @@ record ForceNewCluster(NodeConfig config) {
       - The survivors get a new cluster ID, and reject the disks of all other nodes. If those
         nodes still run, stop them first: they would continue as a second cluster.
       - A recovered shard has one copy until it is replicated again.
-      - Workers receive the messages again whose settlements are lost. If shard 0 is recovered,
+      - Messages whose settlements were lost are redelivered. If shard 0 is recovered,
         groups and retention are paused.
       - Create a backup afterwards. Unless restore.from is set, a restore of an older backup does
         not know of the IDs that this recovery skips, so restore.skipIds must then exceed them.
@@ -114,7 +114,7 @@ record ForceNewCluster(NodeConfig config) {
     if (own.getClusterId().isEmpty()) {
       throw new IOException(
           config.node().dataDir()
-              + " has no cluster; run the command on a node that has kept its disk");
+              + " has no cluster data; run the command on a node that has kept its disk");
     }
     Set<String> lost = new TreeSet<>();
     List<DiskReport> reports = collect(own, lost);
@@ -246,7 +246,8 @@ record ForceNewCluster(NodeConfig config) {
         return Optional.empty();
       }
       throw new IOException(
-          "%s responds with \"%s\"; run the same version there and try again, or stop the node to give up its disk"
+          ("%s responds with \"%s\"; run the same version there and try again, or stop the"
+                  + " node to discard its disk")
               .formatted(id, e.getMessage()),
           e);
     } finally {

@@ -41,7 +41,8 @@ final class Int32Limit implements ApplyListener {
           .addKeyValue("subject", subject)
           .addKeyValue("lastId", lastId)
           .log(
-              "subject approaches the largest int32 ID; regenerate its clients from the current broker.proto");
+              "subject is approaching the largest int32 ID; regenerate its clients from"
+                  + " the current broker.proto");
     }
   }
 

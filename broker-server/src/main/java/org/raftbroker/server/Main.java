@@ -150,11 +150,13 @@ public final class Main implements Callable<Integer> {
   public Integer call() throws InterruptedException {
     if ((configFile == null) == (dev == null)) {
       throw new ParameterException(
-          spec.commandLine(), "Give either --config=FILE, or --dev for one node without a file");
+          spec.commandLine(),
+          "Specify either --config=FILE, or --dev to run a single node without a"
+              + " configuration file");
     }
     if (forceNewCluster ? dev != null : yes) {
       throw new ParameterException(
-          spec.commandLine(), "--yes needs --force-new-cluster, which needs --config=FILE");
+          spec.commandLine(), "--yes requires --force-new-cluster, which requires --config=FILE");
     }
     if (dryRun && (yes || dev != null)) {
       throw new ParameterException(
@@ -186,7 +188,7 @@ public final class Main implements Callable<Integer> {
       System.err.println(e.getMessage());
       return cleanUp(EXIT_USAGE);
     } catch (IOException e) {
-      System.err.println("cannot write the data (" + e + "); name a directory with --data-dir");
+      System.err.println("cannot write the data (" + e + "); specify a directory with --data-dir");
       return cleanUp(EXIT_FAILED);
     }
     if (forceNewCluster || dryRun) {
@@ -245,11 +247,11 @@ public final class Main implements Callable<Integer> {
           .log("cannot start: {}", e.getMessage());
       if (dev != null && Throwables.getCausalChain(e).toString().contains(" in use")) {
         System.err.println(
-            "To run a second node, give it another --port, --http-port and --data-dir.");
+            "To run a second node, use a different --port, --http-port and --data-dir.");
       }
       // Some components are already running, and their threads would keep the process alive.
       Runtime.getRuntime().halt(cleanUp(EXIT_FAILED));
-      throw new AssertionError("the process has ended", e);
+      throw new AssertionError("the process has exited", e);
     }
   }
 
@@ -275,7 +277,7 @@ public final class Main implements Callable<Integer> {
             () -> {
               try {
                 TimeUnit.SECONDS.sleep(stopTimeout.toSeconds() + STOP_GRACE_SECONDS);
-                log.atError().log("stopping takes too long; killing the process");
+                log.atError().log("shutdown timed out; killing the process");
                 Runtime.getRuntime().halt(EXIT_FAILED);
               } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();

@@ -84,7 +84,7 @@ final class Security {
     }
     return certificates == null || policy.isConfirmed()
         ? null
-        : "the node has not learned the permissions yet";
+        : "the node has not loaded the access policy yet";
   }
 
   private void count() throws InterruptedException, ExecutionException {
@@ -102,7 +102,8 @@ final class Security {
       }
     } catch (IOException e) {
       throw new IOException(
-          "new certificates cannot be used; keeping the old ones: " + e.getMessage(), e);
+          "cannot load the new certificates; keeping the current certificates: " + e.getMessage(),
+          e);
     }
   }
 }

@@ -149,7 +149,7 @@ final class SharedStorage implements StorageAdmin.Databases {
       throw new ArchiveException(
           "waiting for " + String.join(", ", without) + " to start with archive.enabled");
     }
-    return "all have archive.enabled";
+    return "archive.enabled is set on all nodes";
   }
 
   @Override

@@ -44,7 +44,10 @@ record TemporaryDirectory(Path path, FileChannel lock) implements AutoCloseable 
           }
         } catch (IOException e) {
           // The directory belongs to another user, or its node is just starting or stopping.
-          log.atDebug().setCause(e).addKeyValue("directory", other).log("not deleted");
+          log.atDebug()
+              .setCause(e)
+              .addKeyValue("directory", other)
+              .log("cannot delete temporary data");
         }
       }
     }

@@ -77,11 +77,12 @@ final class WarmUp {
           answered++;
         } catch (ExecutionException e) {
           // Can be caused by full disks, for example. Other shards may still respond.
-          log.atDebug().setCause(e).log("round of the warm-up failed");
+          log.atDebug().setCause(e).log("warm-up round failed");
         }
       }
     } catch (TimeoutException e) {
-      log.atDebug().log("warm-up reached node.warmUp"); // a cold node is slow, but works
+      log.atDebug().log(
+          "warm-up stopped at its time limit (node.warmUp)"); // a cold node is slow, but works
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } finally {

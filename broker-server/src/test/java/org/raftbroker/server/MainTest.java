@@ -32,7 +32,7 @@ final class MainTest {
 
   @ParameterizedTest
   @CsvSource({
-    "--dev --config x.yaml, Give either",
+    "--dev --config x.yaml, Specify either",
     "--config x.yaml --port 1, --dev",
     "--dev --port 65536, not a port from 0 to 65535"
   })

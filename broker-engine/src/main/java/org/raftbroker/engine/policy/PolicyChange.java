@@ -60,29 +60,31 @@ public final class PolicyChange {
           policy.removeTenants(
               existing(tenant(change.getDeleteTenant()), "tenant", change.getDeleteTenant()));
       case CHANGE_NOT_SET ->
-          throw new BrokerException(Reason.MALFORMED_REQUEST, "the request has no change; set one");
+          throw new BrokerException(
+              Reason.MALFORMED_REQUEST, "the request does not specify a change");
     }
     AccessPolicy after = policy.build();
     require(
         Policy.isUnderstood(change) && Policy.isUnderstood(after),
-        "the request or the policy has fields that this version of the node does not know; upgrade the nodes first");
+        "the request or the policy has fields that this version of the node does not"
+            + " recognize; upgrade the nodes first");
     require(
         after.getSerializedSize() <= MAX_BYTES,
-        "the policy would have more than "
+        "the policy would exceed "
             + MAX_BYTES
-            + " bytes; revoke unused keys, or grant to claims instead of single principals");
+            + " bytes; revoke unused keys, or grant to claims instead of individual principals");
     return after;
   }
 
   private void createKey(ApiKey key) {
     requireName(key.getName());
-    require(key.getSha256().size() == SHA256_BYTES, "sha256 must have 32 bytes");
+    require(key.getSha256().size() == SHA256_BYTES, "sha256 must be 32 bytes");
     if (policy.getKeysList().contains(key)) {
       return; // a retry
     }
     require(
         key(key.getName()) < 0,
-        "key " + key.getName() + " exists; revoke it, or choose another name");
+        "key " + key.getName() + " already exists; revoke it, or choose another name");
     require(
         policy.getKeysList().stream().noneMatch(other -> other.getSha256().equals(key.getSha256())),
         "another key has this hash; create each key from 256 new random bits");
@@ -134,11 +136,11 @@ public final class PolicyChange {
         !actions.isEmpty()
             && !actions.contains(Action.ACTION_UNSPECIFIED)
             && !actions.contains(Action.UNRECOGNIZED),
-        "give at least one action, and only those of admin.proto");
+        "specify at least one action, and only actions defined in admin.proto");
     require(
         SubjectPattern.of(permission.getSubjects()).covers(SubjectPattern.ALL)
             || !(actions.contains(Action.MONITOR) || actions.contains(Action.BACKUP)),
-        "monitor and backup concern the whole cluster; grant them on \">\"");
+        "monitor and backup are cluster-wide actions; grant them on \">\"");
   }
 
   /** Removes the permission with the same principal and subjects, and returns its actions. */
@@ -177,7 +179,7 @@ public final class PolicyChange {
     for (String pattern : tenant.getSubjectsList()) {
       require(
           pattern.equals(SubjectPattern.of(pattern).prefix() + ">"),
-          "a tenant's pattern must end with > and have no *, unlike \"" + pattern + "\"");
+          "a tenant's pattern must end with > and contain no *; got \"" + pattern + "\"");
     }
     require(
         LongStream.of(
@@ -187,12 +189,12 @@ public final class PolicyChange {
                 tenant.getMaxSubjects(),
                 tenant.getMaxSubscriptions())
             .allMatch(quota -> quota >= 0),
-        "a quota is negative; 0 means no limit");
+        "quotas must not be negative; 0 means no limit");
     require(
         tenant.getMaxSubjects() <= MAX_SUBJECTS,
-        "the quota of subjects is "
+        "the subject quota is "
             + tenant.getMaxSubjects()
-            + "; give at most "
+            + "; specify at most "
             + MAX_SUBJECTS
             + ", or 0 for no limit");
     requireSeparateTenants();

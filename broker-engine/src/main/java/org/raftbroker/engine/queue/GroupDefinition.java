@@ -38,7 +38,7 @@ public final class GroupDefinition {
   public static String name(String name) {
     if (!NAME.matcher(name).matches()) {
       throw invalid(
-          "the group's name is "
+          "the group name is "
               + Subject.shown(name)
               + "; use 1 to 64 letters, digits, '.', '_' and '-'");
     }
@@ -91,7 +91,8 @@ public final class GroupDefinition {
     within("fairness_depth", settings.getFairnessDepth(), 0, 16);
     if (settings.getUnordered() && settings.getStopOnDeadLetter()) {
       throw invalid(
-          "an unordered group cannot stop on a dead letter, because later messages have already overtaken; choose one");
+          "an unordered group cannot stop on a dead letter, because later messages may"
+              + " already have been delivered; set only one of the two options");
     }
     // Replicas reject fields that they do not know.
     return settings.setUnknownFields(UnknownFieldSet.getDefaultInstance()).build();
@@ -105,7 +106,7 @@ public final class GroupDefinition {
       case TIME_MILLIS -> {
         if (start.getTimeMillis() < 0 || start.getTimeMillis() > nowMillis) {
           throw invalid(
-              "time_millis is %s; give a time in the past, from 0 to %s, or start now"
+              "time_millis is %s; specify a time in the past, from 0 to %s, or start now"
                   .formatted(start.getTimeMillis(), nowMillis));
         }
         yield start.getTimeMillis();
@@ -115,7 +116,7 @@ public final class GroupDefinition {
 
   private static void within(String what, long value, long min, long max) {
     if (value < min || value > max) {
-      throw invalid("%s is %s; give %s to %s".formatted(what, value, min, max));
+      throw invalid("%s is %s; it must be between %s and %s".formatted(what, value, min, max));
     }
   }
 

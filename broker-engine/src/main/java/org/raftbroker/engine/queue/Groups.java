@@ -134,7 +134,8 @@ public record Groups(
                   GroupFormat.toApi(found.get().settings()), settings)) {
             throw new BrokerException(
                 Reason.GROUP_EXISTS,
-                "group \"%s\" exists with other subjects, another order or another fairness depth; delete it, or choose another name"
+                ("group \"%s\" already exists with different subjects, ordering or fairness"
+                        + " depth; delete it, or choose another name")
                     .formatted(name));
           }
           return Optional.of(found.orElse(created));
@@ -237,7 +238,9 @@ public record Groups(
         ? attempt.get()
         : failedFuture(
             new BrokerException(
-                Reason.CONFLICT, "other changes of the group came first each time; retry later"));
+                Reason.CONFLICT,
+                "the update repeatedly conflicted with concurrent changes to the"
+                    + " group; retry later"));
   }
 
   private long newIdentity() {

@@ -277,7 +277,7 @@ public final class Relay {
     // they become unsafe.
     if (links.stream().allMatch(ShardLink::isCutOff)
         || (!isDurable && links.stream().anyMatch(ShardLink::endangersLeases))) {
-      end(GroupErrors.noLeader(0, "this node reaches none; continue at another node"));
+      end(GroupErrors.noLeader(0, "this node cannot reach the leader; reconnect to another node"));
       return;
     }
     // These shards have long been unreachable from every node that the worker used, but the other

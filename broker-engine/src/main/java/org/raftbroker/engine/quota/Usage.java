@@ -41,14 +41,15 @@ final class Usage {
   }
 
   synchronized void requireRate(Tenant tenant) {
-    requireRate(tenant, messages, tenant.getMessagesPerSecond(), "messages a second");
-    requireRate(tenant, bytes, tenant.getBytesPerSecond(), "bytes a second");
+    requireRate(tenant, messages, tenant.getMessagesPerSecond(), "messages per second");
+    requireRate(tenant, bytes, tenant.getBytesPerSecond(), "bytes per second");
   }
 
   private void requireRate(Tenant tenant, Rate rate, long quota, String unit) {
     long wait = rate.waitMillis(quota, nanos.getAsLong());
     if (wait > 0) {
-      throw exceeded(tenant, quota, unit, "send less", Math.max(wait, MIN_RETRY_MILLIS));
+      throw exceeded(
+          tenant, quota, unit, "reduce the publish rate", Math.max(wait, MIN_RETRY_MILLIS));
     }
   }
 
@@ -69,7 +70,7 @@ final class Usage {
     if (tenant.getMaxSubjects() > 0 && !subjects.contains(subject)) {
       if (subjects.size() >= tenant.getMaxSubjects()) {
         throw exceeded(
-            tenant, tenant.getMaxSubjects(), "subjects", "delete one", FULL_RETRY_MILLIS);
+            tenant, tenant.getMaxSubjects(), "subjects", "delete a subject", FULL_RETRY_MILLIS);
       }
       subjects.add(subject);
       newSubjects.add(subject);
@@ -102,7 +103,11 @@ final class Usage {
   synchronized void subscribe(Tenant tenant) {
     if (tenant.getMaxSubscriptions() > 0 && subscriptions >= tenant.getMaxSubscriptions()) {
       throw exceeded(
-          tenant, tenant.getMaxSubscriptions(), "subscriptions", "end one", FULL_RETRY_MILLIS);
+          tenant,
+          tenant.getMaxSubscriptions(),
+          "subscriptions",
+          "close a subscription",
+          FULL_RETRY_MILLIS);
     }
     subscriptions++;
   }

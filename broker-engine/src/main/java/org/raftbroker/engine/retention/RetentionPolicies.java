@@ -66,7 +66,8 @@ public record RetentionPolicies(
           if (after.policies().size() > Retention.MAX_POLICIES) {
             throw new BrokerException(
                 Reason.RETENTION_INVALID,
-                "the cluster has %s retention policies, which is the limit; delete one, or use wider patterns"
+                ("the cluster has reached the limit of %s retention policies; delete one,"
+                        + " or use wider patterns")
                     .formatted(Retention.MAX_POLICIES));
           }
           long used =
@@ -91,7 +92,8 @@ public record RetentionPolicies(
           if (after.policies().equals(before.policies())) {
             throw new BrokerException(
                 Reason.RETENTION_NOT_FOUND,
-                "no retention policy has the pattern \"%s\"; \"brokerctl retention list\" shows those that exist"
+                ("no retention policy has the pattern \"%s\"; \"brokerctl retention list\""
+                        + " shows the existing policies")
                     .formatted(subjects));
           }
           return after;
@@ -102,7 +104,9 @@ public record RetentionPolicies(
     if (attempts == 0) {
       return failedFuture(
           new BrokerException(
-              Reason.CONFLICT, "other changes of the policies came first each time; retry later"));
+              Reason.CONFLICT,
+              "the update repeatedly conflicted with concurrent changes to the"
+                  + " retention policies; retry later"));
     }
     return read(0)
         .thenApply(change)

@@ -117,7 +117,7 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
                   } catch (RejectedExecutionException e) {
                     refuse.accept(
                         new BrokerException(
-                            Reason.SHUTTING_DOWN, "the connection's event loop has ended"));
+                            Reason.SHUTTING_DOWN, "the connection's event loop has shut down"));
                   }
                 });
     return inPlace;
@@ -300,8 +300,8 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
         new BrokerException(
             Reason.REPLICA_UNAVAILABLE,
             String.format(
-                "shard %s is out of service on this node (%s); resume at another node after the"
-                    + " last id received",
+                "shard %s is out of service on this node (%s); resume on another node"
+                    + " after the last ID received",
                 shard.number(), problem));
     ofShard(shard.number()).forEach(subscribed -> subscribed.endAll(reason));
   }

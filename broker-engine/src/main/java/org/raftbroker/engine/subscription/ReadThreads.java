@@ -68,7 +68,7 @@ final class ReadThreads implements AutoCloseable {
      */
     synchronized void read(String tenant, Runnable read) {
       if (closed) {
-        throw new RejectedExecutionException("the reading threads are closed");
+        throw new RejectedExecutionException("the read thread pool is shut down");
       }
       if (free == 0) {
         waiting.add(tenant, read);

@@ -307,7 +307,7 @@ final class SubscribedSubject implements Feeds.Receiver {
     if (cause instanceof RejectedExecutionException) {
       return new BrokerException(
           Reason.SHUTTING_DOWN,
-          "this node is stopping; subscribe to \"" + subject + "\" at another one");
+          "this node is stopping; subscribe to \"" + subject + "\" on another node");
     }
     if (cause instanceof StoreException) {
       log.atWarn()
@@ -330,8 +330,8 @@ final class SubscribedSubject implements Feeds.Receiver {
     return new BrokerException(
         Reason.REPLICA_UNAVAILABLE,
         String.format(
-            "this node %s shard %s, which \"%s\" belongs to; see this node's log for the cause."
-                + " Resume at another node after the last id received",
+            "this node %s shard %s, which \"%s\" belongs to; see this node's log for the"
+                + " cause. Resume on another node after the last ID received",
             what, shard().number(), subject));
   }
 

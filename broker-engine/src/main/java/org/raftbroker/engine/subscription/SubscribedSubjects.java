@@ -43,7 +43,7 @@ final class SubscribedSubjects {
         subscribed.subject,
         (name, there) -> {
           if (there != subscribed) {
-            throw new IllegalStateException("a subscription of " + name + " was removed twice");
+            throw new IllegalStateException("a subscription to " + name + " was removed twice");
           }
           if (--subscribed.members > 0) {
             return subscribed;

@@ -95,10 +95,10 @@ final class PolicyTest {
           grant {principal: 'shop' actions: FETCH subjects: 'a'}        | must be key:NAME
           grant {principal: 'key:shpo' actions: FETCH subjects: 'a'}    | no key
           grant {principal: 'cert:a' subjects: 'a'}                     | at least one action
-          grant {principal: 'cert:a' actions: MONITOR subjects: 'a'}    | whole cluster
+          grant {principal: 'cert:a' actions: MONITOR subjects: 'a'}    | cluster-wide
           revoke {principal: 'key:shop' actions: FETCH subjects: '>'}   | no such permission
           set_tenant {name: 'b'}                                        | needs subjects
-          set_tenant {name: 'b' subjects: 'b.*.>'}                      | have no *
+          set_tenant {name: 'b' subjects: 'b.*.>'}                      | contain no *
           set_tenant {name: 'b' subjects: 'acme.eu.>'}                  | overlaps
           set_tenant {name: 'acme' max_subscriptions: -1}               | negative
           delete_tenant: 'b'                                            | no tenant

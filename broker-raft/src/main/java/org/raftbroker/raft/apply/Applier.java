@@ -427,7 +427,7 @@ public final class Applier {
     }
     // Java 17 cannot check this chain for exhaustiveness; ApplierTest walks Command's permitted
     // subclasses instead.
-    throw new IllegalStateException("no rule for " + command.getClass().getName());
+    throw new IllegalStateException("unhandled command type " + command.getClass().getName());
   }
 
   private Outcome replace(ReplaceClusterMap replace) {

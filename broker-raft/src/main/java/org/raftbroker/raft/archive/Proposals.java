@@ -38,7 +38,7 @@ record Proposals(ReplicatedShard shard, Waiter waiter) {
     private static final long serialVersionUID = 1L;
 
     NotProposedException(@Nullable Throwable cause) {
-      super("the shard's log did not accept a command of its archiver", cause);
+      super("the shard's Raft log rejected an archiver command", cause);
     }
   }
 }

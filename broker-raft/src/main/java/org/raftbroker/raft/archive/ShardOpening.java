@@ -35,7 +35,9 @@ record ShardOpening(ReplicatedShard shard, ArchiveContext context) {
       if (incarnation.number() == 0) {
         throw new ArchiveException(
             String.format(
-                "shard %s has messages from a time without an archive, which can be added only from feature level 3 on; set archive.enabled to false, and finalize the upgrade first",
+                "shard %s has messages that predate the archive, and archiving them"
+                    + " requires feature level 3; set archive.enabled to false, and finalize the"
+                    + " upgrade first",
                 shard.number()));
       }
     }
@@ -76,7 +78,10 @@ record ShardOpening(ReplicatedShard shard, ArchiveContext context) {
     Optional<ArchivedShard> known = context.catalog().shard(shard.number());
     if (known.isPresent()) {
       throw new ArchiveException(
-          "shard %s is empty on this cluster, but the catalog has %s subjects of it; to continue with them, start all nodes with empty directories and --recover-from-archive; to start empty, name another schema and keyspace (postgres.schema, cassandra.keyspace)"
+          ("shard %s is empty on this cluster, but the catalog has %s subjects for it; to"
+                  + " recover them, start all nodes with empty directories and"
+                  + " --recover-from-archive; to start empty, use a different schema and keyspace"
+                  + " (postgres.schema, cassandra.keyspace)")
               .formatted(shard.number(), known.get().subjects()));
     }
   }

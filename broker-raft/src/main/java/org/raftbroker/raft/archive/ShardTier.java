@@ -217,7 +217,7 @@ public final class ShardTier {
         String cause =
             e instanceof ArchiveException
                 ? e.getMessage()
-                : "internal error; the log of this node has the cause";
+                : "internal error; see this node's log for the cause";
         problem = "shard " + shard.number() + " " + failure + ": " + cause;
         retryMillis = Math.min(MAX_RETRY_MILLIS, 2 * retryMillis);
         waitMillis = retryMillis;

@@ -549,7 +549,7 @@ public final class CommandCodec {
 
   private static IllegalStateException ofNewerVersion() {
     return new IllegalStateException(
-        "a newer version of RaftBroker wrote it; upgrade this node to read it");
+        "it was written by a newer version of RaftBroker; upgrade this node to read it");
   }
 
   private static LogMessage toProto(NewMessage message) {

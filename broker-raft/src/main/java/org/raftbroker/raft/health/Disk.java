@@ -61,7 +61,7 @@ public final class Disk implements AutoCloseable {
     try {
       measure(Ballast.TIMEOUT_MILLIS);
     } catch (IOException e) {
-      log.atWarn().setCause(e).log("cannot measure the disk or adjust the ballast; retrying");
+      log.atWarn().setCause(e).log("cannot read disk usage or adjust the ballast; retrying");
     }
   }
 
@@ -92,7 +92,7 @@ public final class Disk implements AutoCloseable {
       log.atLevel(low ? Level.WARN : Level.INFO)
           .addKeyValue("freeBytes", freeBytes)
           .addKeyValue("reserveBytes", budget.reserveBytes())
-          .log(low ? "the disk has reached its reserve" : "the disk has room again");
+          .log(low ? "the disk has reached its reserve" : "free disk space has recovered");
     }
     ballast.adjust(freeBytes, millisSinceLast);
   }

@@ -89,9 +89,9 @@ public record ShardHealth(
     return new BrokerException(
         Reason.DISK_FULL,
         String.format(
-            "the disk of node %s has reached its reserve (disk.reserveBytes): it has %s bytes free,"
-                + " and publishing resumes by itself at %s; purge, delete or limit subjects"
-                + " (\"brokerctl subjects\"), or enlarge the disks",
+            "the disk of node %s has reached its reserve (disk.reserveBytes): it has %s"
+                + " bytes free, and publishing resumes automatically at %s; purge, delete or"
+                + " limit subjects (\"brokerctl subjects\"), or enlarge the disks",
             memberId, disk.freeBytes(), DiskBudget.resumeBytes(disk.reserveBytes())));
   }
 

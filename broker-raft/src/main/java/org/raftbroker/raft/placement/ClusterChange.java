@@ -36,7 +36,7 @@ public final class ClusterChange {
     if (shard < 0 || shard >= map.placements().size()) {
       throw new BrokerException(
           Reason.SHARD_INVALID,
-          "shard is " + shard + "; this cluster has 0 to " + (map.placements().size() - 1));
+          "shard is " + shard + "; this cluster has shards 0 to " + (map.placements().size() - 1));
     }
     List<String> placement = new ArrayList<>(map.placement(shard));
     ClusterMember to = known(map, toId);
@@ -48,14 +48,14 @@ public final class ClusterChange {
     }
     if (to.state() != State.ACTIVE) {
       throw refused(
-          "\"" + toId + "\" may not have replicas (" + to.state() + "); activate it first");
+          "\"" + toId + "\" cannot host replicas (" + to.state() + "); activate it first");
     }
     placement.set(placement.indexOf(fromId), toId);
     ClusterMap moved = map.withPlacement(shard, placement);
     if (!map.paused() && Rebalance.misplaced(moved).size() > Rebalance.misplaced(map).size()) {
       throw refused(
-          "that would spread the replicas unevenly, and the rebalance would undo it at once;"
-              + " pause it first");
+          "the move would distribute replicas unevenly, and rebalancing would immediately"
+              + " undo it; pause rebalancing first");
     }
     return moved;
   }
@@ -79,7 +79,8 @@ public final class ClusterChange {
     if (shards != doubled) {
       throw new BrokerException(
           Reason.SPLIT_REFUSED,
-          "the number of shards cannot go from %s to %s; a split doubles it, so the next number is %s"
+          ("the shard count cannot change from %s to %s; a split doubles it, so the next"
+                  + " count is %s")
               .formatted(count, shards, doubled));
     }
     if (shards > Layout.MAX_SHARDS) {
@@ -97,8 +98,8 @@ public final class ClusterChange {
     if (active.size() == 1 && active.contains(id)) {
       throw refused(
           String.format(
-              "\"%s\" is the last member that may have replicas, so it cannot be %s; add another"
-                  + " one first",
+              "\"%s\" is the last member that can host replicas, so it cannot be %s; add"
+                  + " another member first",
               id, what));
     }
     return map.withMember(member.withState(state));

@@ -108,7 +108,7 @@ public final class ClusterMapCodec {
       org.raftbroker.proto.cluster.ClusterMember.State state) {
     if (state == org.raftbroker.proto.cluster.ClusterMember.State.UNRECOGNIZED) {
       throw new IllegalStateException(
-          "a newer version wrote the cluster map; start this node with that version");
+          "the cluster map was written by a newer version; start this node with that version");
     }
     return ClusterMember.State.valueOf(state.name());
   }

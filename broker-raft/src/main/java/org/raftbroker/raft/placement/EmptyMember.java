@@ -16,7 +16,7 @@ public final class EmptyMember {
     return switch (member.state()) {
       case ACTIVE -> ofActive(map, memberId);
       case DRAINING ->
-          "it is drained; \"brokerctl cluster activate %s\" lets it have replicas again"
+          "it is drained; \"brokerctl cluster activate %s\" lets it host replicas again"
               .formatted(memberId);
       case LEAVING -> "it is being removed";
     };
@@ -24,12 +24,12 @@ public final class EmptyMember {
 
   private static String ofActive(ClusterMap map, String memberId) {
     if (map.isUsed(memberId)) {
-      return "one is on its way";
+      return "a replica is being moved to it";
     }
     if (map.withPlacements(Placement.of(map)).isUsed(memberId)) {
       return map.paused()
-          ? "moves are paused; it will get one after \"brokerctl cluster resume\""
-          : "it will get one when earlier moves have finished";
+          ? "moves are paused; it will get a replica after \"brokerctl cluster resume\""
+          : "it will get a replica when earlier moves have finished";
     }
     int shards = map.placements().size();
     String tooFew =

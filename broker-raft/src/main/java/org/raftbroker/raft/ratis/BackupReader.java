@@ -136,7 +136,8 @@ final class BackupReader implements BackupSource, AutoCloseable {
     if (store.reader().archive().open() && store.reader().level() < FeatureLevel.ISOLATION) {
       throw new BrokerException(
           Reason.BACKUP_REFUSED,
-          "backups with archive.enabled need feature level 3; run \"brokerctl cluster finalize\"");
+          "backups with archive.enabled require feature level 3; run \"brokerctl cluster"
+              + " finalize\"");
     }
     List<String> others =
         leases.entrySet().stream()
@@ -174,7 +175,8 @@ final class BackupReader implements BackupSource, AutoCloseable {
   private static void requireWithin(RocksShardStore store, HashRange expected) {
     if (store.reader().split().range().modulus() > expected.modulus()) {
       throw new BrokerException(
-          Reason.CONFLICT, "shard " + expected.number() + " has just been split; begin again");
+          Reason.CONFLICT,
+          "shard " + expected.number() + " has just been split; restart the backup");
     }
   }
 
@@ -245,7 +247,7 @@ final class BackupReader implements BackupSource, AutoCloseable {
       if ((isUnread || each.getValue().replica.isNearlyFull()) && remove(each.getKey())) {
         log.atWarn()
             .addKeyValue("shard", each.getValue().replica.number)
-            .addKeyValue("why", isUnread ? "it is not read any more" : "the disk is nearly full")
+            .addKeyValue("why", isUnread ? "it is no longer being read" : "the disk is nearly full")
             .log("deleted the checkpoint of an unfinished backup");
       }
     }
@@ -317,11 +319,11 @@ final class BackupReader implements BackupSource, AutoCloseable {
   }
 
   private static BrokerException unavailable(String why) {
-    return new BrokerException(Reason.REPLICA_UNAVAILABLE, why + "; retry at another node");
+    return new BrokerException(Reason.REPLICA_UNAVAILABLE, why + "; retry on another node");
   }
 
   private static BrokerException dropped(String why) {
-    return new BrokerException(Reason.LOG_DROPPED, why + "; begin with a new checkpoint");
+    return new BrokerException(Reason.LOG_DROPPED, why + "; restart from a new checkpoint");
   }
 
   @Override

@@ -70,7 +70,7 @@ final class BootstrapRecord {
       read.load(properties);
       return read;
     } catch (IllegalArgumentException e) {
-      throw new IOException(file + " cannot be understood; restore it from a backup", e);
+      throw new IOException(file + " cannot be parsed; restore it from a backup", e);
     }
   }
 

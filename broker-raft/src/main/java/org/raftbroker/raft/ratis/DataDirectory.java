@@ -122,7 +122,8 @@ public final class DataDirectory implements AutoCloseable {
     for (String entry : OWN_ENTRIES) {
       if (Files.exists(root.resolve(entry), LinkOption.NOFOLLOW_LINKS)) {
         throw new IOException(
-            "%s contains \"%s\" but no node.properties, so its owner is unknown; restore that file, or name an empty directory (node.dataDir)"
+            ("%s contains \"%s\" but no node.properties, so its owner is unknown; restore"
+                    + " that file, or use an empty directory (node.dataDir)")
                 .formatted(root, entry));
       }
     }
@@ -142,7 +143,8 @@ public final class DataDirectory implements AutoCloseable {
       } catch (IOException e) {
         log.atWarn()
             .addKeyValue("why", e.getMessage())
-            .log("cannot make node.dataDir private; let this node's user own it");
+            .log(
+                "cannot restrict the permissions of node.dataDir; make this node's user its owner");
       }
     }
   }
@@ -160,8 +162,8 @@ public final class DataDirectory implements AutoCloseable {
       channel.close();
       throw new IOException(
           root
-              + " is in use by another process; stop it, or give this node a directory of its own"
-              + " (node.dataDir)");
+              + " is in use by another process; stop it, or give this node its own"
+              + " directory (node.dataDir)");
     }
     return channel;
   }
@@ -171,7 +173,9 @@ public final class DataDirectory implements AutoCloseable {
     if (!wanted.getProperty(SHARDS).equals(found.getProperty(SHARDS))) {
       throw new IOException(
           String.format(
-              "%s belongs to a cluster that began with shards \"%s\", the configuration says \"%s\"; set cluster.shards back, also after a split: only 'brokerctl cluster split' adds shards",
+              "%s belongs to a cluster that was bootstrapped with shards \"%s\", but the"
+                  + " configuration has \"%s\"; restore the original cluster.shards, even after"
+                  + " a split: only 'brokerctl cluster split' adds shards",
               file.getParent(), found.getProperty(SHARDS), wanted.getProperty(SHARDS)));
     }
     boolean addsArchive =
@@ -180,7 +184,9 @@ public final class DataDirectory implements AutoCloseable {
     if (addsArchive && level < FeatureLevel.ISOLATION) {
       throw new IOException(
           String.format(
-              "%s belongs to a cluster at feature level %s, but enabling the archive needs level %s; start without archive.enabled, and run 'brokerctl cluster finalize' first",
+              "%s belongs to a cluster at feature level %s, but enabling the archive"
+                  + " requires level %s; start without archive.enabled, and run 'brokerctl"
+                  + " cluster finalize' first",
               file.getParent(), level, FeatureLevel.ISOLATION));
     }
     if (addsArchive) {
@@ -191,8 +197,9 @@ public final class DataDirectory implements AutoCloseable {
       if (!wanted.getProperty(key).equals(found.getProperty(key))) {
         throw new IOException(
             String.format(
-                "%s belongs to %s \"%s\", the configuration says \"%s\"; that can never change: set"
-                    + " it back, or name an empty directory (node.dataDir)",
+                "%s belongs to %s \"%s\", but the configuration has \"%s\"; this value is"
+                    + " immutable: restore the original value, or use an empty directory"
+                    + " (node.dataDir)",
                 file.getParent(), key, found.getProperty(key), wanted.getProperty(key)));
       }
     }

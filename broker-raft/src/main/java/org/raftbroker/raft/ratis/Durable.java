@@ -29,7 +29,7 @@ final class Durable {
   static void write(Path file, Properties properties, String comment) throws IOException {
     Path directory = file.toAbsolutePath().getParent();
     if (directory == null) {
-      throw new IOException(file + " has no directory");
+      throw new IOException(file + " has no parent directory");
     }
     Files.createDirectories(directory);
     Path unfinished = directory.resolve(file.getFileName() + ".tmp");

@@ -70,7 +70,7 @@ final class Leadership {
   private final BooleanSupplier isPreferred;
   private final Executor handOvers;
 
-  private volatile String lastError = "no successor responds at its gRPC port";
+  private volatile String lastError = "no transfer target is responding on its gRPC port";
 
   // Accessed only by check().
   private final ProgressDeadline deadline = new ProgressDeadline(System::nanoTime);
@@ -107,7 +107,7 @@ final class Leadership {
     }
     shard.probeLeader();
     if (replica.group.isLeader() && health.handOver().isPresent()) {
-      deadline.check(0, "the leadership transfer does not succeed: " + lastError);
+      deadline.check(0, "the leadership transfer keeps failing: " + lastError);
     } else {
       deadline.reset();
     }
@@ -188,7 +188,7 @@ final class Leadership {
             .addKeyValue("shard", replica.number)
             .addKeyValue("to", successor)
             .addKeyValue("cause", wanted.cause())
-            .log("leadership handed over");
+            .log("leadership transferred");
         return RETRY_MILLIS;
       }
       long tookMillis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - beganNanos);
@@ -206,7 +206,7 @@ final class Leadership {
         .addKeyValue("shard", replica.number)
         .addKeyValue("cause", wanted.cause())
         .addKeyValue("why", failure.getMessage())
-        .log("leadership not handed over; retrying");
+        .log("leadership transfer failed; retrying");
     return RETRY_MILLIS;
   }
 
@@ -220,7 +220,10 @@ final class Leadership {
               .get(REACH_MILLIS, TimeUnit.MILLISECONDS);
       return true;
     } catch (ExecutionException | TimeoutException | RuntimeException e) {
-      log.atDebug().setCause(e).addKeyValue("member", memberId).log("successor does not answer");
+      log.atDebug()
+          .setCause(e)
+          .addKeyValue("member", memberId)
+          .log("leadership transfer target is not responding");
       return false;
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

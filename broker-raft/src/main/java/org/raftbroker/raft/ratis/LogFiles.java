@@ -202,7 +202,7 @@ final class LogFiles {
       log.atWarn()
           .addKeyValue("file", open.file)
           .addKeyValue("position", scan.end())
-          .log("removed log entries that a crash left unfinished");
+          .log("truncated incomplete log entries after a crash");
     }
     // This also removes the preallocated space, which Ratis would read byte by byte.
     cut(open.file, scan.entries() == 0 ? 0 : scan.end());

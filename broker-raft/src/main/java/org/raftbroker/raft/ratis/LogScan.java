@@ -184,7 +184,7 @@ record LogScan(int entries, long lastTerm, int end, Ending ending) {
     try {
       return LogEntryProto.parseFrom(ByteBuffer.wrap(file, frame.bodyAt, frame.length));
     } catch (InvalidProtocolBufferException e) {
-      throw new IllegalStateException("a log entry with the right checksum cannot be parsed", e);
+      throw new IllegalStateException("a log entry with a valid checksum cannot be parsed", e);
     }
   }
 

@@ -250,7 +250,7 @@ final class LogSender extends LogAppenderBase {
       case NOT_LEADER -> {
         var unused = onFollowerTerm(reply.getTerm());
       }
-      case UNRECOGNIZED -> throw new IllegalStateException("no result in " + reply);
+      case UNRECOGNIZED -> throw new IllegalStateException("unrecognized result in " + reply);
     }
     getLeaderState().onAppendEntriesReply(this, reply);
   }
@@ -298,7 +298,7 @@ final class LogSender extends LogAppenderBase {
       open = calls.connect(getFollowerId());
       connection = open;
       if (!isRunning()) {
-        throw new IOException("the sender was stopped meanwhile");
+        throw new IOException("the log sender was stopped");
       }
     }
     return open;
@@ -311,7 +311,7 @@ final class LogSender extends LogAppenderBase {
       log.atLevel(isNew ? Level.WARN : Level.DEBUG)
           .setCause(e)
           .addKeyValue("sender", this)
-          .log("nothing sent to the follower; retrying");
+          .log("cannot send to the follower; retrying");
       lastDefect = isNew ? e.toString() : lastDefect;
       Thread.sleep(RETRY_MILLIS);
     }

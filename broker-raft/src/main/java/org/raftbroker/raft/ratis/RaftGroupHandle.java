@@ -209,19 +209,24 @@ final class RaftGroupHandle {
       String leader = leaderId();
       return refused(
           String.format(
-              "this node does not lead shard %s; ask %s",
-              shard, leader == null ? "again when it has a leader" : leader));
+              "this node is not the leader of shard %s; send the request to %s",
+              shard, leader == null ? "the leader once it is elected" : leader));
     }
     String target = toMemberId != null ? toMemberId : liveliestFollower();
     if (target == null) {
-      return refused("shard " + shard + " has no other replica that answers");
+      return refused("shard " + shard + " has no other reachable replica");
     }
     if (target.equals(server.getId().toString())) {
       return CompletableFuture.completedFuture(target);
     }
     if (!voters().contains(target)) {
       return refused(
-          "\"" + target + "\" has no replica of shard " + shard + "; these have: " + voters());
+          "\""
+              + target
+              + "\" has no replica of shard "
+              + shard
+              + "; its replicas are on: "
+              + voters());
     }
     try {
       return server

@@ -31,6 +31,6 @@ enum RaftMethod {
         return method;
       }
     }
-    throw new IOException("this node knows no method " + number);
+    throw new IOException("unknown Raft RPC method " + number);
   }
 }

@@ -102,7 +102,7 @@ final class RaftRequestHandler implements RpcServer.Answers {
   private static void requireSender(String from, RaftRpcRequestProto header) throws IOException {
     String claimed = header.getRequestorId().toStringUtf8();
     if (!claimed.equals(from)) {
-      throw new IOException(from + " sent a request in the name of " + claimed);
+      throw new IOException(from + " sent a request claiming to be " + claimed);
     }
   }
 
@@ -135,7 +135,7 @@ final class RaftRequestHandler implements RpcServer.Answers {
   private RaftGroupId startedGroup(RaftRpcRequestProto header) throws IOException {
     RaftGroupId group = ProtoUtils.toRaftGroupId(header.getRaftGroupId());
     if (!started.test(group)) {
-      throw new ServerNotReadyException(server.getId() + " does not run this shard");
+      throw new ServerNotReadyException(server.getId() + " does not host this shard");
     }
     return group;
   }
@@ -162,7 +162,7 @@ final class RaftRequestHandler implements RpcServer.Answers {
         throw new IOException(String.valueOf(e.getCause()), e);
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
-        throw new InterruptedIOException("interrupted while entries were written");
+        throw new InterruptedIOException("interrupted while writing entries");
       }
     }
   }
@@ -197,7 +197,7 @@ final class RaftRequestHandler implements RpcServer.Answers {
         server.getGroupInfo(
             new GroupInfoRequest(clientId, server.getId(), group, CallId.getAndIncrement()));
     if (info.getRoleInfoProto().getRole() != RaftPeerRole.LEADER || info.getConf().isEmpty()) {
-      throw new IOException(server.getId() + " does not lead");
+      throw new IOException(server.getId() + " is not the leader");
     }
     // A read succeeds only on a leader that a majority still follows.
     done(

@@ -155,7 +155,7 @@ final class RaftSettings {
         Log.ASYNC_FLUSH_ENABLED_KEY + " may acknowledge what was not fsynced",
         Log.asyncFlushEnabled(properties));
     unsafe.put(
-        Log.CORRUPTION_POLICY_KEY + " drops entries after a damaged one, and votes",
+        Log.CORRUPTION_POLICY_KEY + " drops entries after a corrupt one, and votes",
         Log.corruptionPolicy(properties) != Log.CorruptionPolicy.EXCEPTION);
     unsafe.put(
         RaftServerConfigKeys.STORAGE_DIR_KEY + " is a temporary directory",

@@ -98,8 +98,8 @@ final class RaftTransport implements RaftServerRpc {
     } catch (IOException e) {
       throw new IOException(
           String.format(
-              "cannot listen on %s for Raft (%s); stop what uses the address, or change raft of"
-                  + " this member or listen.raft",
+              "cannot listen on %s for Raft (%s); stop the process that uses the address,"
+                  + " or change this member's raft address or listen.raft",
               settings.address, e.getMessage()),
           e);
     }
@@ -141,16 +141,16 @@ final class RaftTransport implements RaftServerRpc {
 
   @Override
   public AppendEntriesReplyProto appendEntries(AppendEntriesRequestProto request) {
-    throw new UnsupportedOperationException("LogSender does that");
+    throw new UnsupportedOperationException("this RPC is sent by LogSender");
   }
 
   @Override
   public InstallSnapshotReplyProto installSnapshot(InstallSnapshotRequestProto request) {
-    throw new UnsupportedOperationException("LogSender does that");
+    throw new UnsupportedOperationException("this RPC is sent by LogSender");
   }
 
   @Override
   public void handleException(RaftPeerId peer, Exception failure, boolean reconnect) {
-    throw new UnsupportedOperationException("LogSender does that");
+    throw new UnsupportedOperationException("this RPC is sent by LogSender");
   }
 }

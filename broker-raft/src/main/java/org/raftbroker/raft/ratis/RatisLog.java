@@ -75,7 +75,7 @@ final class RatisLog implements ReplicatedLog {
     RaftServer.Division division = replica.group.running();
     if (division == null || !replica.isIntact()) {
       throw new BrokerException(
-          Reason.REPLICA_UNAVAILABLE, "this replica does not serve; retry at another node");
+          Reason.REPLICA_UNAVAILABLE, "this replica is not serving; retry on another node");
     }
     DivisionInfo info = division.getInfo();
     long term = info.getCurrentTerm();

@@ -222,7 +222,7 @@ public final class RatisNode implements AutoCloseable {
   private RatisReplica replica(RaftGroupId group) {
     RatisReplica replica = replicaByGroup.get(group);
     if (replica == null) {
-      throw new IllegalStateException("no shard has the group " + group);
+      throw new IllegalStateException("no shard matches Raft group " + group);
     }
     return replica;
   }
@@ -427,7 +427,7 @@ public final class RatisNode implements AutoCloseable {
     } catch (ExecutionException | TimeoutException e) {
       log.atWarn()
           .addKeyValue("why", e.getCause() == null ? "timed out" : e.getCause().getMessage())
-          .log("some shards were not handed over; they elect a new leader");
+          .log("leadership of some shards was not transferred; they will elect a new leader");
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }

@@ -187,7 +187,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
     Quarantine.Mark mark = new Quarantine.Mark(Quarantine.Step.FOUND, "it is new here", true);
     quarantine.set(mark);
     arrival = mark;
-    logger.atInfo().addKeyValue("shard", number).log("a new replica is arriving on this node");
+    logger.atInfo().addKeyValue("shard", number).log("adding a new replica on this node");
   }
 
   /** Completes the catch-up, once the replica is up to date and has become a voter. */
@@ -217,7 +217,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
     problem.clear();
     quarantine.lift();
     arrival = null;
-    logger.atInfo().addKeyValue("shard", number).log("replica deleted; other nodes have the shard");
+    logger.atInfo().addKeyValue("shard", number).log("replica deleted; other nodes host the shard");
   }
 
   /** Starts the group from the existing files, repairing them after a crash. */
@@ -262,7 +262,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
 
   /** Takes the replica out of service, because its store was found corrupt. Thread-safe. */
   void damaged(StoreException damage) {
-    outOfService("shard " + number + " is damaged", damage);
+    outOfService("shard " + number + " is corrupt", damage);
   }
 
   /** Returns the files that {@link #verify} can read; they may be replaced at any time. */
@@ -302,7 +302,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
           .atError()
           .setCause(e)
           .addKeyValue("shard", number)
-          .log("cannot write the quarantine mark");
+          .log("cannot write the quarantine marker");
     }
   }
 
@@ -357,7 +357,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
       logger
           .atWarn()
           .addKeyValue("shard", number)
-          .log("Ratis closed the replica after an error; starting it again");
+          .log("Ratis closed the replica after an error; restarting it");
     }
     ApplyListener told = listener;
     if (told == null) {
@@ -444,7 +444,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
     return mark == null || mark.isNew()
         ? null
         : String.format(
-            "shard %s is being rebuilt from other nodes, since it was damaged: %s",
+            "shard %s is being rebuilt from other nodes because it was corrupt: %s",
             number, mark.why());
   }
 

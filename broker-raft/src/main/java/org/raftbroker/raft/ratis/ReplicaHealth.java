@@ -91,11 +91,11 @@ final class ReplicaHealth {
     HealthRequest leader = fromLeader;
     if (isStalled()) {
       return writing.millis() >= applying.millis()
-          ? "cannot write: the disk has hung for seconds"
-          : "has applied no entry for seconds";
+          ? "cannot write: disk I/O has stalled for several seconds"
+          : "has not applied an entry for several seconds";
     }
     if (leader.getHeldBack()) {
-      return "is sent no entries, because this node's disk is nearly full; free some space";
+      return "is not receiving entries because this node's disk is nearly full; free some space";
     }
     return leader.hasLeader() && Health.of(leader.getLeader()).isMuchFasterThan(slowMillis())
         ? "has a much slower disk than its leader"
@@ -109,7 +109,7 @@ final class ReplicaHealth {
           .addKeyValue("problem", found)
           .log("replica cannot keep up");
     } else if (found == null && impairment != null) {
-      log.atInfo().addKeyValue("shard", replica.number).log("replica keeps up again");
+      log.atInfo().addKeyValue("shard", replica.number).log("replica is keeping up again");
     }
     impairment = found;
   }

@@ -35,7 +35,7 @@ final class ReplicaProblem {
           .setCause(cause)
           .addKeyValue("shard", shard)
           .addKeyValue("problem", message)
-          .log("replica taken out of service; its files are kept as they are");
+          .log("replica taken out of service; its files are preserved");
     }
   }
 

@@ -104,7 +104,7 @@ record ReplicaRecovery(RatisReplica replica, RaftPeerId self) {
     // sender has died.
     if (replica.awaitApplied(known.committedIndex(), CATCH_UP_MILLIS)) {
       replica.arrived();
-      log.atInfo().addKeyValue("shard", replica.number).log("replica is up to date and votes");
+      log.atInfo().addKeyValue("shard", replica.number).log("replica has caught up and is a voter");
     } else if (replica.log.leaderlessMillis() > FORGOTTEN_MILLIS) {
       // Removing and re-adding the replica gives it a new sender.
       reached(Step.FOUND, mark);

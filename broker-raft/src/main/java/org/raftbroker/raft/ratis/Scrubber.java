@@ -132,7 +132,10 @@ final class Scrubber implements AutoCloseable {
         heads.put(subject.subject(), subject.state().head());
       }
     } catch (ExecutionException | TimeoutException | RuntimeException e) {
-      log.atDebug().setCause(e).addKeyValue("member", member).log("no heads to compare with");
+      log.atDebug()
+          .setCause(e)
+          .addKeyValue("member", member)
+          .log("cannot fetch subject heads for comparison");
     }
     return heads;
   }

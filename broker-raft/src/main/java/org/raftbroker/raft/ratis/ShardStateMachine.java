@@ -175,7 +175,7 @@ final class ShardStateMachine extends BaseStateMachine {
   public TransactionContext startTransaction(RaftClientRequest request) throws IOException {
     TransactionContext transaction = super.startTransaction(request);
     if (!(request.getMessage() instanceof Proposal)) {
-      transaction.setException(new IOException("only the broker itself writes to its log"));
+      transaction.setException(new IOException("only the broker may write to its Raft log"));
     }
     return transaction;
   }
@@ -200,7 +200,7 @@ final class ShardStateMachine extends BaseStateMachine {
     } catch (GroupMismatchException e) {
       return null;
     } catch (IOException e) {
-      throw new UncheckedIOException("Ratis does not know the replica that it serves", e);
+      throw new UncheckedIOException("Ratis cannot find the replica of this state machine", e);
     }
   }
 
@@ -222,7 +222,7 @@ final class ShardStateMachine extends BaseStateMachine {
       try {
         replica.term.atLeast(division.getInfo().getCurrentTerm());
       } catch (IOException e) {
-        throw new UncheckedIOException("cannot record the term in which this replica leads", e);
+        throw new UncheckedIOException("cannot record this replica's leader term", e);
       }
     }
   }

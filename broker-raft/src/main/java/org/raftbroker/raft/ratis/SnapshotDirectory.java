@@ -238,7 +238,7 @@ final class SnapshotDirectory implements StateMachineStorage {
   private Path place() {
     Path place = directory;
     if (place == null) {
-      throw new IllegalStateException("the snapshot directory is used before it is known");
+      throw new IllegalStateException("the snapshot directory is not initialized");
     }
     return place;
   }

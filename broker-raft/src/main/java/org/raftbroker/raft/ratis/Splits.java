@@ -80,7 +80,7 @@ final class Splits {
         campaigns.execute(() -> campaign(node.replica(child), split, entry));
       }
     } catch (IOException e) {
-      throw new UncheckedIOException("cannot make shard " + child, e);
+      throw new UncheckedIOException("cannot create shard " + child, e);
     }
     node.shards().extendTo(child + 1);
     log.atInfo()
@@ -135,7 +135,10 @@ final class Splits {
         child.group.campaign(TermIndex.valueOf(entry.term(), entry.logIndex()));
       }
     } catch (IOException e) {
-      log.atDebug().setCause(e).addKeyValue("shard", child.number).log("no early election");
+      log.atDebug()
+          .setCause(e)
+          .addKeyValue("shard", child.number)
+          .log("cannot start an early election");
     }
   }
 

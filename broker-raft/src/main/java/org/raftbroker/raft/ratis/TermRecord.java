@@ -55,7 +55,8 @@ final class TermRecord {
     long known = read(ratisFile, false);
     long term = read(file, true);
     if (Files.exists(file) && term == UNREADABLE && known == UNREADABLE) {
-      throw new CorruptedFileException(ratisFile.toFile(), "the replica's term is gone");
+      throw new CorruptedFileException(
+          ratisFile.toFile(), "the replica's persisted term is missing");
     }
     // Without a record the replica has never voted.
     long needed = Math.max(lastLogTerm, Math.max(term, 0));

@@ -72,7 +72,10 @@ record Voters(RaftGroupId group, PeerCalls calls, Supplier<List<String>> likely)
                       ProtoUtils.toRaftGroupIdProtoBuilder(group).build(),
                       QUESTION_MILLIS)));
         } catch (IOException e) {
-          log.atDebug().setCause(e).addKeyValue("peer", peer).log("no answer; asking the next");
+          log.atDebug()
+              .setCause(e)
+              .addKeyValue("peer", peer)
+              .log("no response; trying the next member");
         }
       }
     }

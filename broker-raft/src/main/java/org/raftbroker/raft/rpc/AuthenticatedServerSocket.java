@@ -63,7 +63,10 @@ public final class AuthenticatedServerSocket extends ServerSocket {
         threads.execute(() -> letProve(socket));
       } catch (IOException e) {
         if (!isClosed()) {
-          log.atWarn().setCause(e).addKeyValue("port", getLocalPort()).log("cannot accept");
+          log.atWarn()
+              .setCause(e)
+              .addKeyValue("port", getLocalPort())
+              .log("cannot accept a peer connection");
         }
       }
     }
@@ -98,7 +101,7 @@ public final class AuthenticatedServerSocket extends ServerSocket {
         .addKeyValue("port", getLocalPort())
         .addKeyValue("from", from)
         .addKeyValue("why", why.getMessage() == null ? why.toString() : why.getMessage())
-        .log("connection refused: the other end did not prove that it is a node of this cluster");
+        .log("connection rejected: the peer did not authenticate as a node of this cluster");
   }
 
   @Override

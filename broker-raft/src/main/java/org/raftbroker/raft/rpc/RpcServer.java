@@ -94,7 +94,7 @@ public final class RpcServer implements AutoCloseable {
         threads.execute(connection);
       } catch (IOException e) {
         if (!socket.isClosed()) {
-          log.atWarn().setCause(e).log("a new connection of another node failed");
+          log.atWarn().setCause(e).log("incoming peer connection failed");
         }
       }
     }
@@ -129,7 +129,7 @@ public final class RpcServer implements AutoCloseable {
           int length = in.readInt();
           int method = in.readByte();
           if (length < 0 || length > maxRequestBytes) {
-            throw new IOException(length + " bytes in a request, the limit is " + maxRequestBytes);
+            throw new IOException(length + " bytes in a request; the limit is " + maxRequestBytes);
           }
           byte[] request = new byte[length];
           in.readFully(request);
@@ -138,7 +138,7 @@ public final class RpcServer implements AutoCloseable {
       } catch (EOFException e) {
         // The peer closed the connection.
       } catch (IOException e) {
-        log.atDebug().setCause(e).addKeyValue("from", peer).log("connection of another node ended");
+        log.atDebug().setCause(e).addKeyValue("from", peer).log("peer connection closed");
       } finally {
         connections.remove(this);
       }
@@ -152,7 +152,7 @@ public final class RpcServer implements AutoCloseable {
         peer.requireSameCluster();
         answer = answers.answer(peer.peerId(), method, request);
       } catch (IOException | RuntimeException e) {
-        log.atDebug().setCause(e).addKeyValue("method", method).log("refused call of another node");
+        log.atDebug().setCause(e).addKeyValue("method", method).log("rejected a peer request");
         kind = REFUSAL;
         answer = String.valueOf(e.getMessage()).getBytes(StandardCharsets.UTF_8);
       }

@@ -29,7 +29,7 @@ class EmptyMemberTest {
     ClusterMap moving = Rebalance.next(waiting, 1, shard -> true);
 
     assertThat(EmptyMember.reason(waiting, "new")).contains("when earlier moves have finished");
-    assertThat(EmptyMember.reason(moving, "new")).isEqualTo("one is on its way");
+    assertThat(EmptyMember.reason(moving, "new")).isEqualTo("a replica is being moved to it");
   }
 
   @Test

@@ -175,7 +175,7 @@ class RebalanceTest {
     assertThat(ClusterChange.split(splitting, 24, 48)).isEqualTo(splitting);
     assertThat(ClusterChange.split(done, 24, 48)).isEqualTo(done);
     assertThatThrownBy(() -> ClusterChange.split(splitting, 24, 60))
-        .hasMessageContaining("the next number is 48");
+        .hasMessageContaining("the next count is 48");
     assertThatThrownBy(() -> ClusterChange.split(done, 24, 96))
         .hasMessageContaining("the limit is 64");
   }

@@ -47,7 +47,7 @@ class DataDirectoryTest {
     assertThatThrownBy(() -> DataDirectory.open(root, "c", "n2", 3, false, DiskConfig.DEFAULT))
         .hasMessageContaining("node \"n1\"");
     assertThatThrownBy(() -> DataDirectory.open(root, "c", "n1", 4, false, DiskConfig.DEFAULT))
-        .hasMessageContainingAll("began with shards \"3\"", "cluster split");
+        .hasMessageContainingAll("was bootstrapped with shards \"3\"", "cluster split");
     assertThatThrownBy(() -> DataDirectory.open(root, "c", "n1", 3, true, DiskConfig.DEFAULT))
         .isInstanceOf(IOException.class)
         .hasMessageContaining("cluster finalize");

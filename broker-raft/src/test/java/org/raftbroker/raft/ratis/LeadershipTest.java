@@ -52,7 +52,7 @@ class LeadershipTest {
       assertThat(cluster.node("n3").publish(ORDERS, "b").id(0)).isEqualTo(3);
 
       await().atMost(TIMEOUT).until(() -> !shard("n1").servesHere());
-      assertThat(shard("n1").impairment()).contains("has applied no entry");
+      assertThat(shard("n1").impairment()).contains("has not applied an entry");
       assertThat(stuck.body(ORDERS, 3)).as("read at another replica").isEqualTo("b");
     } finally {
       stuck.applying.unlock();
@@ -98,7 +98,7 @@ class LeadershipTest {
 
     await().atMost(TIMEOUT).until(() -> shard("n2").impairment() != null);
 
-    assertThat(shard("n2").impairment()).contains("does not answer this node");
+    assertThat(shard("n2").impairment()).contains("is not responding to this node");
     assertThat(shard("n1").impairment()).isNull();
     await().during(Duration.ofSeconds(3)).until(() -> shard("n2").status().term() == term);
   }

@@ -80,7 +80,7 @@ final class RaftRequestHandlerTest {
 
     for (RaftMethod method : List.of(RaftMethod.APPEND, RaftMethod.INSTALL)) {
       assertThatThrownBy(() -> answers.answer("n1", method.number, REQUEST))
-          .hasMessage("n2 does not run this shard");
+          .hasMessage("n2 does not host this shard");
     }
   }
 
@@ -89,7 +89,7 @@ final class RaftRequestHandlerTest {
     for (RaftMethod method :
         List.of(RaftMethod.APPEND, RaftMethod.INSTALL, RaftMethod.VOTE, RaftMethod.TIMEOUT_NOW)) {
       assertThatThrownBy(() -> answers.answer("n2", method.number, REQUEST))
-          .hasMessage("n2 sent a request in the name of n1");
+          .hasMessage("n2 sent a request claiming to be n1");
     }
     assertThat(arrived).hasValue(0);
   }

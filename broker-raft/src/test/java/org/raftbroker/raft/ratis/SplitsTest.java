@@ -152,7 +152,7 @@ class SplitsTest {
       assertThat(cluster.node("n1").shard(1).publish(List.of(message)))
           .failsWithin(ThreeReplicas.TIMEOUT)
           .withThrowableThat()
-          .withMessageContaining("a subject of another shard");
+          .withMessageContaining("a subject that belongs to another shard");
 
       publish(cluster, "n1");
       assertThat(cluster.node("n1").shard(1).range()).isEqualTo(HashRange.ALL.child());

@@ -53,10 +53,10 @@ class RpcServerTest {
       clusterId.set("restored");
 
       assertThatThrownBy(() -> earlier.call(ECHO, new byte[0], () -> {}))
-          .hasMessageContaining("n2 has the data of cluster old, but n1 of cluster restored");
+          .hasMessageContaining("n2 belongs to cluster old, but n1 belongs to cluster restored");
     }
     assertThatThrownBy(() -> RpcConnection.open("n1", address, survivor))
-        .hasMessageContaining("n1 has the data of cluster restored, but n2 of cluster old");
+        .hasMessageContaining("n1 belongs to cluster restored, but n2 belongs to cluster old");
   }
 
   @AfterEach

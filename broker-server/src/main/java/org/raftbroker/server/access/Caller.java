@@ -45,7 +45,7 @@ public record Caller(
               + verb
               + " on \""
               + subjects
-              + "\"; an administrator can give it with \"brokerctl permissions grant\"",
+              + "\"; an administrator can grant it with \"brokerctl permissions grant\"",
           Map.of("principal", who, "action", verb, "subject", subjects.toString()));
     }
   }
@@ -107,7 +107,7 @@ public record Caller(
     if (isWithdrawn.getAsBoolean()) {
       throw new BrokerException(
           Reason.CREDENTIAL_EXPIRED,
-          "the signing key of the token of %s was withdrawn; continue with a new token"
+          "the key that signed the token of %s was withdrawn; use a new token"
               .formatted(principal.name()));
     }
   }
@@ -117,7 +117,7 @@ public record Caller(
     if (expires != Long.MAX_VALUE && expires <= access.clock.millis()) {
       throw new BrokerException(
           otherwise,
-          "the credential of %s expired at %s; continue with a new one"
+          "the credential of %s expired at %s; use a new credential"
               .formatted(principal.name(), Instant.ofEpochMilli(expires)));
     }
   }

@@ -13,7 +13,8 @@ import org.raftbroker.server.cluster.MapEditor;
 /** The policy in the newest cluster map that this node knows. Thread-safe and non-blocking. */
 public final class CurrentPolicy {
   public static final String UNREADABLE =
-      "the access policy has fields that this version does not know, so this node allows nothing; run a newer version";
+      "the access policy has fields that this version does not recognize, so this node"
+          + " denies all requests; run a newer version";
 
   private static final Policy ALLOWS_NOTHING = new Policy(AccessPolicy.getDefaultInstance());
 
@@ -79,6 +80,6 @@ public final class CurrentPolicy {
   static BrokerException unknown() {
     return new BrokerException(
         Reason.ACCESS_UNAVAILABLE,
-        "this node has not learned the permissions since its start; retry later, or at another node");
+        "this node has not loaded the access policy since startup; retry later or on another node");
   }
 }

@@ -119,7 +119,7 @@ final class Issuer {
       log.atWarn()
           .addKeyValue("keys", keys)
           .addKeyValue("why", e.toString())
-          .log("cannot load the keys of an issuer");
+          .log("cannot load the issuer's signing keys");
       throw new IOException(e);
     }
   }
@@ -130,12 +130,12 @@ final class Issuer {
       return principal(verifier.process(token, null));
     } catch (KeySourceException e) {
       throw answers
-          ? refusal("its key is unknown")
+          ? refusal("its signing key is unknown")
           : new BrokerException(
               Reason.ACCESS_UNAVAILABLE,
               "this node cannot load the keys of the issuer "
                   + config.name()
-                  + "; its log has the cause");
+                  + "; see its log for the cause");
     } catch (BadJOSEException | JOSEException e) {
       throw refusal(e.getMessage());
     }
@@ -144,13 +144,13 @@ final class Issuer {
   private BrokerException refusal(@Nullable String why) {
     return new BrokerException(
         Reason.CREDENTIAL_INVALID,
-        "the token is refused (%s); get a new one from %s for the audience %s"
+        "the token was rejected (%s); get a new token from %s for the audience %s"
             .formatted(why, config.issuer(), config.audience()));
   }
 
   private Principal principal(JWTClaimsSet claims) {
     if (claims.getSubject() == null || claims.getExpirationTime() == null) {
-      throw refusal("sub or exp is null");
+      throw refusal("the sub or exp claim is null");
     }
     List<String> names = new ArrayList<>(List.of(config.name() + ":" + claims.getSubject()));
     boolean isEmailUnverified = String.valueOf(claims.getClaim("email_verified")).equals("false");

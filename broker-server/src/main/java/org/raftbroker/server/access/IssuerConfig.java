@@ -46,10 +46,11 @@ public record IssuerConfig(
       if (!config.name.matches("[a-z][a-z0-9-]{0,31}") || !names.add(config.name)) {
         yaml.problem(
             "name",
-            "must be a letter and up to 31 of a-z, 0-9 and -, unique, and not key, cert or node");
+            "must be a letter and up to 31 characters from a-z, 0-9 and -, unique, and not"
+                + " key, cert or node");
       }
       if (config.issuer.isEmpty() || !issuers.add(config.issuer)) {
-        yaml.problem("issuer", "must be the claim iss of the tokens, and unique");
+        yaml.problem("issuer", "must match the tokens' iss claim and be unique");
       }
       if (config.audience.isEmpty()) {
         yaml.problem(
@@ -64,7 +65,7 @@ public record IssuerConfig(
     try {
       return keys.toURL();
     } catch (MalformedURLException e) {
-      throw new IllegalStateException("files, HTTP and HTTPS have URLs", e);
+      throw new IllegalStateException("cannot convert the key set location to a URL", e);
     }
   }
 

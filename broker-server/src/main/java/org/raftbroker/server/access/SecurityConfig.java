@@ -37,16 +37,19 @@ public record SecurityConfig(
             IssuerConfig.read(yaml.sections("issuers")));
     if (config.certificates != null) {
       if (config.insecure) {
-        yaml.problem("insecure", "contradicts security.certificates; remove one of them");
+        yaml.problem("insecure", "conflicts with security.certificates; remove one of them");
       }
     } else if (config.clientAuthorities != null || !config.issuers.isEmpty()) {
       yaml.problem(
           "certificates",
-          "missing, so no client would be authenticated; create them with \"brokerctl certs\"");
+          "missing, so no client would be authenticated; create certificates with"
+              + " \"brokerctl certs\"");
     } else if (!config.insecure && !listen.stream().allMatch(Address::isLoopback)) {
       yaml.problem(
           "certificates",
-          "missing, and this node listens beyond the loopback interface; create them with \"brokerctl certs\", or let everyone in with \"security.insecure: true\"");
+          "missing, and this node listens beyond the loopback interface; create"
+              + " certificates with \"brokerctl certs\", or allow unauthenticated access with"
+              + " \"security.insecure: true\"");
     }
     return config;
   }

@@ -108,7 +108,7 @@ public final class Tokens {
       return CompletableFuture.failedFuture(
           new BrokerException(
                   Reason.ACCESS_UNAVAILABLE,
-                  "too many new tokens are waiting for verification at this node; retry later")
+                  "too many new tokens are waiting for verification on this node; retry later")
               .wrapped());
     }
     CompletableFuture<Principal> verified =

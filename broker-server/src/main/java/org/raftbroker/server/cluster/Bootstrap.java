@@ -79,7 +79,7 @@ final class Bootstrap {
       }
     }
     if (!withData.isEmpty()) {
-      return new Join(withData.first() + " already has data and does not know this disk");
+      return new Join(withData.first() + " already has data and does not recognize this disk");
     }
     for (Map.Entry<String, @Nullable BootstrapResponse> entry : answers.entrySet()) {
       BootstrapResponse answer = entry.getValue();
@@ -87,11 +87,11 @@ final class Bootstrap {
         silent.add(entry.getKey());
       } else if (!answer.getMemberId().equals(entry.getKey())) {
         return new Wait(
-            "the node at the address of %s calls itself %s"
+            "the node at the address of %s identifies itself as %s"
                 .formatted(entry.getKey(), answer.getMemberId()));
       } else if (!differences(own, answer).isEmpty()) {
         return new Wait(
-            "%s would start another cluster than this node: %s"
+            "%s has different bootstrap settings than this node: %s"
                 .formatted(entry.getKey(), differences(own, answer)));
       } else {
         disks.put(entry.getKey(), answer.getDisk());
@@ -105,8 +105,8 @@ final class Bootstrap {
         ? new Begin(disks, own.getRestorePoint())
         : new Wait(
             String.format(
-                "this disk is empty, and while %s%s not answer, this node cannot know whether"
-                    + " the cluster is new or it has lost its data",
+                "this disk is empty, and while %s%s not respond, this node cannot"
+                    + " determine whether the cluster is new or it has lost its data",
                 String.join(", ", silent), silent.size() == 1 ? " does" : " do"));
   }
 

@@ -168,7 +168,8 @@ public final class ClusterClock implements InstantSource {
     if (!compared
         && nanoClock.getAsLong() - startNanos < alone.toNanos()
         && !peers.get().isEmpty()) {
-      throw new IllegalStateException("this node's clock is not compared with another one yet");
+      throw new IllegalStateException(
+          "this node's clock has not been compared with a peer's clock yet");
     }
     if (!known.time.isConfirmed() || hasUnseenLog()) {
       throw new IllegalStateException("this node is confirming its clock after a long downtime");
@@ -223,7 +224,8 @@ public final class ClusterClock implements InstantSource {
               ClusterTime.HOLD.toMinutes());
     }
     if (last.correction != 0) {
-      return "this node's clock is %s those of other nodes, whose time is used instead; correct it"
+      return ("this node's clock is %s the clocks of other nodes, whose time is used instead;"
+              + " correct it")
           .formatted(relative(-last.correction));
     }
     return logAheadMillis > 2 * ClockVote.MAX_SKEW_MILLIS

@@ -162,7 +162,7 @@ public final class ClusterJoin {
     List<String> firstMembers = ownAnswer.get().getFirstMembersList();
     if (!firstMembers.contains(self.id())) {
       disk.join();
-      log.atInfo().log("this node is not one of the first members; joining the cluster");
+      log.atInfo().log("this node is not one of the initial members; joining the cluster");
       return;
     }
     Decision decision = decide(firstMembers);
@@ -174,7 +174,7 @@ public final class ClusterJoin {
       bootstrappedEmpty = begin.restorePoint().isEmpty();
       log.atInfo()
           .addKeyValue("firstMembers", begin.firstDisks().keySet())
-          .log("the cluster is new; this node is one of its first members");
+          .log("bootstrapping a new cluster with this node as an initial member");
     } else if (decision instanceof Join join) {
       log.atWarn()
           .addKeyValue("why", join.why())
@@ -209,7 +209,9 @@ public final class ClusterJoin {
             && begin.restorePoint().isEmpty()
             && disk.hasUsedDatabases()
         ? new Wait(
-            "all disks are empty, but the catalog has an earlier cluster; to recover it, restart the nodes with --recover-from-archive or restore.from; to start empty, name another postgres.schema and cassandra.keyspace")
+            "all disks are empty, but the catalog has an earlier cluster; to recover it,"
+                + " restart the nodes with --recover-from-archive or restore.from; to start"
+                + " empty, use a different postgres.schema and cassandra.keyspace")
         : decision;
   }
 
@@ -235,8 +237,9 @@ public final class ClusterJoin {
         && !disk.isEmpty()) {
       wait(
           String.format(
-              "another disk has replaced this one since it was last used (the cluster knows %s,"
-                  + " this is %s); stop this node, or start it with an empty directory (node.dataDir)",
+              "another disk has replaced this one since it was last used (the cluster"
+                  + " expects disk %s, but this disk is %s); stop this node, or start it with an"
+                  + " empty directory (node.dataDir)",
               known.disk(), self.disk()));
       return;
     }
@@ -263,7 +266,7 @@ public final class ClusterJoin {
       root = root.getCause();
     }
     return root instanceof TimeoutException
-        ? "no answer in time"
+        ? "request timed out"
         : String.valueOf(root.getMessage());
   }
 
@@ -288,12 +291,12 @@ public final class ClusterJoin {
   private ClusterMap withSelf(ClusterMap map) {
     String clusterId = map.id().isEmpty() ? disk.clusterId() : map.id();
     if (clusterId.isEmpty()) {
-      throw new BrokerException(Reason.CONFLICT, "none of the first members has registered yet");
+      throw new BrokerException(Reason.CONFLICT, "none of the initial members has registered yet");
     }
     if (!disk.clusterId().isEmpty() && !disk.clusterId().equals(clusterId)) {
       throw new BrokerException(
           Reason.NOT_A_PEER,
-          "it belongs to cluster %s, but this disk to cluster %s"
+          "it belongs to cluster %s, but this disk belongs to cluster %s"
               .formatted(clusterId, disk.clusterId()));
     }
     ClusterMember known = map.member(self.id());

@@ -54,7 +54,8 @@ public record MapEditor(CurrentMap current, Shard shard) {
                 return CompletableFuture.failedFuture(
                     new BrokerException(
                         Reason.CONFLICT,
-                        "other changes of the cluster map came first each time; retry later"));
+                        "the update repeatedly conflicted with concurrent changes to the"
+                            + " cluster map; retry later"));
               }
               return current
                   .newerThan(before.version(), NEWS_MILLIS)

@@ -141,7 +141,10 @@ public final class MapWatcher {
     boolean refused =
         status.getCode() == Code.PERMISSION_DENIED || status.getCode() == Code.FAILED_PRECONDITION;
     if (refused && !why.equals(lastRefusalByPeer.put(peer, why))) {
-      log.atWarn().addKeyValue("peer", peer).addKeyValue("why", why).log("refused by a member");
+      log.atWarn()
+          .addKeyValue("peer", peer)
+          .addKeyValue("why", why)
+          .log("request rejected by a member");
     }
   }
 

@@ -113,7 +113,7 @@ public final class UpgradeDriver {
     String why =
         "the upgrade cannot continue: "
             + (cause == null || cause.getMessage() == null
-                ? "a shard does not answer"
+                ? "a shard is not responding"
                 : cause.getMessage());
     failure = new ExecutionException(why, e);
     failedNanos = System.nanoTime();
@@ -141,7 +141,9 @@ public final class UpgradeDriver {
     // map.
     await(editor.change(map -> map.withLevels(map.levels().reached(level))));
     raisedTo = level;
-    log.atInfo().addKeyValue("featureLevel", level).log("all shards have the feature level");
+    log.atInfo()
+        .addKeyValue("featureLevel", level)
+        .log("all shards have reached the feature level");
   }
 
   private static <T> T await(CompletableFuture<T> change)

@@ -14,7 +14,7 @@ final class Addresses {
   private Addresses() {}
 
   static Optional<Address> read(ConfigSection yaml, String key) {
-    return Address.read(yaml, key, "", "host:port, as 10.0.0.1:9091 or [::1]:9091");
+    return Address.read(yaml, key, "", "host:port, such as 10.0.0.1:9091 or [::1]:9091");
   }
 
   /**
@@ -26,12 +26,14 @@ final class Addresses {
     if (address.filter(Address::isWildcard).isPresent()) {
       yaml.problem(
           key,
-          "others cannot connect to it; give the address that they reach, and put this one under"
-              + " listen."
+          "it is not reachable from other hosts; specify the advertised address here, and the"
+              + " bind address in listen."
               + key);
     } else if (address.filter(given -> !isHostName(given.host())).isPresent()) {
       yaml.problem(
-          key, "has a host name that gRPC refuses; use letters, digits, - and ., as broker-1:9091");
+          key,
+          "has a host name that gRPC rejects; use letters, digits, - and ., such as"
+              + " broker-1:9091");
     }
     return address;
   }

@@ -35,7 +35,7 @@ public record ClusterConfig(String name, int shards, int replicas, List<Member> 
   static ClusterConfig read(ConfigSection yaml) {
     String name = yaml.text("name", "");
     if (!NAME.matcher(name).matches()) {
-      yaml.problem("name", missingOr(name, "must be 1 to 64 of a-z, 0-9 and -"));
+      yaml.problem("name", missingOr(name, "must be 1 to 64 characters from a-z, 0-9 and -"));
     }
     return new ClusterConfig(
         name,
@@ -56,7 +56,8 @@ public record ClusterConfig(String name, int shards, int replicas, List<Member> 
     List<ConfigSection> sections = yaml.sections("members");
     if (sections.isEmpty()) {
       yaml.problem(
-          "members", "missing; list the first nodes with their id, grpc, raft and http address");
+          "members",
+          "missing; list the initial members with their id, grpc, raft and http address");
     }
     List<Member> members = new ArrayList<>();
     Map<String, String> placeById = new HashMap<>();
@@ -66,7 +67,7 @@ public record ClusterConfig(String name, int shards, int replicas, List<Member> 
       String place = "cluster.members[" + i + "]";
       String id = section.text("id", "");
       if (!isMemberId(id)) {
-        section.problem("id", missingOr(id, "must be 1 to 64 of A-Z, a-z, 0-9 and -"));
+        section.problem("id", missingOr(id, "must be 1 to 64 characters from A-Z, a-z, 0-9 and -"));
       } else {
         refuseTwice(section, "id", id, place, placeById);
       }
@@ -87,7 +88,7 @@ public record ClusterConfig(String name, int shards, int replicas, List<Member> 
     return optionalAddress(section, key, place, placeByAddress)
         .orElseGet(
             () -> {
-              section.problem(key, "missing; give it as host:port");
+              section.problem(key, "missing; specify it as host:port");
               return Addresses.NONE;
             });
   }

@@ -47,16 +47,16 @@ record ConfigFile<T>(T config, List<Setting> settings) {
   private static Optional<String> text(Path file, Problems problems) {
     if (!Files.exists(file)) {
       problems.add(
-          "the file does not exist (looked for " + file.toAbsolutePath().normalize() + ")");
+          "the file does not exist (resolved to " + file.toAbsolutePath().normalize() + ")");
     } else if (Files.isDirectory(file)) {
-      problems.add("this is a directory; give the file in it");
+      problems.add("this is a directory; specify a configuration file");
     } else {
       try (InputStream in = Files.newInputStream(file)) {
         byte[] bytes = in.readNBytes(MAX_BYTES + 1);
         if (bytes.length <= MAX_BYTES) {
           return Optional.of(decode(bytes));
         }
-        problems.add("the file is larger than 1MiB, so it cannot be a configuration");
+        problems.add("the file is larger than 1MiB, the limit for a configuration file");
       } catch (CharacterCodingException e) {
         problems.add("the file is not UTF-8 text");
       } catch (AccessDeniedException e) {

@@ -83,7 +83,7 @@ final class Environment {
                 .filter(variable -> variable.startsWith(name + "_"))
                 .findFirst()
                 .orElse(name + (key.kind() == YamlNode.Kind.LIST ? "_0_ID" : "_..."));
-        return "%s cannot have a single value: %s is %s; set its keys one by one, as in %s"
+        return "%s cannot be set to a scalar value: %s is %s; set its keys individually, as in %s"
             .formatted(name, key.path(), key.kind(), example);
       }
     }

@@ -117,7 +117,7 @@ public record NodeConfig(
             ShutdownConfig.read(yaml.section("shutdown")));
     if (!config.archive.enabled() && config.restore.fromDatabases()) {
       yaml.section("restore")
-          .problem("fromDatabases", "needs archive.enabled, as does --recover-from-archive");
+          .problem("fromDatabases", "requires archive.enabled, as does --recover-from-archive");
     }
     checkHeap(yaml.section("raft"), "logMemoryBytes", config.raft.logMemoryBytes());
     checkHeap(yaml.section("store"), "writeBufferBytes", config.store.writeBufferBytes());
@@ -135,7 +135,7 @@ public record NodeConfig(
     if (bytes > most) {
       yaml.problem(
           key,
-          "must be at most half of the heap, here "
+          "must be at most half of the heap, so at most "
               + (most / ConfigSection.MIB)
               + " MiB; a larger heap allows more (BROKER_MEMORY)");
     }
@@ -146,7 +146,7 @@ public record NodeConfig(
     if (listed.isPresent()) {
       for (String key : node.keysUnlike(listed.get())) {
         yaml.problem(
-            key, "must be the same as for " + node.id() + " in cluster.members, or be left out");
+            key, "must be the same as for " + node.id() + " in cluster.members, or be omitted");
       }
     } else if (!cluster.members().isEmpty() && node.asMember().isEmpty()) {
       String ids = cluster.members().stream().map(Member::id).collect(Collectors.joining(", "));
@@ -154,10 +154,10 @@ public record NodeConfig(
           "id",
           "must be the id of one of cluster.members: "
               + ids
-              + "; or, for a node that joins later, give its addresses: node.grpc, node.raft and"
+              + "; or, for a node that joins later, set its addresses: node.grpc, node.raft and"
               + " node.http");
     } else if (node.asMember().isPresent() && !ClusterConfig.isMemberId(node.id())) {
-      yaml.problem("id", "must be 1 to 64 of A-Z, a-z, 0-9 and -");
+      yaml.problem("id", "must be 1 to 64 characters from A-Z, a-z, 0-9 and -");
     }
   }
 
@@ -185,7 +185,8 @@ public record NodeConfig(
     }
     if (security.insecure()) {
       warnings.add(
-          "security.insecure is set: everyone who reaches a port can read, change and delete everything");
+          "security.insecure is set: anyone who can reach a port can read, change and"
+              + " delete all data");
     }
     return warnings;
   }

@@ -29,10 +29,10 @@ public record NodeIdentity(
   static NodeIdentity read(ConfigSection yaml) {
     String id = yaml.text("id", "");
     if (id.isEmpty()) {
-      yaml.problem("id", "missing; give the member id of this node");
+      yaml.problem("id", "missing; specify this node's member ID");
     }
     if (yaml.text("dataDir", "").isBlank()) {
-      yaml.problem("dataDir", "missing; give the directory for this node's log and store");
+      yaml.problem("dataDir", "missing; specify the directory for this node's log and store");
     }
     Path dataDir = Objects.requireNonNullElse(yaml.path("dataDir"), Path.of(""));
     Map<String, Address> addresses = new LinkedHashMap<>();

@@ -40,7 +40,7 @@ record YamlFile(YAMLParser parser, Problems problems, Map<KeyPath, YamlNode> nod
     YamlNode root = read(KeyPath.ROOT, line());
     if (parser.nextToken() != null) {
       problems.add(
-          "line " + line() + ": a second YAML document begins; the file must have only one");
+          "line " + line() + ": found a second YAML document; the file must have only one");
     }
     if (root.kind() == YamlNode.Kind.SECTION) {
       return Optional.of(nodes);
@@ -61,7 +61,7 @@ record YamlFile(YAMLParser parser, Problems problems, Map<KeyPath, YamlNode> nod
     if (first != null) {
       problems.add(
           path,
-          "line %s: %s appears twice, first in line %s; remove one"
+          "line %s: %s appears twice, first on line %s; remove one"
               .formatted(line, path, first.line()));
       parser.skipChildren();
     } else if (node.kind() == YamlNode.Kind.SECTION) {
@@ -91,8 +91,8 @@ record YamlFile(YAMLParser parser, Problems problems, Map<KeyPath, YamlNode> nod
       problems.add(
           path,
           String.format(
-              "line %s: %s begins with *, which means an alias in YAML; quote it, or write the"
-                  + " value out",
+              "line %s: %s begins with *, which denotes an alias in YAML; quote it, or"
+                  + " write the value out",
               line, path));
       return new YamlNode(YamlNode.Kind.NOTHING, "", line);
     }
@@ -113,17 +113,17 @@ record YamlFile(YAMLParser parser, Problems problems, Map<KeyPath, YamlNode> nod
           mark.map(at -> "line " + (at.getLine() + 1) + ", column " + (at.getColumn() + 1) + ": ")
               .orElse("");
       String context = cause.getContext() == null ? "" : " (" + cause.getContext() + ")";
-      return where + "not YAML: " + cause.getProblem() + context;
+      return where + "invalid YAML: " + cause.getProblem() + context;
     }
     if (failure.getCause() instanceof ReaderException cause) {
       int at = text.offsetByCodePoints(0, cause.getPosition());
       return "line "
           + (1 + text.substring(0, at).chars().filter(c -> c == '\n').count())
-          + String.format(": not YAML: character U+%04X is not allowed", cause.getCodePoint());
+          + String.format(": invalid YAML: character U+%04X is not allowed", cause.getCodePoint());
     }
     return "line "
         + failure.getLocation().getLineNr()
-        + ": not YAML: "
+        + ": invalid YAML: "
         + failure.getOriginalMessage().lines().findFirst().orElse("unreadable");
   }
 }

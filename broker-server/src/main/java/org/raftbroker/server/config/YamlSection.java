@@ -81,7 +81,7 @@ record YamlSection(ConfigReading reading, KeyPath path) implements ConfigSection
     return value(
         key,
         ifAbsent,
-        "a length of time from %s to %s, such as 250ms, 10s or 5m"
+        "a duration from %s to %s, such as 250ms, 10s or 5m"
             .formatted(Units.format(min), Units.format(max)),
         Units::format,
         text ->

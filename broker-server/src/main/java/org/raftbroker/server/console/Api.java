@@ -72,7 +72,7 @@ record Api(LocalNodeClient node, OtherNodes others) {
         case "dead-letters" -> deadLetters(request);
         case "dead-letter" -> deadLetter(request);
         case "publish", "pause", "resume", "resend", "drop" ->
-            throw new Refusal(405, "METHOD_NOT_ALLOWED", "/api/" + name + " needs POST");
+            throw new Refusal(405, "METHOD_NOT_ALLOWED", "/api/" + name + " requires POST");
         default -> throw unknown(name);
       };
     } catch (StatusRuntimeException e) {
@@ -111,7 +111,7 @@ record Api(LocalNodeClient node, OtherNodes others) {
   }
 
   private static Refusal unknown(String name) {
-    return new Refusal(404, "NOT_FOUND", "there is no /api/" + name);
+    return new Refusal(404, "NOT_FOUND", "no such endpoint: /api/" + name);
   }
 
   /**

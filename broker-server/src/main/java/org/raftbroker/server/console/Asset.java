@@ -34,7 +34,7 @@ record Asset(String contentType, ByteString content, String tag) {
       String tag = "\"" + UUID.nameUUIDFromBytes(content) + "\"";
       return new Asset(type, ByteString.copyFrom(content), tag);
     } catch (IOException e) {
-      throw new UncheckedIOException("the console's file " + name + " cannot be read", e);
+      throw new UncheckedIOException("cannot read console asset " + name, e);
     }
   }
 }

@@ -110,8 +110,8 @@ public final class Console implements Pages, AutoCloseable {
                 ? new Refusal(
                     503,
                     "TOO_MANY_WATCHERS",
-                    "this node's limit of watched subjects is reached; close another page, or"
-                        + " watch at another node")
+                    "this node has reached its limit of watched subjects; close another"
+                        + " page, or watch on another node")
                 : new Refusal(503, "BUSY", "the console of this node is busy; try again"));
       }
     }
@@ -128,13 +128,13 @@ public final class Console implements Pages, AutoCloseable {
         log.atError().addKeyValue("path", exchange.path()).setCause(e).log("console failed");
         send(
             exchange,
-            new Refusal(500, "INTERNAL", "internal error; the log of this node has the cause"));
+            new Refusal(500, "INTERNAL", "internal error; see this node's log for the cause"));
       }
     } catch (IOException gone) {
       log.atDebug()
           .addKeyValue("path", exchange.path())
           .setCause(gone)
-          .log("console's page is gone");
+          .log("console client disconnected");
     }
   }
 
@@ -189,9 +189,9 @@ public final class Console implements Pages, AutoCloseable {
       throw new Refusal(
           413,
           "REQUEST_TOO_LARGE",
-          "the request has more than "
+          "the request exceeds the console's limit of "
               + MAX_REQUEST_BYTES
-              + " bytes, which is the limit of the console; publish larger messages with a client");
+              + " bytes; publish larger messages with a client");
     }
     return new String(body, StandardCharsets.UTF_8);
   }

@@ -31,7 +31,8 @@ public record ConsoleConfig(boolean enabled, Oidc oidc, int threads, int watcher
               yaml.text("scope", NONE.scope));
       if (!oidc.equals(NONE)) {
         if (oidc.clientId.isEmpty()) {
-          yaml.problem("clientId", "missing; give the console's id at the identity provider");
+          yaml.problem(
+              "clientId", "missing; specify the console's client ID at the identity provider");
         }
         if (!Address.isProtectedUrl(oidc.authorizationUrl)) {
           yaml.problem(

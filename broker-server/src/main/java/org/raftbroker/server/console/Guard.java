@@ -40,9 +40,9 @@ record Guard(Address listen, boolean isSecured) {
       throw new Refusal(
           403,
           "CROSS_SITE",
-          "the request comes from a page of another site"
+          "cross-site request rejected"
               + (origin == null ? "" : ", " + shown(origin))
-              + "; only the console's own page may send requests");
+              + "; only same-origin requests are allowed");
     }
   }
 
@@ -64,8 +64,8 @@ record Guard(Address listen, boolean isSecured) {
           "HOST_UNKNOWN",
           "the request is for host "
               + shown(name)
-              + "; without security.certificates the console answers only as localhost or"
-              + " 127.0.0.1");
+              + "; without security.certificates the console accepts requests only for localhost"
+              + " or 127.0.0.1");
     }
   }
 

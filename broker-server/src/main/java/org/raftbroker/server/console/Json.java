@@ -38,7 +38,7 @@ final class Json {
       throw new Refusal(
           400,
           "MALFORMED_REQUEST",
-          "the body is not a %s in JSON: %s"
+          "the body is not valid JSON for %s: %s"
               .formatted(builder.getDescriptorForType().getName(), e.getMessage()));
     }
   }

@@ -127,10 +127,10 @@ public final class LocalNodeClient implements AutoCloseable {
     // The error comes from gRPC itself, whose description is not helpful to users.
     return switch (status.getCode()) {
       case UNAVAILABLE ->
-          "the node's gRPC port does not answer: it is starting or stopping; see /readyz";
+          "the node's gRPC port is not responding: it is starting or stopping; see /readyz";
       case DEADLINE_EXCEEDED ->
-          "the node did not answer in time: a shard may have no leader; see /readyz";
-      default -> said == null ? "the node answered " + status.getCode() : said;
+          "the node did not respond in time: a shard may have no leader; see /readyz";
+      default -> said == null ? "the node returned " + status.getCode() : said;
     };
   }
 
@@ -156,7 +156,7 @@ public final class LocalNodeClient implements AutoCloseable {
           try {
             return detail.unpack(ErrorInfo.class).getReason();
           } catch (InvalidProtocolBufferException e) {
-            throw new IllegalStateException("this node's own detail is not readable", e);
+            throw new IllegalStateException("cannot decode this node's error details", e);
           }
         }
       }

@@ -138,7 +138,7 @@ public record AdminService(
     if (limit < 0 || limit > MAX_SUBSCRIPTIONS) {
       throw new BrokerException(
           Reason.COUNT_INVALID,
-          "limit is " + limit + "; ask for 1 to " + MAX_SUBSCRIPTIONS + " (0 means 50)",
+          "limit is " + limit + "; it must be between 1 and " + MAX_SUBSCRIPTIONS + " (0 means 50)",
           Map.of(ErrorStatus.FIELD, "limit"));
     }
     ListSubscriptionsResponse.Builder response =

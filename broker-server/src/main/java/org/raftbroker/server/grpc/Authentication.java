@@ -45,7 +45,7 @@ record Authentication(
 
   /** Returns the current caller. Valid only while a handler is starting its call. */
   static Caller caller() {
-    return Objects.requireNonNull(CALLER.get(), "the service is not behind authentication");
+    return Objects.requireNonNull(CALLER.get(), "the service has no authentication interceptor");
   }
 
   @Override
@@ -98,7 +98,7 @@ record Authentication(
         connections.close(call.getAttributes().get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR));
         throw new BrokerException(
             Reason.CREDENTIAL_EXPIRED,
-            "the certificate of %s expired at %s; connect with a new one"
+            "the certificate of %s expired at %s; reconnect with a new certificate"
                 .formatted(direct, direct.expires()));
       }
       return access.authenticate(null, certificates.of(call, headers), address(call, headers));

@@ -65,7 +65,9 @@ final class ClientCertificates extends ServerTransportFilter {
     } catch (CertificateException e) {
       log.atDebug()
           .setCause(e)
-          .log("a certificate is no longer valid; its connection counts as one without");
+          .log(
+              "client certificate is no longer valid; treating the connection as having no"
+                  + " certificate");
       return connection;
     }
   }
@@ -106,15 +108,15 @@ final class ClientCertificates extends ServerTransportFilter {
           certificates.holder(Pem.certificates(URLDecoder.decode(pem, StandardCharsets.US_ASCII)));
       if (holder.kind() != PeerIdentity.Kind.CLIENT) {
         // Certificates are public, so a proxy could otherwise act as any node.
-        throw new CertificateException("it is of " + holder);
+        throw new CertificateException("it belongs to " + holder);
       }
       return holder;
     } catch (CertificateException | IllegalArgumentException e) {
       throw new BrokerException(
           Reason.CREDENTIAL_INVALID,
-          "the client certificate is refused ("
+          "the client certificate was rejected ("
               + e.getMessage()
-              + "); use one that security.clientAuthorities has signed");
+              + "); use a certificate signed by a CA in security.clientAuthorities");
     }
   }
 }

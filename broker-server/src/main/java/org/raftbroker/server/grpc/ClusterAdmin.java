@@ -59,7 +59,8 @@ public record ClusterAdmin(CurrentMap current, MapEditor editor) {
       case CHANGE_NOT_SET ->
           throw new BrokerException(
               Reason.MALFORMED_REQUEST,
-              "the request has no change; set one of drain, activate, remove, move, pause, finalize, split");
+              "the request does not specify a change; set one of drain, activate, remove,"
+                  + " move, pause, finalize, split");
     };
   }
 

@@ -171,7 +171,7 @@ final class ConsumeCalls {
             ConsumeRequest request = asConsumeRequest.apply(frame.message());
             if (request.hasWorker() == hasWorker) {
               throw WorkerFormat.invalid(
-                  "worker", "the first frame must have the worker, and no later one");
+                  "worker", "worker must be set in the first frame, and only in the first frame");
             }
             List<Settlement> settlements = WorkerFormat.checked(request.getSettlementsList(), 0);
             if (hasWorker) {
@@ -253,7 +253,9 @@ final class ConsumeCalls {
     public void onHalfClose() {
       leaves = streamsRequests;
       if (!hasWorker) {
-        end(WorkerFormat.invalid("worker", "the call has no request; send the worker"));
+        end(
+            WorkerFormat.invalid(
+                "worker", "the call has no request; send a frame with the worker field"));
       } else if (leaves && relay != null && !closed) {
         relay.leave();
       }

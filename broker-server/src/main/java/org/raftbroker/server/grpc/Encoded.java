@@ -22,7 +22,7 @@ final class Encoded extends InputStream implements KnownLength, Drainable {
 
         @Override
         public Encoded parse(InputStream stream) {
-          throw new UnsupportedOperationException("this side only writes responses");
+          throw new UnsupportedOperationException("this marshaller only serializes responses");
         }
       };
 
@@ -53,7 +53,7 @@ final class Encoded extends InputStream implements KnownLength, Drainable {
       coded.writeUInt32NoTag(tag);
       coded.writeUInt32NoTag(message.length);
     } catch (IOException e) {
-      throw new IllegalStateException("the size of a head was computed wrongly", e);
+      throw new IllegalStateException("encoded header size does not match the computed size", e);
     }
     add(head);
     add(message);
@@ -78,11 +78,11 @@ final class Encoded extends InputStream implements KnownLength, Drainable {
 
   @Override
   public int read() {
-    throw new UnsupportedOperationException("gRPC drains responses");
+    throw new UnsupportedOperationException("responses must be read with drainTo");
   }
 
   @Override
   public int read(byte[] target, int offset, int length) {
-    throw new UnsupportedOperationException("gRPC drains responses");
+    throw new UnsupportedOperationException("responses must be read with drainTo");
   }
 }

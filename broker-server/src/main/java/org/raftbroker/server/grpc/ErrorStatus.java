@@ -45,9 +45,13 @@ record ErrorStatus(Code code, String reason, com.google.rpc.Status proto) {
     }
     // An internal error. This is the only place where it is logged.
     log.atError()
-        .setCause(cause != null ? cause : new IllegalStateException("no value, no failure"))
+        .setCause(
+            cause != null
+                ? cause
+                : new IllegalStateException(
+                    "the call completed with neither a result nor an error"))
         .log("request failed unexpectedly");
-    return withoutReason(Code.INTERNAL, "internal error; the log of this node has the cause");
+    return withoutReason(Code.INTERNAL, "internal error; see this node's log for the cause");
   }
 
   static ErrorStatus of(BrokerException refusal, Code code) {
@@ -83,7 +87,7 @@ record ErrorStatus(Code code, String reason, com.google.rpc.Status proto) {
   /** Returns the status of a call whose deadline passed before the node started to handle it. */
   static ErrorStatus deadlineExceeded() {
     return withoutReason(
-        Code.DEADLINE_EXCEEDED, "the deadline passed before the request was handled");
+        Code.DEADLINE_EXCEEDED, "the deadline expired before the request was handled");
   }
 
   private static ErrorStatus withoutReason(Code code, String message) {

@@ -74,7 +74,8 @@ record GroupAdmin(Groups groups) {
       // The usual error would reveal subject names that the caller must not see.
       throw new BrokerException(
           Reason.NOT_PERMITTED,
-          "%s has no permission on the subjects of group \"%s\"; an administrator can give \"%s\" with \"brokerctl permissions grant\""
+          ("%s has no permission on the subjects of group \"%s\"; an administrator can"
+                  + " grant \"%s\" with \"brokerctl permissions grant\"")
               .formatted(
                   caller.principal().name(), group.name(), action.name().toLowerCase(Locale.ROOT)));
     }
@@ -168,7 +169,7 @@ record GroupAdmin(Groups groups) {
         && request.getStart().getStartCase() == GroupStart.StartCase.START_NOT_SET) {
       throw new BrokerException(
           Reason.GROUP_INVALID,
-          "the request does not say where to seek; give a start, or a subject and an id");
+          "the request has no seek target; specify a start, or a subject and an ID");
     }
     SubjectId to = request.getMessage();
     return administered(caller, request.getName())
@@ -187,7 +188,7 @@ record GroupAdmin(Groups groups) {
     if (!group.covers(subject)) {
       throw new BrokerException(
           Reason.GROUP_INVALID,
-          "group \"%s\" does not have the subject \"%s\"; its subjects are %s"
+          "group \"%s\" does not include the subject \"%s\"; its subjects are %s"
               .formatted(group.name(), subject, String.join(", ", group.subjects())));
     }
     return Step.of(kind, subject, WireFormat.id(id));
@@ -334,7 +335,8 @@ record GroupAdmin(Groups groups) {
   private static BrokerException notFound(DeadLetterRequest request) {
     return new BrokerException(
         Reason.DEAD_LETTER_NOT_FOUND,
-        "group \"%s\" has no dead letter for message %s of \"%s\"; it never had one, or that has been resent or dropped"
+        ("group \"%s\" has no dead letter for message %s of \"%s\"; the message was never"
+                + " dead-lettered, or was already resent or dropped")
             .formatted(request.getGroup(), request.getId(), request.getSubject()));
   }
 }

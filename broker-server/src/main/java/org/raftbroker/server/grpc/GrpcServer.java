@@ -152,7 +152,7 @@ public final class GrpcServer {
     server.shutdown();
     broker.endStreams(
         new BrokerException(
-            Reason.SHUTTING_DOWN, "this node is stopping; resume at another node of the cluster"));
+            Reason.SHUTTING_DOWN, "this node is stopping; resume on another node of the cluster"));
   }
 
   /**

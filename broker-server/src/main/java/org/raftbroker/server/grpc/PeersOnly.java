@@ -23,7 +23,10 @@ record PeersOnly(PeerCredentials own, RequestObserver observer) implements Serve
     PeerIdentity holder = ClientCertificates.ofConnection(call);
     String mismatch = id == null ? null : own.mismatch(id, headers);
     if (id == null) {
-      refuse(call, Code.PERMISSION_DENIED, "the caller is no node, or has another cluster.name");
+      refuse(
+          call,
+          Code.PERMISSION_DENIED,
+          "the caller is not a node, or has a different cluster.name");
     } else if (own.node().certificates() != null && (holder == null || !holder.isNode(id))) {
       refuse(
           call,
@@ -43,7 +46,7 @@ record PeersOnly(PeerCredentials own, RequestObserver observer) implements Serve
   private void refuse(ServerCall<?, ?> call, Code code, String what) {
     ErrorStatus.of(
             new BrokerException(
-                Reason.NOT_A_PEER, "only nodes of this cluster may call this: " + what),
+                Reason.NOT_A_PEER, "only nodes of this cluster may call this method: " + what),
             code)
         .end(call, observer);
   }

@@ -88,7 +88,7 @@ final class PublishFrame {
       throw new BrokerException(
           Reason.BATCH_INVALID,
           String.format(
-              "the bodies of the frame have %d bytes together, the limit is %d"
+              "the message bodies in the frame total %d bytes; the limit is %d"
                   + " (limits.maxBodyBytes); send smaller frames",
               frame.bodyBytes, limits.maxBodyBytes()));
     }

@@ -145,7 +145,8 @@ final class RequestDecoder<T> {
     String advice =
         maxBytes == MAX_CONTROL_BYTES
             ? "shorten its fields"
-            : "bodies together may have %s (limits.maxBodyBytes)".formatted(limits.maxBodyBytes());
+            : "message bodies may total at most %s (limits.maxBodyBytes)"
+                .formatted(limits.maxBodyBytes());
     return new BrokerException(
         Reason.BODY_TOO_LARGE,
         "%s has more than %s bytes; %s".formatted(type.getName(), maxBytes, advice));

@@ -43,6 +43,6 @@ record RequestMarshaller<T>(RequestDecoder<T> decoder) implements Marshaller<Req
 
   @Override
   public InputStream stream(Request<T> request) {
-    throw new UnsupportedOperationException("this side only reads requests");
+    throw new UnsupportedOperationException("this marshaller only parses requests");
   }
 }

@@ -49,7 +49,8 @@ record RetentionAdmin(RetentionPolicies policies, Duration idempotencyWindow) {
         && policy.forgetAfterSeconds() < idempotencyWindow.toSeconds()) {
       throw new BrokerException(
           Reason.RETENTION_INVALID,
-          "forget_after_seconds is %s; give at least %s (limits.idempotencyWindow), so that a repeated publish still finds its key, or 0 for never"
+          ("forget_after_seconds is %s; specify at least %s (limits.idempotencyWindow), so"
+                  + " that a retried publish still finds its key, or 0 for never")
               .formatted(policy.forgetAfterSeconds(), idempotencyWindow.toSeconds()));
     }
     return request.getDryRun()

@@ -21,7 +21,7 @@ final class SettingsFormat {
       throw invalid(
           "max_bytes",
           proto.getMaxBytes(),
-          "give at least " + MIN_MAX_BYTES + ", or 0 to remove the limit");
+          "specify at least " + MIN_MAX_BYTES + ", or 0 to remove the limit");
     }
     return new SettingsChange(
         proto.hasDefaultExpirationSeconds()
@@ -49,7 +49,7 @@ final class SettingsFormat {
 
   private static long notNegative(String field, long value) {
     if (value < 0) {
-      throw invalid(field, value, "give a positive number, or 0 to remove the setting");
+      throw invalid(field, value, "specify a positive number, or 0 to remove the setting");
     }
     return value;
   }

@@ -31,7 +31,7 @@ record StreamLimit(int maxStreams, RequestObserver observer) {
     return (call, headers) -> {
       AtomicInteger open = call.getAttributes().get(OPEN_STREAMS);
       if (open == null) {
-        throw new IllegalStateException("the server does not count streams");
+        throw new IllegalStateException("the server has no stream counter");
       }
       if (open.incrementAndGet() > maxStreams) {
         open.decrementAndGet();
@@ -48,8 +48,8 @@ record StreamLimit(int maxStreams, RequestObserver observer) {
                 Reason.TOO_MANY_STREAMS,
                 "this connection has "
                     + maxStreams
-                    + " streams open, which is the limit (limits.maxStreamsPerConnection); end one,"
-                    + " or open another connection"))
+                    + " streams open, which is the limit (limits.maxStreamsPerConnection); close"
+                    + " a stream, or open another connection"))
         .end(call, observer);
   }
 

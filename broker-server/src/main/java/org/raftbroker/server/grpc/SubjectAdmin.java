@@ -71,7 +71,7 @@ record SubjectAdmin(Shards shards, Quotas quotas) {
             shards.of(subject).create(subject, settings),
             new BrokerException(
                 Reason.SUBJECT_EXISTS,
-                "subject \"" + subject + "\" exists already; update it to change its settings"))
+                "subject \"" + subject + "\" already exists; update it to change its settings"))
         .thenCompose(nextId -> describe(subject));
   }
 
@@ -96,7 +96,7 @@ record SubjectAdmin(Shards shards, Quotas quotas) {
     if (upToId < 0) {
       throw new BrokerException(
           Reason.ID_INVALID,
-          "up_to_id is " + upToId + "; give the last id to remove, or 0 for all messages",
+          "up_to_id is " + upToId + "; specify the last ID to remove, or 0 for all messages",
           Map.of(ErrorStatus.FIELD, "up_to_id"));
     }
     return done(
@@ -213,7 +213,11 @@ record SubjectAdmin(Shards shards, Quotas quotas) {
     if (wanted < 0 || wanted > MAX_PAGE_SIZE) {
       throw new BrokerException(
           Reason.PAGE_INVALID,
-          "page_size is " + wanted + "; ask for 1 to " + MAX_PAGE_SIZE + " (0 means 100)",
+          "page_size is "
+              + wanted
+              + "; it must be between 1 and "
+              + MAX_PAGE_SIZE
+              + " (0 means 100)",
           Map.of(ErrorStatus.FIELD, "page_size"));
     }
     return wanted == 0 ? DEFAULT_PAGE_SIZE : wanted;
@@ -236,7 +240,8 @@ record SubjectAdmin(Shards shards, Quotas quotas) {
   static BrokerException tokenInvalid() {
     return new BrokerException(
         Reason.PAGE_INVALID,
-        "page_token is invalid; copy next_page_token of the previous response, or leave it empty",
+        "page_token is invalid; copy next_page_token from the previous response, or leave"
+            + " it empty",
         Map.of(ErrorStatus.FIELD, "page_token"));
   }
 
@@ -261,7 +266,7 @@ record SubjectAdmin(Shards shards, Quotas quotas) {
   private static BrokerException notFound(Subject subject) {
     return new BrokerException(
         Reason.SUBJECT_NOT_FOUND,
-        "subject \"%s\" does not exist: it was never created, and nothing was published on it"
+        "subject \"%s\" does not exist: it was never created, and nothing was published to it"
             .formatted(subject));
   }
 }

@@ -231,8 +231,8 @@ record UnaryHandler<Q, A>(
                   ? noRoom
                   : new BrokerException(
                       Reason.TIMED_OUT,
-                      "no answer within the call's deadline; it may still succeed: retry with the"
-                          + " same idempotency key")));
+                      "no response within the call's deadline; the request may still"
+                          + " succeed: retry with the same idempotency key")));
     }
 
     @Override
@@ -301,7 +301,8 @@ record UnaryHandler<Q, A>(
 
     private Request<Q> request() {
       if (request == null) {
-        throw new BrokerException(Reason.MALFORMED_REQUEST, "the call has no request; send one");
+        throw new BrokerException(
+            Reason.MALFORMED_REQUEST, "the call has no request; send a request message");
       }
       return request;
     }

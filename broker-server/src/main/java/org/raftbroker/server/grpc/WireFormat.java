@@ -41,7 +41,7 @@ record WireFormat(LimitsConfig limits) {
       throw new BrokerException(
           Reason.BODY_TOO_LARGE,
           String.format(
-              "body of \"%s\" has %d bytes, the limit is %d (limits.maxBodyBytes)",
+              "body of \"%s\" has %d bytes; the limit is %d (limits.maxBodyBytes)",
               subject, bodyBytes, limits.maxBodyBytes()));
     }
     if (request.getExpirationSeconds() < 0) {
@@ -49,27 +49,28 @@ record WireFormat(LimitsConfig limits) {
           Reason.EXPIRATION_INVALID,
           "expirationSeconds is "
               + request.getExpirationSeconds()
-              + "; give the seconds until the message expires, or 0 for never");
+              + "; specify the seconds until the message expires, or 0 for never");
     }
     if (request.getExpectedLastId() < 0) {
       throw new BrokerException(
           Reason.ID_INVALID,
           "expected_last_id is "
               + request.getExpectedLastId()
-              + "; give the subject's highest id, or 0 for its first message",
+              + "; specify the subject's highest ID, or 0 for its first message",
           Map.of(ErrorStatus.FIELD, "expected_last_id"));
     }
     if (request.getDeliverAfterMillis() < 0 || request.getDeliverAfterMillis() > MAX_DELAY_MILLIS) {
       throw new BrokerException(
           Reason.DELAY_INVALID,
-          "deliver_after_millis is %s; give 0 to %s (366 days)"
+          "deliver_after_millis is %s; it must be between 0 and %s (366 days)"
               .formatted(request.getDeliverAfterMillis(), MAX_DELAY_MILLIS));
     }
     if (request.getExpirationSeconds() > 0
         && request.getExpirationSeconds() * 1000L <= request.getDeliverAfterMillis()) {
       throw new BrokerException(
           Reason.DELAY_INVALID,
-          "deliver_after_millis is %s, but the message expires after %s s, so no group would deliver it; let it expire later"
+          ("deliver_after_millis is %s, but the message expires after %s s, so no group"
+                  + " would deliver it; increase the expiration")
               .formatted(request.getDeliverAfterMillis(), request.getExpirationSeconds()));
     }
     Map<String, String> headers = request.getHeadersMap();
@@ -90,7 +91,8 @@ record WireFormat(LimitsConfig limits) {
     if (request.hasExpectedLastId() || request.getDeliverAfterMillis() != 0) {
       throw new BrokerException(
           Reason.MALFORMED_REQUEST,
-          "a broadcast has no id and is not stored; leave out expected_last_id and deliver_after_millis, or publish it");
+          "a broadcast has no ID and is not stored; omit expected_last_id and"
+              + " deliver_after_millis, or publish it");
     }
     return toNewMessage(request);
   }
@@ -111,7 +113,7 @@ record WireFormat(LimitsConfig limits) {
     return switch (request.getStartCase()) {
       case FROM_ID -> {
         if (request.getFromId() < 1) {
-          throw startInvalid("from_id", request.getFromId(), "ids begin at 1");
+          throw startInvalid("from_id", request.getFromId(), "IDs start at 1");
         }
         yield new Start.FromId(
             request.getFromId(),
@@ -122,7 +124,7 @@ record WireFormat(LimitsConfig limits) {
           throw startInvalid(
               "from_time_millis",
               request.getFromTimeMillis(),
-              "give milliseconds since the Unix epoch, or from_earliest");
+              "specify milliseconds since the Unix epoch, or from_earliest");
         }
         yield new Start.FromTime(request.getFromTimeMillis());
       }
@@ -131,7 +133,7 @@ record WireFormat(LimitsConfig limits) {
         if (!SubjectPattern.hasWildcard(request.getSubject())) {
           throw new BrokerException(
               Reason.START_INVALID,
-              "from_position is for a pattern; resume one subject with from_id",
+              "from_position requires a pattern; use from_id to resume a single subject",
               Map.of(ErrorStatus.FIELD, "from_position"));
         }
         yield new Start.FromPosition(request.getFromPosition());
@@ -142,7 +144,7 @@ record WireFormat(LimitsConfig limits) {
 
   static long id(long id) {
     if (id < 1) {
-      throw new BrokerException(Reason.ID_INVALID, "id is " + id + "; ids begin at 1");
+      throw new BrokerException(Reason.ID_INVALID, "id is " + id + "; IDs start at 1");
     }
     return id;
   }
@@ -166,7 +168,8 @@ record WireFormat(LimitsConfig limits) {
     }
     return new BrokerException(
         Reason.UNEXPECTED_LAST_ID,
-        "expected_last_id is %s, but the highest id of \"%s\" is %s; read the messages since, and decide again"
+        ("expected_last_id is %s, but the highest ID of \"%s\" is %s; read the newer"
+                + " messages before retrying")
             .formatted(message.expectedLastId(), message.subject(), head.getAsLong()),
         Map.of("lastId", Long.toString(head.getAsLong())));
   }
@@ -179,8 +182,8 @@ record WireFormat(LimitsConfig limits) {
     return new BrokerException(
         Reason.IDEMPOTENCY_KEY_REUSED,
         String.format(
-            "the idempotency_key of this message to \"%s\" belongs to message %d, which has other"
-                + " content; use a different key for each message",
+            "the idempotency_key of this message to \"%s\" belongs to message %d, which"
+                + " has different content; use a different key for each message",
             message.subject(), firstId),
         Map.of("id", Long.toString(firstId)));
   }
@@ -192,7 +195,7 @@ record WireFormat(LimitsConfig limits) {
       if (keyBytes < 1 || keyBytes > MAX_HEADER_KEY_BYTES) {
         throw new BrokerException(
             Reason.HEADERS_INVALID,
-            "a header key has %s bytes; give each 1 to %s bytes of UTF-8"
+            "a header key has %s bytes; each key must be 1 to %s bytes of UTF-8"
                 .formatted(keyBytes, MAX_HEADER_KEY_BYTES));
       }
       bytes += keyBytes + utf8Bytes(header.getValue());
@@ -201,7 +204,7 @@ record WireFormat(LimitsConfig limits) {
       throw new BrokerException(
           Reason.HEADERS_INVALID,
           String.format(
-              "headers have %d bytes of keys and values, the limit is %d; put large values"
+              "headers have %d bytes of keys and values; the limit is %d; put large values"
                   + " into the body",
               bytes, MAX_HEADER_BYTES));
     }
@@ -215,7 +218,7 @@ record WireFormat(LimitsConfig limits) {
     if (bytes > MAX_IDEMPOTENCY_KEY_BYTES) {
       throw new BrokerException(
           Reason.IDEMPOTENCY_KEY_INVALID,
-          "idempotency_key has %s bytes, the limit is %s; a UUID or a hash fits"
+          "idempotency_key has %s bytes; the limit is %s; use a UUID or a hash"
               .formatted(bytes, MAX_IDEMPOTENCY_KEY_BYTES));
     }
     return new Idempotency(key, (int) limits.idempotencyWindow().toSeconds());

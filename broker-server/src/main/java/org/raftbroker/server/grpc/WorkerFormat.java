@@ -28,13 +28,13 @@ final class WorkerFormat {
     if (worker.getConcurrency() < 0 || worker.getConcurrency() > MAX_CONCURRENCY) {
       throw invalid(
           "concurrency",
-          "concurrency is %s; give 1 to %s (0 means 1)"
+          "concurrency is %s; it must be between 1 and %s (0 means 1)"
               .formatted(worker.getConcurrency(), MAX_CONCURRENCY));
     }
     if (worker.getNameBytes().size() > MAX_NAME_BYTES) {
       throw invalid(
           "name",
-          "name has %s bytes, the limit is %s; shorten it"
+          "name has %s bytes; the limit is %s; shorten it"
               .formatted(worker.getNameBytes().size(), MAX_NAME_BYTES));
     }
     return Worker.newBuilder()
@@ -51,7 +51,8 @@ final class WorkerFormat {
 
   static int stuckHandlers(int count) {
     if (count < 0) {
-      throw invalid("stuck_handlers", "stuck_handlers is %s; give 0 or more".formatted(count));
+      throw invalid(
+          "stuck_handlers", "stuck_handlers is %s; it must not be negative".formatted(count));
     }
     return count;
   }
@@ -76,13 +77,15 @@ final class WorkerFormat {
         || settlement.getAction() == Settlement.Action.UNRECOGNIZED) {
       throw new BrokerException(
           Reason.SETTLEMENT_INVALID,
-          "a settlement has no known action; use ACK, RETRY, RELEASE, DEAD_LETTER, EXTEND or START");
+          "a settlement has an unknown action; use ACK, RETRY, RELEASE, DEAD_LETTER,"
+              + " EXTEND or START");
     }
     boolean isExtension = settlement.getAction() == Settlement.Action.EXTEND;
     if ((isExtension ? settlement.getDelayMillis() : settlement.getLeaseMillis()) != 0) {
       throw new BrokerException(
           Reason.SETTLEMENT_INVALID,
-          "%s has no %s; give lease_millis for EXTEND, and delay_millis for RETRY and RELEASE"
+          ("%s does not accept %s; use lease_millis for EXTEND, and delay_millis for RETRY"
+                  + " and RELEASE")
               .formatted(settlement.getAction(), isExtension ? "delay_millis" : "lease_millis"));
     }
     String reason = settlement.getReason();
@@ -103,7 +106,7 @@ final class WorkerFormat {
     if (millis < 0 || millis > WireFormat.MAX_DELAY_MILLIS) {
       throw new BrokerException(
           Reason.SETTLEMENT_INVALID,
-          "%s is %s; give 0 to %s (366 days)"
+          "%s is %s; it must be between 0 and %s (366 days)"
               .formatted(field, millis, WireFormat.MAX_DELAY_MILLIS));
     }
     return millis;
@@ -133,11 +136,12 @@ final class WorkerFormat {
     return status == SettleStatus.OUT_OF_ORDER
         ? new BrokerException(
             Reason.SETTLED_OUT_OF_ORDER,
-            which + " is not the first of its batch; settle the earlier ones before it")
+            which + " is not the first in its batch; settle the earlier messages before it")
         : new BrokerException(
             Reason.LEASE_LOST,
             "the lease for "
                 + which
-                + " has expired or was settled before; extend leases in time, or give the group a longer one");
+                + " has expired or was already settled; extend leases in time, or increase the"
+                + " group's lease duration");
   }
 }

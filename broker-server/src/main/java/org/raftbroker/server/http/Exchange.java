@@ -155,10 +155,10 @@ public final class Exchange implements AutoCloseable {
       next = bodyParts.poll(bodyDeadlineNanos - System.nanoTime(), TimeUnit.NANOSECONDS);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      throw new InterruptedIOException("the port is closing");
+      throw new InterruptedIOException("the HTTP server is shutting down");
     }
     if (next == null) {
-      throw new IOException("the request did not arrive in time");
+      throw new IOException("timed out reading the request");
     }
     return next;
   }
@@ -202,10 +202,10 @@ public final class Exchange implements AutoCloseable {
       sent.await();
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      throw new InterruptedIOException("the port is closing");
+      throw new InterruptedIOException("the HTTP server is shutting down");
     }
     if (!sent.isSuccess()) {
-      throw new IOException("the client is gone", sent.cause());
+      throw new IOException("the client disconnected", sent.cause());
     }
   }
 

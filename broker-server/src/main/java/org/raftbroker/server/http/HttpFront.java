@@ -102,7 +102,7 @@ public final class HttpFront implements AutoCloseable {
             () -> new Answer(200, BrokerMetrics.CONTENT_TYPE, metrics.scrape()));
     this.threads = pool("http", limits.threads(), new LinkedBlockingQueue<>(MAX_CONNECTIONS));
     this.connections =
-        new ConnectionLimit(MAX_CONNECTIONS, "fixed for the HTTP port", connection -> false);
+        new ConnectionLimit(MAX_CONNECTIONS, "fixed limit of the HTTP port", connection -> false);
   }
 
   public ConnectionLimit connections() {
@@ -138,8 +138,8 @@ public final class HttpFront implements AutoCloseable {
     if (!bound.isSuccess()) {
       throw new IOException(
           String.format(
-              "cannot listen on %s for HTTP (%s); stop what uses the address, or change http of"
-                  + " this member or listen.http",
+              "cannot listen on %s for HTTP (%s); stop the process that uses the address,"
+                  + " or change this member's http address or listen.http",
               listen, address.isUnresolved() ? "unknown host" : bound.cause().getMessage()),
           bound.cause());
     }
@@ -201,7 +201,7 @@ public final class HttpFront implements AutoCloseable {
       }
       send(exchange, answer);
     } catch (IOException gone) {
-      log.atDebug().setCause(gone).log("HTTP client is gone");
+      log.atDebug().setCause(gone).log("HTTP client disconnected");
     }
   }
 
@@ -225,7 +225,7 @@ public final class HttpFront implements AutoCloseable {
         }
       }
     } catch (IOException gone) {
-      log.atDebug().setCause(gone).log("HTTP client is gone");
+      log.atDebug().setCause(gone).log("HTTP client disconnected");
     }
   }
 
@@ -248,7 +248,7 @@ public final class HttpFront implements AutoCloseable {
       return page.get();
     } catch (RuntimeException e) {
       log.atError().addKeyValue("path", path).setCause(e).log("HTTP request failed unexpectedly");
-      return Answer.text(500, "internal error; the log of this node has the cause");
+      return Answer.text(500, "internal error; see this node's log for the cause");
     }
   }
 

@@ -53,7 +53,7 @@ public record HttpSecurity(SslContext tls, Access access) {
 
   private static Answer refusal(Throwable failure, boolean asJson) {
     if (!(failure.getCause() instanceof BrokerException refusal)) {
-      return Answer.text(500, "the token could not be checked");
+      return Answer.text(500, "the token could not be verified");
     }
     int status =
         switch (refusal.reason()) {

@@ -11,7 +11,7 @@ public record MemberChange(Kind kind, MemberView now) {
     UPDATED("changed"),
     /** The member failed, stopped, or is known but not seen yet; its presence tells which. */
     DOWN("is down"),
-    LEFT("left for good"),
+    LEFT("left permanently"),
     /**
      * The member is no longer listed, because it was down for too long or was removed from the
      * cluster.

@@ -33,8 +33,8 @@ public record MembershipConfig(Provider provider) {
         if (provider == Provider.JGROUPS && !hasGossip) {
           yaml.problem(
               "provider",
-              "needs a gossip address for this node: add it to its entry in cluster.members, or set"
-                  + " node.gossip");
+              "requires a gossip address for this node: add it to its entry in"
+                  + " cluster.members, or set node.gossip");
         }
         return new MembershipConfig(provider);
       }

@@ -71,7 +71,7 @@ final class FollowCall extends ServerCall.Listener<FollowRequest> {
       return;
     }
     if (!followed.servesHere()) {
-      end(Status.UNAVAILABLE.withDescription("this node's replica no longer serves"));
+      end(Status.UNAVAILABLE.withDescription("this node's replica is no longer serving"));
     } else if (followed.isInTouch() && call.isReady()) {
       call.sendMessage(FollowResponse.getDefaultInstance());
     }
@@ -228,7 +228,7 @@ final class FollowCall extends ServerCall.Listener<FollowRequest> {
 
     @Override
     public void sendBroadcast(byte[] frame) {
-      throw new IllegalStateException("broadcasts do not reach nodes through a subscription");
+      throw new IllegalStateException("broadcasts cannot be forwarded over a peer subscription");
     }
 
     @Override

@@ -115,7 +115,8 @@ final class ForwardStream extends ClientCall.Listener<ForwardResponse> {
     } else {
       answered.outcomes.completeExceptionally(
           response.getLeaderId().isEmpty()
-              ? new PeerException("peer " + peer + " refused: " + response.getRefusal())
+              ? new PeerException(
+                  "peer " + peer + " rejected the request: " + response.getRefusal())
               : new NotLeaderException(shard, response.getLeaderId()));
     }
   }
@@ -161,6 +162,6 @@ final class ForwardStream extends ClientCall.Listener<ForwardResponse> {
         return;
       }
     }
-    cancel("no answer within " + timeout.toMillis() + " ms");
+    cancel("no response within " + timeout.toMillis() + " ms");
   }
 }

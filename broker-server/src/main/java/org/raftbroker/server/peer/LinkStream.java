@@ -49,7 +49,7 @@ public final class LinkStream {
 
   LinkStream start() {
     if (call == null) {
-      end("no way to it");
+      end("no route to the peer");
     } else {
       call.start(new Listener(), new Metadata());
       // Each link does its own flow control.
@@ -128,7 +128,7 @@ public final class LinkStream {
     BrokerException refusal =
         new BrokerException(
             Reason.REPLICA_UNAVAILABLE,
-            "the connection to " + peer + " has ended: " + why + "; retry later");
+            "the connection to " + peer + " was closed: " + why + "; retry later");
     List<Consumer<LinkResponse>> open;
     synchronized (this) {
       ended = refusal;

@@ -165,7 +165,7 @@ final class PeerConnection {
 
     @Override
     public void onCompleted() {
-      future.completeExceptionally(new PeerException("the peer ended the call without an answer"));
+      future.completeExceptionally(new PeerException("the peer ended the call without a response"));
     }
   }
 }

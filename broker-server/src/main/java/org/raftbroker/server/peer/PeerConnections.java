@@ -219,7 +219,7 @@ public final class PeerConnections implements Peers, RemoteDispatchers {
   }
 
   private PeerException noWayTo(String memberId) {
-    return new PeerException("no way to member " + memberId + (closed ? ": stopping" : ""));
+    return new PeerException("no route to member " + memberId + (closed ? ": stopping" : ""));
   }
 
   private @Nullable PeerConnection to(String memberId) {

@@ -58,7 +58,7 @@ public record PeerCredentials(
   }
 
   private static String differs(String setting, Object own, @Nullable String other) {
-    return "this cluster has %s: %s, the caller has %s; it must be the same on all nodes"
+    return "this cluster has %s: %s, but the caller has %s; it must be the same on all nodes"
         .formatted(setting, own, other);
   }
 }

@@ -123,7 +123,7 @@ record PeerReplica(int shard, Function<ReplicaQuery, CompletableFuture<ReplicaRe
             answer -> {
               refuse(answer);
               if (answer.getResultCase() == ReplicaResult.ResultCase.RESULT_NOT_SET) {
-                throw new PeerException("a peer sent an answer that this node does not know");
+                throw new PeerException("a peer sent an unrecognized response");
               }
               return value.apply(answer);
             });

@@ -147,7 +147,7 @@ public final class PeerService {
                     log.atError().setCause(failure).log("a peer's request failed unexpectedly");
                     response.onError(
                         Status.INTERNAL
-                            .withDescription("internal error; the log of this node has the cause")
+                            .withDescription("internal error; see this node's log for the cause")
                             .asRuntimeException());
                   }
                 });

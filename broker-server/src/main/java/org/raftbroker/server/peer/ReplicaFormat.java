@@ -45,7 +45,8 @@ final class ReplicaFormat {
         return new BrokerException(reason, refusal.getText());
       }
     }
-    return new PeerException("a peer refused: " + refusal.getReason() + " " + refusal.getText());
+    return new PeerException(
+        "a peer rejected the request: " + refusal.getReason() + " " + refusal.getText());
   }
 
   static ReplicaResult message(StoredMessage message) {

@@ -94,7 +94,7 @@ record ReplicaQueryHandler(List<? extends ShardQueries> replicas, Shards shards)
       case QUERY_NOT_SET ->
           CompletableFuture.failedFuture(
               new BrokerException(
-                  Reason.MALFORMED_REQUEST, "this node does not know this type of query"));
+                  Reason.MALFORMED_REQUEST, "this node does not support this query type"));
     };
   }
 }

@@ -92,9 +92,9 @@ final class ShardFeed {
         return;
       }
       silent = stream;
-      leave(silent, "silent for " + TimeUnit.NANOSECONDS.toMillis(MAX_SILENCE_NANOS) + " ms");
+      leave(silent, "no heartbeat for " + TimeUnit.NANOSECONDS.toMillis(MAX_SILENCE_NANOS) + " ms");
     }
-    silent.call.cancel("no sign of life from the replica", null);
+    silent.call.cancel("no heartbeat from the replica", null);
   }
 
   /** Ends the stream. Nothing is delivered afterwards. */

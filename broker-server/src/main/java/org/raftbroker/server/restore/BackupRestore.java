@@ -43,13 +43,15 @@ record BackupRestore(Repository repository, Consumer<String> progress) {
     Instant lost = until == null ? repository.timesWithoutManifest().higher(point.until()) : null;
     if (lost != null) {
       throw new BackupException(
-          "the manifest of the latest backup, %s, is missing; to restore the one before it, set restore.until to %s"
+          ("the manifest of the latest backup, %s, is missing; to restore the previous"
+                  + " backup, set restore.until to %s")
               .formatted(lost, point.until()));
     }
     Backup backup = repository.backup(point.backup());
     if (backup.firstShards() != firstShards) {
       throw new BackupException(
-          "the backup's cluster began with %s shards; set cluster.shards to that, and empty node.dataDir"
+          ("the backup's cluster was bootstrapped with %s shards; set cluster.shards to"
+                  + " match, and empty node.dataDir")
               .formatted(backup.firstShards()));
     }
     repository.requireComplete(backup, point.until());
@@ -104,10 +106,10 @@ record BackupRestore(Repository repository, Consumer<String> progress) {
     long leftBytes = files.stream().mapToLong(StoredFile::getBytes).sum();
     Path draft = directory.resolve("draft");
     for (StoredFile file : files) {
-      progress.accept("restoring shard %s, %s MiB to go".formatted(shard, leftBytes >> 20));
+      progress.accept("restoring shard %s, %s MiB remaining".formatted(shard, leftBytes >> 20));
       leftBytes -= file.getBytes();
       if (!file.getName().matches("[A-Za-z0-9][A-Za-z0-9.-]*")) {
-        throw new BackupException("the backup has a file with the name " + file.getName());
+        throw new BackupException("the backup contains an invalid file name: " + file.getName());
       }
       Path complete = directory.resolve(file.getName());
       if (Files.exists(complete) && Files.size(complete) == file.getBytes()) {

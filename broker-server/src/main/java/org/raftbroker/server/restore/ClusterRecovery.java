@@ -149,7 +149,7 @@ public final class ClusterRecovery {
     } catch (ArchiveException e) {
       log.atInfo()
           .addKeyValue("why", e.getMessage())
-          .log("cannot read the catalog yet; each shard checks it before its first ID");
+          .log("cannot read the catalog yet; each shard checks it before assigning its first ID");
       return false;
     }
   }
@@ -232,7 +232,8 @@ public final class ClusterRecovery {
       throws IOException {
     if (replica.view().archive().open() && catalog == null) {
       throw new BackupException(
-          "the recovered cluster has messages in Cassandra; set archive.enabled, and name its databases");
+          "the recovered cluster has messages in Cassandra; set archive.enabled, and"
+              + " configure its databases");
     }
     ShardRecovery source = RecoveryPlans.sourceOf(plan, layout, shard);
     long pointMillis =
@@ -337,6 +338,6 @@ public final class ClusterRecovery {
 
   private DatabaseRestore databases() {
     return new DatabaseRestore(
-        Objects.requireNonNull(catalog, "the recovery plan needs archive.enabled"), firstMap);
+        Objects.requireNonNull(catalog, "the recovery plan requires archive.enabled"), firstMap);
   }
 }

@@ -91,7 +91,8 @@ record RecoveryPlanner(RestoreConfig config, long timeMillis, List<List<ShardRec
     }
     if (plan.getShardsList().stream().allMatch(shard -> shard.getSource() == Source.QUORUM)) {
       throw new IOException(
-          "every shard has a quorum, so nothing needs a recovery; start the lost nodes with empty directories");
+          "every shard has a quorum, so no recovery is needed; start the lost nodes with"
+              + " empty directories");
     }
     return plan.build();
   }

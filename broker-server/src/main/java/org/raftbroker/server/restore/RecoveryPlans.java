@@ -127,7 +127,7 @@ public final class RecoveryPlans {
       case BACKUP -> "backup " + Instant.ofEpochMilli(shard.getSnapshotMillis());
       case DATABASES -> "Cassandra and PostgreSQL";
       case UNRECOGNIZED ->
-          throw new IllegalStateException("a newer version made the recovery plan");
+          throw new IllegalStateException("the recovery plan was created by a newer version");
     };
   }
 

@@ -115,7 +115,8 @@ public final class Restore {
                             + "\" with another version; start this node with an empty directory to join them"));
     if (!plan.getSettings().equals(recovery.config.summary())) {
       throw new BackupException(
-          "the other nodes have the restore settings {%s}, but this node has {%s}; change them, or empty all nodes"
+          ("the other nodes have the restore settings {%s}, but this node has {%s}; change"
+                  + " them, or empty the data directories of all nodes")
               .formatted(plan.getSettings(), recovery.config.summary()));
     }
     staged = "";

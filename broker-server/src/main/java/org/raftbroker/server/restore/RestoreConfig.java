@@ -31,7 +31,7 @@ public record RestoreConfig(
     String from = yaml.text("from", "");
     String until = yaml.text("until", "");
     if (from.isEmpty() && !until.isEmpty()) {
-      yaml.problem("from", "missing; restore.until needs the place of the backups");
+      yaml.problem("from", "missing; restore.until requires the backup location");
     }
     boolean fromDatabases = yaml.flag("fromDatabases", false);
     if (fromDatabases && !until.isEmpty()) {
@@ -41,7 +41,7 @@ public record RestoreConfig(
     }
     boolean drill = yaml.flag("drill", false);
     if (drill && from.isEmpty() && !fromDatabases) {
-      yaml.problem("drill", "needs restore.from or restore.fromDatabases");
+      yaml.problem("drill", "requires restore.from or restore.fromDatabases");
     }
     return new RestoreConfig(from, time(yaml, until), fromDatabases, skipIds(yaml), drill);
   }
@@ -50,7 +50,7 @@ public record RestoreConfig(
     try {
       return until.isEmpty() ? null : OffsetDateTime.parse(until).toInstant();
     } catch (DateTimeException e) {
-      yaml.problem("until", "must be a time with its zone, such as 2026-01-31T12:00:00Z");
+      yaml.problem("until", "must be a timestamp with a time zone, such as 2026-01-31T12:00:00Z");
       return null;
     }
   }

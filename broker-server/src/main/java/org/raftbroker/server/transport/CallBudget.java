@@ -214,7 +214,9 @@ public final class CallBudget extends ChannelInboundHandlerAdapter {
       log.atWarn()
           .addKeyValue("client", greediest.client())
           .addKeyValue("limit", maxBytes)
-          .log("open calls use a quarter of the heap; cancelling some of the client with the most");
+          .log(
+              "open calls use a quarter of the heap; cancelling calls of the client with"
+                  + " the highest usage");
     }
   }
 }

@@ -78,8 +78,8 @@ public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
     return new ConnectionLimit(
         (int) Math.min(Integer.MAX_VALUE, Math.min(byHeap, byFiles)),
         byHeap < byFiles
-            ? "16 for each MiB of heap; a larger heap takes more (-Xmx)"
-            : "half of the files that the process may open; raise that (ulimit -n)",
+            ? "16 per MiB of heap; increase the heap to allow more (-Xmx)"
+            : "half of the open file limit; raise it to allow more (ulimit -n)",
         isIdle);
   }
 
@@ -109,7 +109,9 @@ public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
       log.atWarn()
           .addKeyValue("connections", open.size())
           .addKeyValue("limit", limit)
-          .log("connection limit reached; closing connections of the client with the most");
+          .log(
+              "connection limit reached; closing connections of the client with the most"
+                  + " connections");
     }
   }
 

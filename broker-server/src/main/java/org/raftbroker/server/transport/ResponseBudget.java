@@ -119,9 +119,9 @@ public final class ResponseBudget {
     return new BrokerException(
         Reason.SLOW_CONSUMER,
         String.format(
-            "the response needs %s bytes, but %s has not read %s bytes of earlier responses, and this"
-                + " node keeps at most %s for all clients (a quarter of its heap); read the earlier"
-                + " responses, or request less at a time",
+            "the response needs %s bytes, but %s has not read %s bytes of earlier"
+                + " responses, and this node buffers at most %s for all clients (a quarter of"
+                + " its heap); read the earlier responses, or request less at a time",
             waiter.bytes, flow.client, bytesByClient.getOrDefault(flow.client, 0L), maxBytes));
   }
 

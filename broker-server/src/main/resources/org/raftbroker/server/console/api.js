@@ -34,7 +34,7 @@ async function send(name, parameters, options) {
       if (response.ok) return response;
     } catch (failure) {
       if (options.signal?.aborted) throw failure;
-      throw new ApiError(0, "UNREACHABLE", "this node does not answer");
+      throw new ApiError(0, "UNREACHABLE", "this node is not responding");
     }
     const refusal = await refusalOf(response);
     if (refusal.status !== 401) throw refusal;
@@ -47,7 +47,7 @@ async function refusalOf(response) {
     const {reason, message} = await response.json();
     return new ApiError(response.status, reason, message);
   } catch {
-    return new ApiError(response.status, "NO_JSON", `the node answered ${response.status} without a reason`);
+    return new ApiError(response.status, "NO_JSON", `the node returned ${response.status} without a reason`);
   }
 }
 
@@ -56,7 +56,7 @@ export async function get(name, parameters = {}) {
   try {
     return await response.json();
   } catch {
-    throw new ApiError(0, "UNREACHABLE", "the node's answer is incomplete");
+    throw new ApiError(0, "UNREACHABLE", "the node's response is incomplete");
   }
 }
 

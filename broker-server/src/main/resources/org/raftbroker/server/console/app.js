@@ -40,7 +40,7 @@ async function ask() {
   } catch (error) {
     state.history.add([], Date.now());
     if (error.unreachable) {
-      if (state.lostSince === null) report("bad", `${state.overview?.node.nodeId ?? "the node"} does not answer`);
+      if (state.lostSince === null) report("bad", `${state.overview?.node.nodeId ?? "the node"} is not responding`);
       state.lostSince ??= state.lastHeard;
     } else {
       state.lastHeard = Date.now();
@@ -86,7 +86,7 @@ function showFrame() {
   if (node) {
     const lost = lostSince !== null;
     const kind = lost ? "bad" : node.ready ? "good" : "warn";
-    const said = lost ? "no answer" : node.ready ? "ready" : "not ready";
+    const said = lost ? "no response" : node.ready ? "ready" : "not ready";
     const signature = [node.cluster, node.nodeId, said].join();
     if (where.dataset.signature !== signature) {
       where.dataset.signature = signature;
@@ -103,7 +103,7 @@ function showFrame() {
   }
   if (!banner.firstChild) banner.append(el("span", {id: "banner-text"}), el("span", {id: "elsewhere", class: "elsewhere"}));
   setText(byId("banner-text"), lostSince !== null
-    ? `${node ? `Node ${node.nodeId}` : "The node"} has not answered for ${span(Date.now() - lostSince)}. This page shows its state at ${clock(state.lastHeard)}, and retries every second.`
+    ? `${node ? `Node ${node.nodeId}` : "The node"} has not responded for ${span(Date.now() - lostSince)}. This page shows its state at ${clock(state.lastHeard)}, and retries every second.`
     : error.message);
   const elsewhere = byId("elsewhere");
   if (lostSince !== null && node && !elsewhere.firstChild) {

@@ -50,7 +50,7 @@ export function parseSeconds(text) {
   const [, amount, unit] = /^(\d{1,9})(ms|s|m|h|d)$/.exec(text) ?? [];
   if (!unit) throw new Error(`"${text}" is not a duration such as 30s, 5m, 12h or 7d`);
   const seconds = Math.ceil(amount * UNIT_MILLIS[unit] / 1000);
-  if (seconds >= 2 ** 31) throw new Error(`"${text}" is longer than the longest duration, 24855d`);
+  if (seconds >= 2 ** 31) throw new Error(`"${text}" exceeds the maximum duration, 24855d`);
   return seconds;
 }
 

@@ -51,11 +51,11 @@ export class Group {
       ...MESSAGE_COLUMNS,
       {name: "Due", cell: (row) => (row.dueAtMillis === "0" ? "–" : moment(row.dueAtMillis))},
       {name: "Last failure", prose: true, cell: (row) => row.lastFailure || "–"},
-    ], (row) => `${row.subject} ${row.id}`, "No message waits for another attempt."));
+    ], (row) => `${row.subject} ${row.id}`, "No messages are waiting for a retry."));
     this.letters = new DeadLetters(name, () => this.load());
     this.content = el("div", {hidden: true},
       this.warning,
-      el("section", {class: "card", "aria-label": "State of the group"}, this.facts),
+      el("section", {class: "card", "aria-label": "Group state"}, this.facts),
       el("div", {class: "charts two"}, this.charts.map((chart) => chart.element)),
       card("workers", "Workers", this.workers.element),
       card("held", "Messages held longest", this.held.element),

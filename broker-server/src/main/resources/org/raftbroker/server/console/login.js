@@ -24,7 +24,7 @@ export async function currentToken() {
 export function replaceToken(refused, why) {
   if (byId("token").open || sessionStorage.getItem(TOKEN) !== refused) return;
   sessionStorage.removeItem(TOKEN);
-  pending = ask(refused ? `Refused: ${why}.` : "The console shows and does what your permissions allow.");
+  pending = ask(refused ? `Access denied: ${why}.` : "Your permissions determine what you can view and change.");
 }
 
 export function logOut() {

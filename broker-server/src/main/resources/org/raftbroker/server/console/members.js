@@ -18,5 +18,5 @@ export function answersOf(answerByNode) {
 /** Returns a sentence about the nodes that are up but did not respond; empty if there are none. */
 export function silenceOf(answerByNode) {
   const silent = Object.keys(answerByNode).filter((id) => answerByNode[id] === null);
-  return silent.length ? `These numbers leave out ${silent.join(", ")}, which did not answer.` : "";
+  return silent.length ? `These numbers exclude ${silent.join(", ")}, which did not respond.` : "";
 }

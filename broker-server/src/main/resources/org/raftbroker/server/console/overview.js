@@ -76,7 +76,7 @@ export class Overview {
       const notes = [`${count(sum(groups, (group) => group.backlog))} waiting`, letters && plural(letters, "dead letter"), alone && `${plural(alone, "group")} without a worker`];
       this.set("Groups", count(groups.length) + (nextPageToken ? "+" : ""), notes.filter((note) => note).join(", "), letters || alone ? "warn" : "");
     } catch {
-      this.set("Groups", "–", "no answer");
+      this.set("Groups", "–", "no response");
     }
     if (!this.closed) this.timer = setTimeout(() => this.countGroups(), GROUPS_PERIOD_MILLIS);
   }
@@ -123,7 +123,7 @@ export class Overview {
     show(this.problems, problems.length > 0);
     this.set("Nodes", `${up} of ${expected}`, up < expected ? "not all are up" : "all are up", up < expected ? "bad" : "good");
     this.set("Shards", `${led} of ${shards.length}`, unknown ? "some have no leader" : "all have a leader", unknown ? "bad" : "good");
-    this.set("Published", now.published === undefined ? "–" : `${brief(now.published)}/s`, now.errors ? `${brief(now.errors)}/s refused` : "in the whole cluster", now.errors ? "warn" : "");
+    this.set("Published", now.published === undefined ? "–" : `${brief(now.published)}/s`, now.errors ? `${brief(now.errors)}/s rejected` : "cluster-wide", now.errors ? "warn" : "");
     this.set("Publish p99", now.p99 === undefined ? "–" : latency(now.p99), now.p99 === undefined ? "no publishes now" : `p50 ${latency(now.p50)}`);
     this.set("Subscriptions", count(sum(nodes, (each) => each.subscriptions)));
     this.set("Delivered", now.delivered === undefined ? "–" : `${brief(now.delivered)}/s`, "to subscriptions and workers");
@@ -143,7 +143,7 @@ export class Overview {
     setText(this.level, levelOf(cluster));
     this.shards.update(shards);
     setText(this.about, `RaftBroker ${node.version}. ${node.nodeId} has been running for ${span(Date.now() - Number(node.startedAtMillis))}.`
-      + (cluster.paused ? " Replicas do not move automatically: that is paused." : ""));
+      + (cluster.paused ? " Automatic rebalancing is paused." : ""));
   }
 
   showEvents(events) {
@@ -157,7 +157,7 @@ export class Overview {
 /** Returns the cluster's feature level, and whether a rollback is possible. */
 function levelOf({version, level, targetLevel, finalizeAtMillis, members}) {
   if (!Number(version)) return "This node does not know the feature level yet.";
-  if (targetLevel > level) return `Feature level ${level}, rising to ${targetLevel}. A rollback is no longer possible.`;
+  if (targetLevel > level) return `Feature level ${level}, upgrading to ${targetLevel}. A rollback is no longer possible.`;
   const highest = Math.max(...members.map((member) => member.supportedLevel));
   if (highest <= level) return `Feature level ${level}.`;
   const behind = members.filter((member) => member.supportedLevel < highest).map((member) => member.id);

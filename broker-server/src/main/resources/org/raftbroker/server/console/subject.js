@@ -14,7 +14,7 @@ export class Subject {
     this.name = name;
     this.facts = el("dl", {class: "facts"});
     this.state = el("p", {class: "hint", role: "status"});
-    this.positions = new LiveTable("Positions of groups", [
+    this.positions = new LiveTable("Group positions", [
       {name: "Group", cell: (row) => ({text: row.group, href: addressOfGroup(row.group), kind: "name"})},
       {name: "Next id", number: true, cell: (row) => count(row.nextId)},
       {name: "Backlog", number: true, cell: (row) => count(row.backlog)},
@@ -26,7 +26,7 @@ export class Subject {
     this.parts = {publish: this.publishForm(), fetch: this.fetchForm(), subscribe: this.watch.element};
     this.element = el("div", {},
       el("div", {class: "heading"}, el("h1", {class: "subject"}, name), el("a", {href: "#/subjects"}, "All subjects")),
-      el("section", {class: "card", "aria-label": "About the subject"}, this.state, this.facts),
+      el("section", {class: "card", "aria-label": "Subject details"}, this.state, this.facts),
       this.groups,
       el("div", {class: "columns"}, el("div", {}, this.parts.publish, this.parts.fetch), this.parts.subscribe));
     this.watch.start();
@@ -237,7 +237,7 @@ export class Subject {
 function stateOf(position) {
   if (position.stopped) return {text: "stopped by a dead letter", kind: "pill bad"};
   if (position.backlog === "0") return "has settled everything";
-  return position.holds ? "keeps remove-settled from removing more" : "has work";
+  return position.holds ? "blocks further removal by remove-settled" : "has work";
 }
 
 /** Returns a unique key. crypto.randomUUID does not exist in pages loaded over plain HTTP. */

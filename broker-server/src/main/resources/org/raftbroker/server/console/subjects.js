@@ -35,7 +35,7 @@ export class Subjects {
       id: "search", type: "search", autocomplete: "off", spellcheck: "false", placeholder: "orders.", value: parameters.get("prefix") ?? "",
       oninput: () => this.typed(),
     });
-    this.path = el("nav", {class: "path", "aria-label": "Levels of the tree"});
+    this.path = el("nav", {class: "path", "aria-label": "Subject hierarchy"});
     this.subjects = new PagedTable("subjects", {}, rowsOf, new LiveTable("Subjects", [
       {name: "Subject", cell: nameOf},
       column("Messages", (row) => count(row.messages)),
@@ -45,7 +45,7 @@ export class Subjects {
       column("Last archived", (row) => (row.archivedId === "0" ? "–" : count(row.archivedId))),
       column("Shard", (row) => String(row.shard)),
       column("Created", (row) => moment(row.createdAtMillis), false),
-    ], (row) => row.branch ?? row.subject, "No subject starts with this. The first publish creates a subject."));
+    ], (row) => row.branch ?? row.subject, "No subjects match this prefix. The first publish creates a subject."));
     this.element = el("div", {},
       el("div", {class: "heading"},
         el("h1", {}, "Subjects"),

@@ -137,7 +137,7 @@ export class Watch {
           this.stop(`Cannot watch: ${error.message}.`);
           return;
         }
-        this.say(`Interrupted: ${error.reason ? error.message : "the stream broke"}. Retrying.`);
+        this.say(`Interrupted: ${error.reason ? error.message : "the stream was disconnected"}. Retrying.`);
         patience = AGAIN_MILLIS;
       }
       if (patience) await new Promise((resolve) => setTimeout(resolve, patience));

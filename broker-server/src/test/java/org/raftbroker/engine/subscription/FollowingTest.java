@@ -247,7 +247,7 @@ final class FollowingTest {
         .failsWithin(Duration.ofMillis(3 * OutsideNode.TIMEOUT_MILLIS))
         .withThrowableThat()
         .withCauseInstanceOf(BrokerException.class)
-        .withMessageContaining("no replica of shard " + shard.number() + " answered");
+        .withMessageContaining("no replica of shard " + shard.number() + " responded");
   }
 
   private ReceivingClient subscribe(Subject subject, Start start) {

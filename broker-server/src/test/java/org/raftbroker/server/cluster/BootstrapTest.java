@@ -37,7 +37,7 @@ class BootstrapTest {
 
     assertThat(decide(answers))
         .isInstanceOfSatisfying(
-            Wait.class, wait -> assertThat(wait.why()).contains("n3 does not answer"));
+            Wait.class, wait -> assertThat(wait.why()).contains("n3 is not responding"));
   }
 
   @Test
@@ -105,7 +105,7 @@ class BootstrapTest {
     assertThat(decide(answers))
         .isInstanceOfSatisfying(
             Wait.class,
-            wait -> assertThat(wait.why()).contains("address of n2", "calls itself n3"));
+            wait -> assertThat(wait.why()).contains("address of n2", "identifies itself as n3"));
   }
 
   /**

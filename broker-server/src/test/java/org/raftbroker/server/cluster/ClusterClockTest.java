@@ -43,7 +43,7 @@ class ClusterClockTest {
 
   @Test
   void entriesAreStampedOnlyAfterClocksWereCompared() throws InterruptedException {
-    assertThatThrownBy(clock::stampMillis).hasMessageContaining("not compared");
+    assertThatThrownBy(clock::stampMillis).hasMessageContaining("not been compared");
 
     clock.compare();
 
@@ -54,7 +54,7 @@ class ClusterClockTest {
   void isolatedNodeTrustsItsClockAfterATimeout() throws InterruptedException {
     others.replaceAll(millis -> -1L);
     clock.compare();
-    assertThatThrownBy(clock::stampMillis).hasMessageContaining("not compared");
+    assertThatThrownBy(clock::stampMillis).hasMessageContaining("not been compared");
 
     pass(Duration.ofSeconds(5));
 
@@ -70,7 +70,7 @@ class ClusterClockTest {
       clock.compare();
       pass(Duration.ofSeconds(1));
     }
-    assertThatThrownBy(clock::stampMillis).hasMessageContaining("not compared");
+    assertThatThrownBy(clock::stampMillis).hasMessageContaining("not been compared");
 
     others.replaceAll(millis -> START + 60_000);
     clock.compare();

@@ -67,18 +67,19 @@ class ConfigProblemsTest {
         file(
             "key of a member misspelt",
             GOOD.replace("    http:", "    htp:"),
-            "cluster.members[0].http: missing; give it as host:port",
+            "cluster.members[0].http: missing; specify it as host:port",
             "line 7: unknown key cluster.members[0].htp; did you mean cluster.members[0].http?"),
         file(
             "more than the heap can take",
             GOOD + "store: {writeBufferBytes: 1GiB}\n",
-            "line 11: store.writeBufferBytes is \"1GiB\"; must be at most half of the heap, here "
+            "line 11: store.writeBufferBytes is \"1GiB\"; must be at most half of the"
+                + " heap, so at most "
                 + (Runtime.getRuntime().maxMemory() >> 21)
                 + " MiB; a larger heap allows more (BROKER_MEMORY)"),
         file(
             "key twice",
             GOOD + "shutdown:\n  timeout: 5s\n  timeout: 6s\n",
-            "line 13: shutdown.timeout appears twice, first in line 12; remove one"),
+            "line 13: shutdown.timeout appears twice, first on line 12; remove one"),
         file(
             "text for a number",
             GOOD.replace("  name:", "  shards: three\n  name:"),
@@ -123,12 +124,12 @@ class ConfigProblemsTest {
         file(
             "time without a unit",
             GOOD + "shutdown:\n  timeout: 20\n",
-            "line 12: shutdown.timeout is \"20\"; must be a length of time from 1s to 10m, such as"
+            "line 12: shutdown.timeout is \"20\"; must be a duration from 1s to 10m, such as"
                 + " 250ms, 10s or 5m (default 20s)"),
         file(
             "time out of range",
             GOOD + "shutdown:\n  timeout: 1h\n",
-            "line 12: shutdown.timeout is \"1h\"; must be a length of time from 1s to 10m, such as"
+            "line 12: shutdown.timeout is \"1h\"; must be a duration from 1s to 10m, such as"
                 + " 250ms, 10s or 5m (default 20s)"),
         file(
             "flag that is none",
@@ -160,47 +161,53 @@ class ConfigProblemsTest {
             node: {id: n1, dataDir: data}
             """,
             "line 1: cluster.members[0] is \"n1\"; must be a section: keys with values",
-            "line 2: node.id is \"n1\"; must be the id of one of cluster.members: ; or, for a node that"
-                + " joins later, give its addresses: node.grpc, node.raft and node.http"),
+            "line 2: node.id is \"n1\"; must be the id of one of cluster.members: ; or,"
+                + " for a node that joins later, set its addresses: node.grpc, node.raft and"
+                + " node.http"),
         file(
             "nearly nothing",
             "cluster: {}\n",
-            "cluster.name: missing; must be 1 to 64 of a-z, 0-9 and -",
-            "cluster.members: missing; list the first nodes with their id, grpc, raft and http address",
-            "node.id: missing; give the member id of this node",
-            "node.dataDir: missing; give the directory for this node's log and store"),
+            "cluster.name: missing; must be 1 to 64 characters from a-z, 0-9 and -",
+            "cluster.members: missing; list the initial members with their id, grpc, raft"
+                + " and http address",
+            "node.id: missing; specify this node's member ID",
+            "node.dataDir: missing; specify the directory for this node's log and store"),
         file(
             "bad names",
             GOOD.replace("name: local", "name: My Cluster").replace("id: n1", "id: n_1"),
-            "line 2: cluster.name is \"My Cluster\"; must be 1 to 64 of a-z, 0-9 and -",
-            "line 4: cluster.members[0].id is \"n_1\"; must be 1 to 64 of A-Z, a-z, 0-9 and -"),
+            "line 2: cluster.name is \"My Cluster\"; must be 1 to 64 characters from a-z,"
+                + " 0-9 and -",
+            "line 4: cluster.members[0].id is \"n_1\"; must be 1 to 64 characters from"
+                + " A-Z, a-z, 0-9 and -"),
         file(
             "unknown self",
             GOOD.replace("  id: n1\n  data", "  id: n2\n  data"),
-            "line 9: node.id is \"n2\"; must be the id of one of cluster.members: n1; or, for a node"
-                + " that joins later, give its addresses: node.grpc, node.raft and node.http"),
+            "line 9: node.id is \"n2\"; must be the id of one of cluster.members: n1; or,"
+                + " for a node that joins later, set its addresses: node.grpc, node.raft and"
+                + " node.http"),
         file(
             "a listed node with other addresses of its own",
             GOOD + "  raft: 127.0.0.1:9191\n  grpc: 127.0.0.1:9092\n  gossip: 0.0.0.0:9291\n",
-            "line 13: node.gossip is \"0.0.0.0:9291\"; others cannot connect to it; give the"
-                + " address that they reach, and put this one under listen.gossip",
+            "line 13: node.gossip is \"0.0.0.0:9291\"; it is not reachable from other"
+                + " hosts; specify the advertised address here, and the bind address in"
+                + " listen.gossip",
             "line 12: node.grpc is \"127.0.0.1:9092\"; must be the same as for n1 in"
-                + " cluster.members, or be left out"),
+                + " cluster.members, or be omitted"),
         file(
             "a node that joins, with a bad id",
             GOOD.replace("  id: n1\n  data", "  id: n_1\n  data")
                 + "  raft: 127.0.0.2:9191\n  grpc: 127.0.0.2:9091\n  http: 127.0.0.2:9391\n",
-            "line 9: node.id is \"n_1\"; must be 1 to 64 of A-Z, a-z, 0-9 and -"),
+            "line 9: node.id is \"n_1\"; must be 1 to 64 characters from A-Z, a-z, 0-9 and -"),
         file(
             "gossip without an address",
             GOOD + "membership: {provider: jgroups}\n",
-            "line 11: membership.provider is \"jgroups\"; needs a gossip address for this node: add"
-                + " it to its entry in cluster.members, or set node.gossip"),
+            "line 11: membership.provider is \"jgroups\"; requires a gossip address for"
+                + " this node: add it to its entry in cluster.members, or set node.gossip"),
         file(
             "kubernetes without a pod",
             GOOD + "membership: {kubernetes: {enabled: true}}\n",
-            "line 11: membership.kubernetes.enabled is \"true\"; needs membership.provider jgroups or"
-                + " serf, because static cannot tell who is up; the variable"
+            "line 11: membership.kubernetes.enabled is \"true\"; needs membership.provider"
+                + " jgroups or serf, because static has no failure detection; the variable"
                 + " KUBERNETES_SERVICE_HOST, which every pod has; the name of this pod, such as"
                 + " broker-0, as node.id instead of n1"),
         file(
@@ -214,14 +221,14 @@ class ConfigProblemsTest {
                 """,
             "line 12: membership.provider is \"zookeeper\"; must be one of jgroups, serf, static"
                 + " (default jgroups if this node has a gossip address, else static)",
-            "line 13: membership.jgroups.contacts is \"10.0.0.1:9291,10.0.0.2\"; must be host:port,"
-                + " several separated by commas, as 10.0.0.1:9291,10.0.0.2:9291: \"10.0.0.2\" is not"
-                + " host:port",
-            "line 13: membership.jgroups.dns is \"gossip\"; must be name:port, as"
+            "line 13: membership.jgroups.contacts is \"10.0.0.1:9291,10.0.0.2\"; must be a"
+                + " comma-separated list of host:port, such as 10.0.0.1:9291,10.0.0.2:9291:"
+                + " \"10.0.0.2\" is not host:port",
+            "line 13: membership.jgroups.dns is \"gossip\"; must be name:port, such as"
                 + " broker-gossip:9291: \"gossip\" is not host:port",
-            "line 13: membership.jgroups.failureTimeout is \"1ms\"; must be a length of time from 1s"
+            "line 13: membership.jgroups.failureTimeout is \"1ms\"; must be a duration from 1s"
                 + " to 5m, such as 250ms, 10s or 5m (default 6s)",
-            "line 14: membership.serf.rpc is \"7373\"; must be host:port, as 127.0.0.1:7373:"
+            "line 14: membership.serf.rpc is \"7373\"; must be host:port, such as 127.0.0.1:7373:"
                 + " \"7373\" is not host:port"),
         file(
             "one id for two, one address for two",
@@ -239,10 +246,10 @@ class ConfigProblemsTest {
             "line 6: cluster.members[1].raft is \"H:1\"; must differ from that of"
                 + " cluster.members[0].grpc"),
         file(
-            "a host name that gRPC refuses",
+            "a host name that gRPC rejects",
             GOOD + "  grpc: broker_1:9091\n",
-            "line 11: node.grpc is \"broker_1:9091\"; has a host name that gRPC refuses; use"
-                + " letters, digits, - and ., as broker-1:9091"),
+            "line 11: node.grpc is \"broker_1:9091\"; has a host name that gRPC rejects;"
+                + " use letters, digits, - and ., such as broker-1:9091"),
         file(
             "bad addresses",
             """
@@ -256,36 +263,40 @@ class ConfigProblemsTest {
             node: {id: n1, dataDir: data}
             listen: {grpc: "0.0.0.0:9091", raft: "::1:9091", http: "0.0.0.0:9091"}
             """,
-            "line 5: cluster.members[0].grpc is \"127.0.0.1\"; must be host:port, as 10.0.0.1:9091"
-                + " or [::1]:9091: \"127.0.0.1\" is not host:port",
-            "line 6: cluster.members[0].raft is \"127.0.0.1:99999\"; must be host:port, as"
-                + " 10.0.0.1:9091 or [::1]:9091: port 99999 is not from 1 to 65535",
-            "line 7: cluster.members[0].http is \"0.0.0.0:9391\"; others cannot connect to it; give"
-                + " the address that they reach, and put this one under listen.http",
-            "line 9: listen.raft is \"::1:9091\"; must be host:port, as 10.0.0.1:9091 or"
-                + " [::1]:9091: \"::1:9091\" is not host:port; write an IPv6 address as"
+            "line 5: cluster.members[0].grpc is \"127.0.0.1\"; must be host:port, such as"
+                + " 10.0.0.1:9091 or [::1]:9091: \"127.0.0.1\" is not host:port",
+            "line 6: cluster.members[0].raft is \"127.0.0.1:99999\"; must be host:port,"
+                + " such as 10.0.0.1:9091 or [::1]:9091: port 99999 is out of range (1 to 65535)",
+            "line 7: cluster.members[0].http is \"0.0.0.0:9391\"; it is not reachable from"
+                + " other hosts; specify the advertised address here, and the bind address in"
+                + " listen.http",
+            "line 9: listen.raft is \"::1:9091\"; must be host:port, such as 10.0.0.1:9091"
+                + " or [::1]:9091: \"::1:9091\" is not host:port; write an IPv6 address as"
                 + " [address]:port",
             "line 9: listen.http is \"0.0.0.0:9091\"; must differ from listen.grpc",
-            "security.certificates: missing, and this node listens beyond the loopback interface; create them with \"brokerctl certs\", or let everyone in with \"security.insecure: true\""),
+            "security.certificates: missing, and this node listens beyond the loopback"
+                + " interface; create certificates with \"brokerctl certs\", or allow"
+                + " unauthenticated access with \"security.insecure: true\""),
         file(
             "issuer that anyone could impersonate",
             GOOD
                 + "security: {certificates: tls, issuers: [{name: key, issuer: i, keys: 'http://a/k'}]}\n",
             "line 11: security.issuers[0].keys is \"http://a/k\"; must be a file or an https URL with the issuer's JSON Web Key Set",
-            "line 11: security.issuers[0].name is \"key\"; must be a letter and up to 31 of a-z, 0-9 and -, unique, and not key, cert or node",
+            "line 11: security.issuers[0].name is \"key\"; must be a letter and up to 31"
+                + " characters from a-z, 0-9 and -, unique, and not key, cert or node",
             "security.issuers[0].audience: missing; without it, tokens for other services would be accepted"),
         file(
             "alias",
             GOOD.replace("name: local", "name: &x local")
                 .replace("id: n1\n  data", "id: *x\n  data"),
-            "line 9: node.id begins with *, which means an alias in YAML; quote it, or write the"
-                + " value out"),
+            "line 9: node.id begins with *, which denotes an alias in YAML; quote it, or"
+                + " write the value out"),
         file(
             "value that would break the line",
             GOOD.replace("name: local", "name: \"a\\nb\\e[31m" + "x".repeat(100) + "\""),
             "line 2: cluster.name is \"a\\u000ab\\u001b[31m"
                 + "x".repeat(52)
-                + "…\"; must be 1 to 64 of a-z, 0-9 and -"),
+                + "…\"; must be 1 to 64 characters from a-z, 0-9 and -"),
         file(
             "path that no file system has",
             GOOD.replace("dataDir: data", "dataDir: \"da\\0ta\""),
@@ -293,7 +304,7 @@ class ConfigProblemsTest {
         file(
             "two documents",
             GOOD + "---\nnode: {}\n",
-            "line 12: a second YAML document begins; the file must have only one"),
+            "line 12: found a second YAML document; the file must have only one"),
         file(
             "list at the top",
             "- a\n",
@@ -312,35 +323,36 @@ class ConfigProblemsTest {
         file(
             "tab",
             "cluster:\n\tname: x\n",
-            "line 2, column 1: not YAML: found character '\\t(TAB)' that cannot start any token."
-                + " (Do not use \\t(TAB) for indentation) (while scanning for the next token)"),
+            "line 2, column 1: invalid YAML: found character '\\t(TAB)' that cannot start"
+                + " any token. (Do not use \\t(TAB) for indentation) (while scanning for the"
+                + " next token)"),
         file(
             "colon in a value",
             "cluster:\n  secret: a: b\n",
-            "line 2, column 12: not YAML: mapping values are not allowed here"),
+            "line 2, column 12: invalid YAML: mapping values are not allowed here"),
         file(
             "bracket open",
             "cluster: {name: x\n",
-            "line 2, column 1: not YAML: expected ',' or '}', but got <stream end> (while parsing a"
-                + " flow mapping)"),
+            "line 2, column 1: invalid YAML: expected ',' or '}', but got <stream end>"
+                + " (while parsing a flow mapping)"),
         file(
             "key that is a list",
             "? [a]\n: b\n",
-            "line 1: not YAML: Expected a property name (Scalar value in YAML), got this"
+            "line 1: invalid YAML: Expected a property name (Scalar value in YAML), got this"
                 + " instead: +SEQ []"),
         file(
             "control character",
             "cluster:\n  name: \u0001\n",
-            "line 2: not YAML: character U+0001 is not allowed"),
+            "line 2: invalid YAML: character U+0001 is not allowed"),
         file(
             "control character at once",
             "\u0001",
-            "line 1: not YAML: character U+0001 is not allowed"),
+            "line 1: invalid YAML: character U+0001 is not allowed"),
         file(
             "secret that is YAML's alias",
             "postgres:\n  password: *hush\n" + GOOD,
-            "line 2: postgres.password begins with *, which means an alias in YAML; quote it, or write"
-                + " the value out"));
+            "line 2: postgres.password begins with *, which denotes an alias in YAML;"
+                + " quote it, or write the value out"));
   }
 
   private static Arguments file(String name, String yaml, String... problems) {
@@ -375,13 +387,13 @@ class ConfigProblemsTest {
         variable(
             "BROKER_CLUSTER_MEMBERS",
             "a,b,c",
-            "BROKER_CLUSTER_MEMBERS cannot have a single value: cluster.members is a list; set its"
-                + " keys one by one, as in BROKER_CLUSTER_MEMBERS_0_ID"),
+            "BROKER_CLUSTER_MEMBERS cannot be set to a scalar value: cluster.members is a"
+                + " list; set its keys individually, as in BROKER_CLUSTER_MEMBERS_0_ID"),
         variable(
             "BROKER_GROUPCOMMIT",
             "x",
-            "BROKER_GROUPCOMMIT cannot have a single value: groupCommit is a section; set its keys"
-                + " one by one, as in BROKER_GROUPCOMMIT_MAXPENDINGBYTES"),
+            "BROKER_GROUPCOMMIT cannot be set to a scalar value: groupCommit is a section;"
+                + " set its keys individually, as in BROKER_GROUPCOMMIT_MAXPENDINGBYTES"),
         variable(
             "BROKER_CLUSTER_SHARDS",
             "0",
@@ -389,8 +401,9 @@ class ConfigProblemsTest {
         variable(
             "BROKER_NODE_ID",
             "n9",
-            "BROKER_NODE_ID is \"n9\"; must be the id of one of cluster.members: n1; or, for a node that"
-                + " joins later, give its addresses: node.grpc, node.raft and node.http"),
+            "BROKER_NODE_ID is \"n9\"; must be the id of one of cluster.members: n1; or,"
+                + " for a node that joins later, set its addresses: node.grpc, node.raft and"
+                + " node.http"),
         variable(
             "BROKER_LOG_FORMAT",
             "JSON",
@@ -435,13 +448,14 @@ class ConfigProblemsTest {
             "7 problems in the configuration "
                 + file
                 + ":\n"
-                + "  cluster.name: missing; must be 1 to 64 of a-z, 0-9 and -\n"
-                + "  line 2: cluster.shards is \"100\"; must be a whole number from 1 to 64 (default"
-                + " 1)\n"
-                + "  cluster.members: missing; list the first nodes with their id, grpc, raft and http"
-                + " address\n"
-                + "  node.id: missing; give the member id of this node\n"
-                + "  node.dataDir: missing; give the directory for this node's log and store\n"
+                + "  cluster.name: missing; must be 1 to 64 characters from a-z, 0-9 and -\n"
+                + "  line 2: cluster.shards is \"100\"; must be a whole number from 1 to 64"
+                + " (default 1)\n"
+                + "  cluster.members: missing; list the initial members with their id, grpc,"
+                + " raft and http address\n"
+                + "  node.id: missing; specify this node's member ID\n"
+                + "  node.dataDir: missing; specify the directory for this node's log and"
+                + " store\n"
                 + "  line 4: unknown key groupComit; did you mean groupCommit?\n"
                 + "  unknown variable BROKER_NODE_IDD; did you mean BROKER_NODE_ID?");
   }
@@ -452,13 +466,13 @@ class ConfigProblemsTest {
 
     assertThat(refusal(file, Map.of()))
         .containsExactly(
-            "the file does not exist (looked for " + directory.resolve("absent.yaml") + ")");
+            "the file does not exist (resolved to " + directory.resolve("absent.yaml") + ")");
   }
 
   @Test
   void rejectsADirectory() {
     assertThat(refusal(directory, Map.of()))
-        .containsExactly("this is a directory; give the file in it");
+        .containsExactly("this is a directory; specify a configuration file");
   }
 
   @Test
@@ -487,7 +501,7 @@ class ConfigProblemsTest {
   @Test
   void rejectsAHugeFileWithoutReadingItFully() {
     assertThat(refusal(Path.of("/dev/zero"), Map.of()))
-        .containsExactly("the file is larger than 1MiB, so it cannot be a configuration");
+        .containsExactly("the file is larger than 1MiB, the limit for a configuration file");
   }
 
   @Test

@@ -23,8 +23,8 @@ class WorkerFormatTest {
 
   @ParameterizedTest
   @CsvSource({
-    "EXTEND, 5, 0, EXTEND has no delay_millis",
-    "RETRY, 0, 5, RETRY has no lease_millis",
+    "EXTEND, 5, 0, EXTEND does not accept delay_millis",
+    "RETRY, 0, 5, RETRY does not accept lease_millis",
     "RELEASE, -1, 0, delay_millis is -1",
     "EXTEND, 0, 31622400001, lease_millis is 31622400001"
   })

@@ -288,8 +288,8 @@ class HttpFrontTest {
         .hasMessage(
             "cannot listen on "
                 + address
-                + " for HTTP (Address already in use); stop what uses the address, or change http"
-                + " of this member or listen.http");
+                + " for HTTP (Address already in use); stop the process that uses the"
+                + " address, or change this member's http address or listen.http");
     second.close();
   }
 

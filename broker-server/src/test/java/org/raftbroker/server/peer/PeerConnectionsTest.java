@@ -96,7 +96,7 @@ final class PeerConnectionsTest {
     CompletableFuture<List<Outcome>> bad = here.peers.forward("n2", 99, List.of(submission("a")));
     CompletableFuture<List<Outcome>> good = here.peers.forward("n2", 0, List.of(submission("a")));
 
-    assertThatThrownBy(() -> get(bad)).hasMessageContaining("peer n2 refused");
+    assertThatThrownBy(() -> get(bad)).hasMessageContaining("peer n2 rejected");
     assertThat(get(good).get(0).id(0)).isEqualTo(1);
   }
 
@@ -167,7 +167,7 @@ final class PeerConnectionsTest {
     CompletableFuture<List<Outcome>> call =
         impatient.peers.forward("n1", 0, List.of(submission("a")));
 
-    assertThatThrownBy(() -> get(call)).hasMessageContaining("no answer within");
+    assertThatThrownBy(() -> get(call)).hasMessageContaining("no response within");
     // The next call uses a new stream. Its response may be too late, too, so only its arrival
     // counts.
     var unused = impatient.peers.forward("n1", 0, List.of(submission("b"), submission("c")));

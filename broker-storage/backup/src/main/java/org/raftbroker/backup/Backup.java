@@ -66,7 +66,7 @@ public record Backup(Instant time, Manifest manifest, List<Segment> log) {
     }
     Instant usable = whole == 0 ? Instant.MIN : log.get(whole - 1).until;
     throw new BackupException.Damaged(
-        "segment %s of the log of backup %s is missing; it restores %s"
+        "log segment %s of backup %s is missing; the backup restores %s"
             .formatted(whole, time, usable.isBefore(time) ? "nothing" : "only until " + usable));
   }
 }

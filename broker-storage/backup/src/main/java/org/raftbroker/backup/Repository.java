@@ -98,7 +98,9 @@ public final class Repository implements AutoCloseable {
     }
     if (location.isEmpty() || location.matches("[A-Za-z0-9]+:/.*")) {
       throw new BackupException(
-          "\"" + location + "\" is no place for backups; name a directory, or s3://BUCKET/PREFIX");
+          "\""
+              + location
+              + "\" is not a valid backup target; specify a directory or s3://BUCKET/PREFIX");
     }
     return new Repository(new DirectoryStore(Path.of(location)), location);
   }
@@ -113,7 +115,7 @@ public final class Repository implements AutoCloseable {
     NavigableSet<Instant> times = times();
     if (times.isEmpty()) {
       throw new BackupException(
-          location + " has no finished backup; name the target of \"brokerctl backup create\"");
+          location + " has no completed backup; specify the target of \"brokerctl backup create\"");
     }
     return times;
   }
@@ -132,7 +134,8 @@ public final class Repository implements AutoCloseable {
   public Backup backup(Instant time) throws IOException {
     Manifest manifest = Manifest.parseFrom(get(BACKUPS + TIME.format(time)));
     if (!manifest.getUnknownFields().asMap().isEmpty()) {
-      throw new BackupException("a newer version wrote backup " + time + "; use that version");
+      throw new BackupException(
+          "backup " + time + " was written by a newer version; use that version");
     }
     requireHexadecimalTags(manifest);
     return new Backup(time, manifest, log(time));
@@ -192,7 +195,8 @@ public final class Repository implements AutoCloseable {
             .map(Instant::toString)
             .collect(Collectors.joining(" or "));
     throw new BackupException(
-        "no backup in %s has %s; the nearest is %s".formatted(location, moment, nearest));
+        "no backup in %s covers %s; the nearest restore point is %s"
+            .formatted(location, moment, nearest));
   }
 
   /** Records a recovery, so that another recovery from the same backup does not reuse its IDs. */
@@ -309,7 +313,8 @@ public final class Repository implements AutoCloseable {
     if (!timesIn(UNFINISHED).contains(time)
         || !completeParts(manifest).equals(partNames(manifest))) {
       throw new BackupException(
-          "files of backup %s were deleted while it was written; create it again".formatted(time));
+          "files of backup %s were deleted while it was being written; create it again"
+              .formatted(time));
     }
     clearDamageMarks();
     put(BACKUPS + TIME.format(time), manifest.toByteString());
@@ -454,12 +459,12 @@ public final class Repository implements AutoCloseable {
     leases.renew();
     byte[] object = store.get(name);
     if (object == null) {
-      throw new BackupException.Damaged(name + " is missing in " + location);
+      throw new BackupException.Damaged(name + " is missing from " + location);
     }
     ByteString whole = UnsafeByteOperations.unsafeWrap(object);
     ByteString content = whole.substring(0, Math.max(0, object.length - HASH_BYTES));
     if (!whole.substring(content.size()).equals(hash(name, content))) {
-      throw new BackupException.Damaged(name + " in " + location + " is not what was written");
+      throw new BackupException.Damaged(name + " in " + location + " is corrupt");
     }
     return content;
   }
@@ -471,7 +476,7 @@ public final class Repository implements AutoCloseable {
       content.asReadOnlyByteBufferList().forEach(sha256::update);
       return ByteString.copyFrom(sha256.digest());
     } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException("every Java has SHA-256", e);
+      throw new IllegalStateException("SHA-256 is not available in this JVM", e);
     }
   }
 

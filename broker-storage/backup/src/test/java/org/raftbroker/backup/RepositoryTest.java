@@ -44,9 +44,10 @@ final class RepositoryTest {
     assertThat(repository.point(at(15))).isEqualTo(new RestorePoint(at(10), at(15)));
     assertThat(repository.point(at(22))).isEqualTo(new RestorePoint(at(20), at(22)));
     assertThat(repository.point(null)).isEqualTo(new RestorePoint(at(40), at(40)));
-    assertThatThrownBy(() -> repository.point(at(5))).hasMessageEndingWith("nearest is " + at(10));
+    assertThatThrownBy(() -> repository.point(at(5)))
+        .hasMessageEndingWith("nearest restore point is " + at(10));
     assertThatThrownBy(() -> repository.point(at(35)))
-        .hasMessageEndingWith("nearest is " + at(30) + " or " + at(40));
+        .hasMessageEndingWith("nearest restore point is " + at(30) + " or " + at(40));
   }
 
   /**
@@ -251,7 +252,7 @@ final class RepositoryTest {
         assertThat(new Verifier(repository).damage(at(10)))
             .singleElement()
             .asString()
-            .contains(file.getFileName().toString(), "is not what was written");
+            .contains(file.getFileName().toString(), "is corrupt");
       }
       Files.write(file, written);
     }
@@ -279,7 +280,7 @@ final class RepositoryTest {
     assertThat(new Verifier(repository).damage(at(10)))
         .singleElement()
         .asString()
-        .endsWith("is missing; it restores only until " + at(11));
+        .endsWith("is missing; the backup restores only until " + at(11));
   }
 
   @Test

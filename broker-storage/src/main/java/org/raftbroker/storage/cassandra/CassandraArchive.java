@@ -149,7 +149,7 @@ public final class CassandraArchive implements Archive {
               schema.requireOwner(
                   expected.archiveId(), expected.claim() != KeyspaceOwner.Claim.RECORDED);
               schema.requirePrivileges();
-              return "may read and write";
+              return "read and write access";
             }));
   }
 
@@ -194,7 +194,7 @@ public final class CassandraArchive implements Archive {
   @Override
   public CompletableFuture<OptionalLong> checkpoint(int shard, Incarnation incarnation) {
     return requests
-        .send("a read of a checkpoint", Cql.SELECT_CHECKPOINT, shard, incarnation.number())
+        .send("a checkpoint read", Cql.SELECT_CHECKPOINT, shard, incarnation.number())
         .thenApply(
             rows -> {
               Row row = rows.one();
@@ -209,13 +209,13 @@ public final class CassandraArchive implements Archive {
       int shard, Incarnation incarnation, OptionalLong logIndex) {
     return (logIndex.isPresent()
             ? requests.send(
-                "a write of a checkpoint",
+                "a checkpoint write",
                 Cql.UPDATE_CHECKPOINT,
                 logIndex.getAsLong(),
                 shard,
                 incarnation.number())
             : requests.send(
-                "a write of a checkpoint", Cql.DELETE_CHECKPOINT, shard, incarnation.number()))
+                "a checkpoint write", Cql.DELETE_CHECKPOINT, shard, incarnation.number()))
         .thenAccept(rows -> {});
   }
 

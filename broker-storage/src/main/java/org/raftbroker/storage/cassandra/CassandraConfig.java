@@ -85,7 +85,7 @@ public record CassandraConfig(
     } catch (IllegalArgumentException e) {
       yaml.problem(
           "contactPoints",
-          "must be host:port, several separated by commas, as 10.0.0.1:9042,10.0.0.2:9042: "
+          "must be a comma-separated list of host:port, such as 10.0.0.1:9042,10.0.0.2:9042: "
               + e.getMessage());
       return DEFAULT.contactPoints;
     }
@@ -101,7 +101,7 @@ public record CassandraConfig(
   private static String localDatacenter(ConfigSection yaml) {
     String text = yaml.text("localDatacenter", DEFAULT.localDatacenter);
     if (text.isBlank()) {
-      yaml.problem("localDatacenter", "must name a datacenter, as nodetool status shows it");
+      yaml.problem("localDatacenter", "must be a datacenter name, as shown by nodetool status");
       return DEFAULT.localDatacenter;
     }
     return text;
@@ -133,7 +133,7 @@ public record CassandraConfig(
     Path certFile = yaml.path("certFile");
     Path keyFile = yaml.path("keyFile");
     if (username.isEmpty() && !password.equals(Password.NONE)) {
-      yaml.problem("username", "is missing, and there is a password");
+      yaml.problem("username", "is required when a password is set");
       return Credentials.NONE;
     }
     return new Credentials(username, password, certFile, keyFile);

@@ -100,7 +100,7 @@ final class CommitLog extends NodeStateListenerBase {
     longestPeriodNanos = longest.orElse(DEFAULT_NANOS);
     log.atDebug()
         .addKeyValue("millis", TimeUnit.NANOSECONDS.toMillis(longestPeriodNanos))
-        .log("longest time between fsyncs of the archive");
+        .log("maximum commit log sync period of the archive");
   }
 
   private static long periodNanos(AsyncResultSet rows) {

@@ -139,7 +139,7 @@ final class Connection implements AutoCloseable {
     try {
       new Schema(config, connected().session()).raise(level);
     } catch (RuntimeException e) {
-      throw failures.of("a change of the tables", e);
+      throw failures.of("a schema change", e);
     }
   }
 

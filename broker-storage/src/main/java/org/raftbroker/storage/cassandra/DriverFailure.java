@@ -40,7 +40,8 @@ record DriverFailure(CassandraConfig config) {
   private String said(String what, Throwable cause) {
     if (cause instanceof DriverTimeoutException) {
       return String.format(
-          "did not answer %s within %s s; check that it runs and is not overloaded, and try again",
+          "did not respond to %s within %s s; check that it is running and not overloaded,"
+              + " and try again",
           what, config.requestTimeout().toSeconds());
     }
     for (Throwable inner = cause; inner != null; inner = inner.getCause()) {
@@ -52,39 +53,41 @@ record DriverFailure(CassandraConfig config) {
     }
     if (cause instanceof AuthenticationException) {
       return (config.credentials().isNone()
-              ? "wants a login"
-              : "refused the login of \"" + config.credentials().username() + "\"")
+              ? "requires authentication"
+              : "rejected the credentials of \"" + config.credentials().username() + "\"")
           + "; set cassandra.username and cassandra.password";
     }
     if (cause instanceof UnavailableException few) {
       return String.format(
-          "has %s of the %s replicas that %s needs for %s; start the missing ones, or check that"
-              + " the replication of keyspace %s fits the cluster",
+          "has %s of the %s replicas that %s needs for %s; start the missing replicas, or"
+              + " check that the replication of keyspace %s matches the cluster",
           few.getAlive(), few.getRequired(), few.getConsistencyLevel(), what, config.keyspace());
     }
     if (cause instanceof ReadTimeoutException || cause instanceof WriteTimeoutException) {
       return String.format(
-          "did not get enough replicas to answer %s in time; check that they run and are not"
+          "timed out waiting for replicas during %s; check that they are running and not"
               + " overloaded, and try again",
           what);
     }
     if (cause instanceof OverloadedException) {
-      return "is overloaded and refused " + what + "; try again later";
+      return "is overloaded and rejected " + what + "; try again later";
     }
     if (cause instanceof UnauthorizedException) {
       return String.format(
-          "does not permit %s to \"%s\": %s; grant it",
+          "denied %s to user \"%s\": %s; grant the missing permission",
           what, config.credentials().username(), cause.getMessage());
     }
     if (cause instanceof QueryValidationException) {
-      return "refused " + what + ": " + cause.getMessage();
+      return "rejected " + what + ": " + cause.getMessage();
     }
     if (cause instanceof NoNodeAvailableException
         || cause instanceof NodeUnavailableException
         || cause instanceof ClosedConnectionException
         || cause instanceof ConnectionInitException
         || cause instanceof HeartbeatException) {
-      return "cannot be reached for " + what + "; check that it runs; the broker keeps trying";
+      return "cannot be reached for "
+          + what
+          + "; check that it is running; the broker keeps retrying";
     }
     return "failed " + what + ": " + cause;
   }

@@ -20,7 +20,7 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
   /** Maximum number of buckets that one query of the index returns. */
   private static final int INDEX_ROWS = 64;
 
-  private static final String READ = "a read of messages";
+  private static final String READ = "a message read";
 
   CompletableFuture<@Nullable StoredMessage> message(Subject subject, long id) {
     return requests

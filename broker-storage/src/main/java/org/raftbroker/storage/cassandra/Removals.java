@@ -20,7 +20,7 @@ record Removals(Requests requests, Reads reads) {
   /** Maximum number of buckets that one call removes, because the archiver has other work, too. */
   private static final int MAX_BUCKETS = 16;
 
-  private static final String REMOVAL = "a removal of messages";
+  private static final String REMOVAL = "a message deletion";
 
   CompletableFuture<Long> remove(
       Subject subject, long fromId, long toId, boolean isLast, long writtenByMillis) {

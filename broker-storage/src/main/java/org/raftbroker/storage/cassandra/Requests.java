@@ -84,7 +84,10 @@ final class Requests {
     if (!waiting.offer(request)) {
       return CompletableFuture.failedFuture(
           new ArchiveException(
-              config.where() + " is too slow: " + MAX_WAITING + " requests wait; try again later"));
+              config.where()
+                  + " is too slow: "
+                  + MAX_WAITING
+                  + " requests are queued; try again later"));
     }
     sendWaiting();
     return request.answer;
@@ -138,8 +141,8 @@ final class Requests {
           null,
           new ArchiveException(
               String.format(
-                  "%s could not begin %s within %s ms, because of the requests before it; try again"
-                      + " later",
+                  "%s could not start %s within %s ms because earlier requests are still"
+                      + " pending; try again later",
                   config.where(), request.what, config.requestTimeout().toMillis())));
       return;
     }
@@ -166,7 +169,9 @@ final class Requests {
       ArchiveException failure =
           failures.of(
               request.what,
-              thrown != null ? thrown : new IllegalStateException("the driver gave no answer"));
+              thrown != null
+                  ? thrown
+                  : new IllegalStateException("the driver returned no response"));
       outage.failed(failure);
       request.answer.completeExceptionally(failure);
     }

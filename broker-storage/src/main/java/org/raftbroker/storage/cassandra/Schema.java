@@ -60,7 +60,9 @@ record Schema(CassandraConfig config, CqlSession session) {
     if (owner == null && !mayHaveNone) {
       throw new ArchiveException(
           String.format(
-              "keyspace %s of %s names no owner, but this cluster's archive is %s; correct cassandra.keyspace, or, if the keyspace was restored or recreated for this cluster, apply the CQL of \"brokerctl storage schema\"",
+              "keyspace %s of %s has no recorded owner, but this cluster's archive is %s;"
+                  + " correct cassandra.keyspace, or, if the keyspace was restored or recreated"
+                  + " for this cluster, apply the CQL from \"brokerctl storage schema\"",
               config.keyspace(), config.where(), archiveId));
     }
     if (owner != null && !owner.equals(archiveId)) {
@@ -115,7 +117,8 @@ record Schema(CassandraConfig config, CqlSession session) {
         && session.execute("SELECT id FROM " + in("messages") + " LIMIT 1").one() != null) {
       throw new ArchiveException(
           String.format(
-              "keyspace %s of %s has messages of another cluster; set another cassandra.keyspace",
+              "keyspace %s of %s contains messages from another cluster; set a different"
+                  + " cassandra.keyspace",
               config.keyspace(), config.where()));
     }
     raise(FeatureLevel.ISOLATION);
@@ -135,7 +138,9 @@ record Schema(CassandraConfig config, CqlSession session) {
     return copies >= required
         ? null
         : String.format(
-            "keyspace %s of %s keeps %s of the %s required copies, so the nodes keep their local ones; raise its replication factor and repair it, or accept this with cassandra.replicationFactor: %3$s",
+            "keyspace %s of %s keeps %s of the %s required copies, so the nodes keep their"
+                + " local copies; raise its replication factor and repair it, or accept this"
+                + " with cassandra.replicationFactor: %3$s",
             config.keyspace(), config.where(), copies, required);
   }
 
@@ -195,7 +200,7 @@ record Schema(CassandraConfig config, CqlSession session) {
     if (!datacenters.contains(config.localDatacenter())) {
       throw new ArchiveException(
           String.format(
-              "%s has no datacenter \"%s\", but %s; set cassandra.localDatacenter",
+              "%s has no datacenter \"%s\", only %s; set cassandra.localDatacenter",
               config.where(), config.localDatacenter(), datacenters));
     }
   }
@@ -234,7 +239,7 @@ record Schema(CassandraConfig config, CqlSession session) {
     log.atInfo()
         .addKeyValue("keyspace", config.keyspace())
         .addKeyValue("version", level)
-        .log("tables of the archive are ready");
+        .log("archive tables are ready");
   }
 
   /** Migrates the tables of version 1.1, unless an operator has chosen another strategy. */
@@ -253,8 +258,8 @@ record Schema(CassandraConfig config, CqlSession session) {
       if (tables.contains(table.name())) {
         throw new ArchiveException(
             String.format(
-                "%s has a table %s in keyspace %s that no broker made; set another"
-                    + " cassandra.keyspace",
+                "%s has a table %s in keyspace %s that was not created by a broker; set a"
+                    + " different cassandra.keyspace",
                 config.where(), table.name(), config.keyspace()));
       }
     }
@@ -284,7 +289,7 @@ record Schema(CassandraConfig config, CqlSession session) {
     log.atInfo()
         .addKeyValue("keyspace", config.keyspace())
         .addKeyValue("replicationFactor", factor)
-        .log("keyspace of the archive is ready");
+        .log("archive keyspace is ready");
   }
 
   private Set<String> tables() {

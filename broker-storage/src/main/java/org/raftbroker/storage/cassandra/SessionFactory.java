@@ -67,12 +67,12 @@ record SessionFactory(CassandraConfig config, CommitLog commitLog) {
         }
       } catch (UnknownHostException e) {
         // Treat an unresolvable contact point like an unresponsive contact point.
-        log.atDebug().addKeyValue("host", point.host()).log("contact point has no address");
+        log.atDebug().addKeyValue("host", point.host()).log("cannot resolve a contact point");
       }
     }
     if (addresses.isEmpty()) {
       throw new ArchiveException(
-          config.where() + " has no address in DNS; see cassandra.contactPoints");
+          config.where() + " cannot be resolved; see cassandra.contactPoints");
     }
     return addresses;
   }

@@ -76,8 +76,8 @@ record CatalogSchema(PostgresConfig config, String clusterName, int shards) {
     if (!encoding.equals("UTF8")) {
       throw new ArchiveException(
           String.format(
-              "the database at %s has encoding %s, which cannot hold every subject; create one with"
-                  + " ENCODING 'UTF8'",
+              "the database at %s has encoding %s, which cannot represent every subject;"
+                  + " create a database with ENCODING 'UTF8'",
               config.url(), encoding));
     }
   }
@@ -118,8 +118,8 @@ record CatalogSchema(PostgresConfig config, String clusterName, int shards) {
     if (current != null && current.getState() == MigrationState.FUTURE_SUCCESS) {
       throw new ArchiveException(
           String.format(
-              "schema \"%s\" at %s has version %s, which a newer RaftBroker wrote; run that version"
-                  + " on this node too",
+              "schema \"%s\" at %s has version %s, which was written by a newer"
+                  + " RaftBroker; run that version on this node too",
               config.schema(), config.url(), current.getVersion()));
     }
     if (migrations.pending().length > 0) {
@@ -141,10 +141,10 @@ record CatalogSchema(PostgresConfig config, String clusterName, int shards) {
     if (!missing.isEmpty()) {
       throw new ArchiveException(
           String.format(
-              "user \"%s\" lacks %s; apply the grants of \"brokerctl storage schema\"",
+              "user \"%s\" lacks %s; apply the grants from \"brokerctl storage schema\"",
               config.username(), String.join(", ", missing)));
     }
-    return "may read and write";
+    return "read and write access";
   }
 
   /** Returns a script that prepares a new schema for a user without schema privileges. */
@@ -188,9 +188,9 @@ record CatalogSchema(PostgresConfig config, String clusterName, int shards) {
     if (!owner.equals(new Owner(clusterName, shards))) {
       throw new ArchiveException(
           String.format(
-              "schema \"%s\" at %s belongs to cluster \"%s\" with %s shards, this node to \"%s\""
-                  + " with %s; set postgres.schema to one of its own, or cluster.name and"
-                  + " cluster.shards to those of the catalog",
+              "schema \"%s\" at %s belongs to cluster \"%s\" with %s shards, but this node"
+                  + " belongs to \"%s\" with %s; set postgres.schema to a separate schema, or"
+                  + " change cluster.name and cluster.shards to match the catalog",
               config.schema(), config.url(), owner.cluster, owner.shards, clusterName, shards));
     }
   }

@@ -40,12 +40,13 @@ record Failures(PostgresConfig config) {
     return switch (state) {
       case "28P01", "08004" -> // reported by the driver if a required password is not set
           String.format(
-              "does not accept the password of user \"%s\"; set postgres.username and"
+              "rejected the password of user \"%s\"; set postgres.username and"
                   + " postgres.password (BROKER_POSTGRES_PASSWORD): %s",
               user, said);
       case "28000" ->
           String.format(
-              "does not let user \"%s\" in from here; check pg_hba.conf and the user's rights: %s",
+              "denied access to user \"%s\" from this host; check pg_hba.conf and the"
+                  + " user's privileges: %s",
               user, said);
       case "3D000" ->
           String.format(
@@ -54,19 +55,19 @@ record Failures(PostgresConfig config) {
               user, said);
       case "42501" ->
           String.format(
-              "does not permit user \"%1$s\" what the catalog needs; let it create the schema"
-                  + " (GRANT CREATE ON DATABASE ... TO %1$s), or create it (CREATE SCHEMA %2$s"
-                  + " AUTHORIZATION %1$s): %3$s",
+              "denied user \"%1$s\" a privilege that the catalog requires; allow the user"
+                  + " to create the schema (GRANT CREATE ON DATABASE ... TO %1$s), or create it"
+                  + " (CREATE SCHEMA %2$s AUTHORIZATION %1$s): %3$s",
               user, config.schema(), said);
       case "53300" ->
           String.format(
-              "has no connection left for us; raise its max_connections, a node uses up to %s: %s",
+              "has no free connections; raise max_connections (each node uses up to %s): %s",
               CatalogDatabase.MAX_CONNECTIONS, said);
-      case "53100" -> "has no disk space left; make room: " + said;
+      case "53100" -> "has no disk space left; free some space: " + said;
       case "25006" -> "is read-only; set postgres.url to the primary: " + said;
       case "57014" ->
           String.format(
-              "did not finish within %s s; look for locks and load: %s",
+              "timed out after %s s; check for lock contention and high load: %s",
               config.queryTimeout().toSeconds(), said);
       case "42P01", "3F000" ->
           String.format(
@@ -76,15 +77,15 @@ record Failures(PostgresConfig config) {
       default ->
           state.startsWith("08") || state.startsWith("57P") || state.isEmpty()
               ? unreachable(said)
-              : "refused (SQLSTATE " + state + "): " + said;
+              : "rejected the request (SQLSTATE " + state + "): " + said;
     };
   }
 
   private String unreachable(String said) {
     return String.format(
-        "cannot be reached or does not answer, or all %s connections of this node are busy; is it"
-            + " up, and postgres.url right? Waited at most %s s for a connection, %s s for an"
-            + " answer: %s",
+        "cannot be reached or is not responding, or all %s connections of this node are"
+            + " busy; check that it is running and that postgres.url is correct (connection"
+            + " timeout %s s, response timeout %s s): %s",
         CatalogDatabase.MAX_CONNECTIONS,
         config.connectTimeout().toSeconds(),
         config.queryTimeout().toSeconds(),

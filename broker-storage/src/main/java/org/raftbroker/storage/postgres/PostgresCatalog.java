@@ -179,7 +179,9 @@ public final class PostgresCatalog implements Catalog {
   public void requireRestorable(String archiveId, boolean takesOver) {
     if (archiveId.isEmpty() && !archiveId().isEmpty()) {
       throw new ArchiveException(
-          "the backup is from before the databases were enabled, and they contain later history; restore that with restore.fromDatabases, or name an empty postgres.schema and cassandra.keyspace");
+          "the backup is from before the databases were enabled, and they contain later"
+              + " history; restore that history with restore.fromDatabases, or use an empty"
+              + " postgres.schema and cassandra.keyspace");
     }
     // Only the original cluster's catalog can show that the cluster has stopped, and fence it if it
     // restarts.
@@ -421,13 +423,15 @@ public final class PostgresCatalog implements Catalog {
     if (newest.number() > incarnation.number() || isOther) {
       throw new TakeoverException(
           String.format(
-              "another cluster has taken over shard %s in the catalog at %s: incarnation %s has"
-                  + " begun, %s; stop this cluster, what it has not archived is only in its own"
-                  + " stores",
+              "another cluster has taken over shard %s in the catalog at %s: incarnation"
+                  + " %s has started, %s; stop this cluster; its unarchived messages exist only"
+                  + " in its local stores",
               shard,
               config.url(),
               newest.number(),
-              isOther ? "with another log than this one's" : "this is " + incarnation.number()));
+              isOther
+                  ? "with a different Raft log"
+                  : "but this cluster is at incarnation " + incarnation.number()));
     }
   }
 

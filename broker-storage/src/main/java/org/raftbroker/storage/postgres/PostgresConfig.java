@@ -44,9 +44,11 @@ public record PostgresConfig(
   public static PostgresConfig read(ConfigSection yaml) {
     String url = yaml.text("url", DEFAULT.url);
     if (url.toLowerCase(Locale.ROOT).contains("password=")) {
-      yaml.problem("url", "must not have the password, because it is shown; set password");
+      yaml.problem(
+          "url",
+          "must not contain the password, because the URL is displayed; set password instead");
     } else if (!isUsable(url)) {
-      yaml.problem("url", "must be such as " + DEFAULT.url);
+      yaml.problem("url", "must be a URL such as " + DEFAULT.url);
     }
     String username = yaml.text("username", DEFAULT.username);
     if (username.isEmpty()) {
@@ -55,7 +57,8 @@ public record PostgresConfig(
     String schema = yaml.text("schema", DEFAULT.schema);
     if (!SCHEMA.matcher(schema).matches()) {
       yaml.problem(
-          "schema", "must be 1 to 63 of a-z, 0-9 and _, and not begin with a digit or pg_");
+          "schema",
+          "must be 1 to 63 characters from a-z, 0-9 and _, and not begin with a digit or pg_");
     }
     return new PostgresConfig(
         url, username, Password.read(yaml), schema, DEFAULT.connectTimeout, DEFAULT.queryTimeout);

@@ -425,7 +425,7 @@ final class Database implements AutoCloseable {
     return new StoreException(
         String.format(
             "cannot %s the store in %s%s: %s",
-            verb, directory, damage ? ", it is damaged" : "", e.getMessage()),
+            verb, directory, damage ? ", which is corrupt" : "", e.getMessage()),
         e,
         damage);
   }

@@ -218,7 +218,7 @@ final class DeltaRows {
       }
       out.flush();
     } catch (IOException e) {
-      throw new IllegalStateException("an array stream does not fail", e);
+      throw new IllegalStateException("unexpected I/O error on an in-memory stream", e);
     }
     return row.toByteArray();
   }
@@ -234,7 +234,7 @@ final class DeltaRows {
                 in.readByteArray()));
       }
     } catch (IOException e) {
-      throw new IllegalStateException("a delta cannot be decoded", e);
+      throw new IllegalStateException("cannot decode a delta", e);
     }
     return values;
   }

@@ -381,7 +381,7 @@ final class GroupRows {
     try {
       return parser.parseFrom(row);
     } catch (InvalidProtocolBufferException e) {
-      throw new IllegalStateException("a row cannot be decoded", e);
+      throw new IllegalStateException("cannot decode a group row", e);
     }
   }
 }

@@ -149,7 +149,7 @@ final class Journal {
       }
       out.flush();
     } catch (IOException e) {
-      throw new IllegalStateException("an array stream does not fail", e);
+      throw new IllegalStateException("unexpected I/O error on an in-memory stream", e);
     }
     return row.toByteArray();
   }
@@ -181,7 +181,7 @@ final class Journal {
         offset += count;
       }
     } catch (IOException e) {
-      throw new IllegalStateException("a row of the journal cannot be decoded", e);
+      throw new IllegalStateException("cannot decode a journal row", e);
     }
   }
 }

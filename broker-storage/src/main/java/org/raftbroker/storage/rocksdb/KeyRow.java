@@ -142,7 +142,7 @@ final class KeyRow {
       out.writeFixed64NoTag(known.state.contentHash());
       out.writeSInt64NoTag(known.state.forgottenAtMillis() - last.state.forgottenAtMillis());
     } catch (IOException e) {
-      throw new IllegalStateException("the size of a key was computed wrongly", e);
+      throw new IllegalStateException("encoded key size does not match the computed size", e);
     }
     ends.set(known.end);
     length += out.getTotalBytesWritten();
@@ -165,7 +165,7 @@ final class KeyRow {
         all.add(known);
       }
     } catch (IOException e) {
-      throw new IllegalStateException("a row of idempotency keys cannot be decoded", e);
+      throw new IllegalStateException("cannot decode an idempotency key row", e);
     }
     return all;
   }

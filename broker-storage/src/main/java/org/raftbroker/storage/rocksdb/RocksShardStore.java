@@ -157,11 +157,14 @@ public final class RocksShardStore implements AutoCloseable {
    */
   public void write(Changes changes) {
     if (failed) {
-      throw db.problem("failed before and accepts no more writes");
+      throw db.problem("accepts no more writes after an earlier failure");
     }
     if (changes.logIndex() <= appliedIndex()) {
       throw new IllegalStateException(
-          "log entry " + changes.logIndex() + " is applied already, up to " + appliedIndex());
+          "log entry "
+              + changes.logIndex()
+              + " is already applied; the applied index is "
+              + appliedIndex());
     }
     // Done before the messages leave the store: a reader that misses a message must learn that it
     // is archived. Everything else in a subject's new state becomes visible after the write.
@@ -481,7 +484,8 @@ public final class RocksShardStore implements AutoCloseable {
   static long numberIn(Changes changes, Subject subject) {
     SubjectState state = changes.subjects().get(subject);
     if (state == null) {
-      throw new IllegalStateException("changes to " + subject + " come without its state");
+      throw new IllegalStateException(
+          "changes to " + subject + " do not include the subject state");
     }
     return state.number();
   }

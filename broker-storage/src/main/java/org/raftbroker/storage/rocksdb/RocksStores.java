@@ -207,9 +207,9 @@ public final class RocksStores implements AutoCloseable {
     } catch (IOException | UnsatisfiedLinkError e) {
       throw new IOException(
           String.format(
-              "RocksDB's native library cannot be loaded from %s: %s; the directory must be"
-                  + " writable and its files executable: name another in the environment variable"
-                  + " ROCKSDB_SHAREDLIB_DIR",
+              "RocksDB's native library cannot be loaded from %s: %s; the directory must"
+                  + " be writable and its files executable; choose a different directory with"
+                  + " the environment variable ROCKSDB_SHAREDLIB_DIR",
               where, e.getMessage()),
           e);
     }
@@ -224,7 +224,7 @@ public final class RocksStores implements AutoCloseable {
         throw new StoreException(
             "cannot open the store in "
                 + directory
-                + ", it is damaged: there are tables, but no CURRENT",
+                + ", which is corrupt: it has SST files but no CURRENT file",
             new IOException("no CURRENT"),
             true);
       }
@@ -288,7 +288,7 @@ public final class RocksStores implements AutoCloseable {
   public void restore(Path checkpoint, Path directory) throws IOException {
     Path parent = directory.toAbsolutePath().getParent();
     if (parent == null || Files.exists(directory)) {
-      throw new IOException("a store cannot be restored to " + directory + ": it is in use");
+      throw new IOException("cannot restore a store to " + directory + ": the directory is in use");
     }
     Files.createDirectories(parent);
     Path unfinished = parent.resolve(directory.getFileName() + ".restoring");

@@ -380,7 +380,7 @@ final class Rows {
         }
         out.flush();
       } catch (IOException e) {
-        throw new IllegalStateException("an array stream does not fail", e);
+        throw new IllegalStateException("unexpected I/O error on an in-memory stream", e);
       }
       return bytes.toByteArray();
     }
@@ -420,7 +420,7 @@ final class Rows {
         return Arrays.copyOf(key, i + 1);
       }
     }
-    throw new IllegalStateException("no key is after " + Arrays.toString(prefix));
+    throw new IllegalStateException("no key sorts after " + Arrays.toString(prefix));
   }
 
   static byte[] numbers(byte tag, long... numbers) {

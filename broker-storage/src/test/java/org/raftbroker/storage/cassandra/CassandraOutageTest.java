@@ -45,9 +45,9 @@ final class CassandraOutageTest {
       try {
         assertFailsInTime(
             () -> archive.write(WRITTEN, subject -> 1, 0), "a write of 3000 messages");
-        assertFailsInTime(() -> archive.message(ORDERS, 1), "a read of messages");
-        assertFailsInTime(() -> archive.read(ORDERS, 1, 10, 1_000), "a read of messages");
-        assertFailsInTime(() -> archive.firstIdAtOrAfter(ORDERS, 1, 10, 5), "a read of messages");
+        assertFailsInTime(() -> archive.message(ORDERS, 1), "a message read");
+        assertFailsInTime(() -> archive.read(ORDERS, 1, 10, 1_000), "a message read");
+        assertFailsInTime(() -> archive.firstIdAtOrAfter(ORDERS, 1, 10, 5), "a message read");
       } finally {
         server.resume();
       }

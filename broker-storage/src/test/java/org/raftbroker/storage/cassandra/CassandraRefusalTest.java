@@ -45,7 +45,7 @@ final class CassandraRefusalTest {
     String message = awaitRejection(wrong);
 
     assertThat(message)
-        .contains(server.config().where(), "refused the login of \"cassandra\"")
+        .contains(server.config().where(), "rejected the credentials of \"cassandra\"")
         .contains("cassandra.username and cassandra.password")
         .doesNotContain("s3cret");
   }
@@ -81,7 +81,7 @@ final class CassandraRefusalTest {
   @Test
   void reportsMissingCredentials(CassandraServer server) {
     assertThat(awaitRejection(server.config("refused", Credentials.NONE, TIMEOUT)))
-        .contains("wants a login", "cassandra.username and cassandra.password");
+        .contains("requires authentication", "cassandra.username and cassandra.password");
   }
 
   @Test
@@ -128,7 +128,8 @@ final class CassandraRefusalTest {
       session.execute("CREATE TABLE " + config.keyspace() + ".messages (a int PRIMARY KEY)");
     }
 
-    assertThat(awaitRejection(config)).contains("a table messages", "that no broker made");
+    assertThat(awaitRejection(config))
+        .contains("a table messages", "that was not created by a broker");
   }
 
   @Test
@@ -219,7 +220,7 @@ final class CassandraRefusalTest {
         CassandraServer.connect(server.config("shared", login, TIMEOUT))) {
       assertThat(failure(archive.create())).contains("cannot read passwordFile " + file);
       Files.writeString(file, "outdated\n");
-      assertThat(failure(archive.create())).contains("refused the login");
+      assertThat(failure(archive.create())).contains("rejected the credentials");
 
       Files.writeString(file, "cassandra\n");
 

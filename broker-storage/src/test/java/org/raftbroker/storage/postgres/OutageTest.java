@@ -91,7 +91,7 @@ final class OutageTest {
               long start = System.nanoTime();
               assertThatThrownBy(() -> catalog.record(step(1)))
                   .isInstanceOf(ArchiveException.class)
-                  .hasMessageContaining("cannot be reached or does not answer");
+                  .hasMessageContaining("cannot be reached or is not responding");
               assertThat(Duration.ofNanos(System.nanoTime() - start)).isLessThan(limit);
             }
           });
@@ -108,7 +108,7 @@ final class OutageTest {
           () ->
               assertThatThrownBy(() -> catalog.shard(0))
                   .isInstanceOf(ArchiveException.class)
-                  .hasMessageContaining("cannot be reached or does not answer"));
+                  .hasMessageContaining("cannot be reached or is not responding"));
 
       assertThat(catalog.shard(0)).isEmpty();
     }
@@ -124,7 +124,7 @@ final class OutageTest {
           () ->
               assertThatThrownBy(() -> catalog.record(step(2)))
                   .isInstanceOf(ArchiveException.class)
-                  .hasMessageContaining("cannot be reached or does not answer"));
+                  .hasMessageContaining("cannot be reached or is not responding"));
 
       catalog.record(step(3));
       assertThat(catalog.shard(0).orElseThrow().archivedIndex()).isEqualTo(3);
@@ -249,11 +249,10 @@ final class OutageTest {
 
     assertRejected(
         TestPostgres.config(url, "raftbroker", "s3cret", config.schema()),
-        "does not accept the password of user \"raftbroker\"; set postgres.username and"
+        "rejected the password of user \"raftbroker\"; set postgres.username and"
             + " postgres.password");
     assertRejected(
-        TestPostgres.config(url, "raftbroker", "", config.schema()),
-        "does not accept the password");
+        TestPostgres.config(url, "raftbroker", "", config.schema()), "rejected the password");
   }
 
   @Test
@@ -272,7 +271,9 @@ final class OutageTest {
 
     assertRejected(
         TestPostgres.config(TestPostgres.url("raftbroker"), user, "guest", config.schema()),
-        "does not permit user \"" + user + "\" what the catalog needs; let it create the schema");
+        "denied user \""
+            + user
+            + "\" a privilege that the catalog requires; allow the user to create the schema");
   }
 
   @Test
@@ -299,7 +300,7 @@ final class OutageTest {
             + " 'V99__later.sql', checksum, installed_by, installed_on, execution_time, success"
             + " FROM %s.flyway_schema_history WHERE version = '1.1'".formatted(config.schema()));
 
-    assertRejected(config, "has version 99, which a newer RaftBroker wrote");
+    assertRejected(config, "has version 99, which was written by a newer RaftBroker");
   }
 
   @Test

@@ -201,7 +201,7 @@ final class PostgresCatalogTest {
 
     assertThatThrownBy(() -> record(1, many(1, 6000)))
         .isInstanceOf(ArchiveException.class)
-        .hasMessageContaining("refused (SQLSTATE 23514)");
+        .hasMessageContaining("rejected the request (SQLSTATE 23514)");
 
     assertThat(catalog.shard(0).orElseThrow().archivedIndex()).isEqualTo(-1);
     assertThat(catalog.subjects(0, "", 10)).isEmpty();
@@ -218,7 +218,7 @@ final class PostgresCatalogTest {
     assertThatThrownBy(() -> record(11, List.of(subject("orders", 30, 9))))
         .isInstanceOf(ArchiveException.class)
         .hasMessageContaining("another cluster has taken over shard 0")
-        .hasMessageContaining("incarnation 2 has begun, this is 1");
+        .hasMessageContaining("incarnation 2 has started, but this cluster is at incarnation 1");
     assertThatThrownBy(() -> catalog.open(0, life(1)))
         .isInstanceOf(ArchiveException.class)
         .hasMessageContaining("another cluster has taken over shard 0");
@@ -236,7 +236,7 @@ final class PostgresCatalogTest {
     assertThatThrownBy(() -> catalog.open(0, second))
         .isInstanceOf(ArchiveException.class)
         .hasMessageContaining("another cluster has taken over shard 0")
-        .hasMessageContaining("incarnation 2 has begun, with another log than this one's");
+        .hasMessageContaining("incarnation 2 has started, with a different Raft log");
 
     assertThatThrownBy(
             () ->
@@ -505,11 +505,11 @@ final class PostgresCatalogTest {
       assertThatThrownBy(() -> theirs.shard(0))
           .isInstanceOf(ArchiveException.class)
           .hasMessageContaining("belongs to cluster \"ours\" with 3 shards")
-          .hasMessageContaining("this node to \"theirs\" with 3")
+          .hasMessageContaining("this node belongs to \"theirs\" with 3")
           .hasMessageContaining("set postgres.schema");
       assertThatThrownBy(() -> resized.open(0, life(1)))
           .isInstanceOf(ArchiveException.class)
-          .hasMessageContaining("with 3 shards, this node to \"ours\" with 5");
+          .hasMessageContaining("with 3 shards, but this node belongs to \"ours\" with 5");
     }
   }
 

@@ -46,16 +46,16 @@ final class PostgresConfigTest {
       delimiter = '|',
       textBlock =
           """
-          url            | jdbc:mysql://h/d                     | must be such as jdbc:postgresql://
-          url            | postgresql://h/d                     | must be such as jdbc:postgresql://
-          url            | jdbc:postgresql://h:port/d           | must be such as jdbc:postgresql://
-          url            | jdbc:postgresql://h/d?Password=x     | must not have the password
+          url            | jdbc:mysql://h/d                     | must be a URL such as jdbc:postgresql://
+          url            | postgresql://h/d                     | must be a URL such as jdbc:postgresql://
+          url            | jdbc:postgresql://h:port/d           | must be a URL such as jdbc:postgresql://
+          url            | jdbc:postgresql://h/d?Password=x     | must not contain the password
           username       | ''                                   | must not be empty
-          schema         | ''                                   | must be 1 to 63 of a-z
-          schema         | Broker                               | must be 1 to 63 of a-z
-          schema         | a;b                                  | must be 1 to 63 of a-z
-          schema         | 1a                                   | must be 1 to 63 of a-z
-          schema         | pg_catalog                           | must be 1 to 63 of a-z
+          schema         | ''                                   | must be 1 to 63 characters from a-z
+          schema         | Broker                               | must be 1 to 63 characters from a-z
+          schema         | a;b                                  | must be 1 to 63 characters from a-z
+          schema         | 1a                                   | must be 1 to 63 characters from a-z
+          schema         | pg_catalog                           | must be 1 to 63 characters from a-z
           """)
   void invalidValueErrorNamesTheKey(String key, String value, String message) {
     MapSection section = new MapSection(Map.of(key, value));

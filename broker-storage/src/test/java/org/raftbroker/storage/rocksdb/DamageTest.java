@@ -69,7 +69,7 @@ final class DamageTest {
       } catch (StoreException e) {
         refused++;
         assertThat(e.isDamage()).as("byte %d flipped: %s", at, e.getMessage()).isTrue();
-        assertThat(e).hasMessageContaining(store.toString()).hasMessageContaining("is damaged");
+        assertThat(e).hasMessageContaining(store.toString()).hasMessageContaining("is corrupt");
       }
     }
 

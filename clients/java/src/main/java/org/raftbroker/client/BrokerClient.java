@@ -344,7 +344,7 @@ public final class BrokerClient implements AutoCloseable {
 
     private Builder(List<String> addresses) {
       if (addresses.isEmpty()) {
-        throw new IllegalArgumentException("no address of a node; give at least one HOST:PORT");
+        throw new IllegalArgumentException("no node addresses; specify at least one HOST:PORT");
       }
       addresses.forEach(BrokerClient::requireAddress);
       this.addresses = addresses;

@@ -92,6 +92,6 @@ final class ConsumeCall {
   }
 
   void cancel() {
-    call.cancel("the worker has given up the stream", null);
+    call.cancel("the worker has abandoned the stream", null);
   }
 }

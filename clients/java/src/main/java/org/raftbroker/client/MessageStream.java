@@ -111,7 +111,7 @@ public final class MessageStream implements AutoCloseable {
     if (event instanceof End end) {
       throw end.status.asRuntimeException(end.trailers);
     }
-    throw new IllegalStateException("take before awaitInPlace");
+    throw new IllegalStateException("take was called before awaitInPlace");
   }
 
   @Override

@@ -60,7 +60,7 @@ final class Notifications {
 
   private void drop() {
     if (!dropped.getAndSet(true)) {
-      log().log(Level.WARNING, "the " + receiver + " is too slow, and misses events");
+      log().log(Level.WARNING, "the " + receiver + " is too slow; events are being dropped");
     }
   }
 

@@ -233,9 +233,9 @@ final class PublishStream {
             .completeExceptionally(
                 BrokerClientException.timeout(
                     node
-                        + ": no answer to a publish on "
+                        + ": publish to "
                         + message.request().getSubject()
-                        + " in time; the message may have been published",
+                        + " timed out; the message may have been published",
                     node));
       }
     }
@@ -244,10 +244,10 @@ final class PublishStream {
         && !unanswered.isEmpty()
         && now - lastProgressNanos
             > rounds.allowance(attemptTimeout, silent.largestFrameBytes).toNanos()) {
-      silent.cancel("no answer in time");
+      silent.cancel("request timed out");
       onBroken(
           silent,
-          BrokerClientException.timeout("no answer from " + silent.node + " in time", silent.node));
+          BrokerClientException.timeout("request to " + silent.node + " timed out", silent.node));
     }
   }
 
@@ -287,7 +287,8 @@ final class PublishStream {
   private BrokerClientException closed(@Nullable Throwable cause) {
     return BrokerClientException.of(
         Status.CANCELLED
-            .withDescription("closed before the answer; the message may have been published")
+            .withDescription(
+                "closed before a response arrived; the message may have been published")
             .withCause(cause)
             .asRuntimeException(),
         nodes.toPublishAt());

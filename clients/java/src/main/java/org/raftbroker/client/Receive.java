@@ -110,7 +110,7 @@ final class Receive {
           nodes.report(ClientEvent.frame(METHOD, node, frame.getBatchesCount()));
           take(frame);
         } else if (!isDone()) {
-          throw BrokerClientException.timeout("no answer from " + node + " in time", node);
+          throw BrokerClientException.timeout("request to " + node + " timed out", node);
         }
       }
     }
@@ -199,7 +199,7 @@ final class Receive {
 
     @Override
     public void close() {
-      call.cancel("the caller no longer waits", null);
+      call.cancel("the caller is no longer waiting", null);
     }
   }
 }

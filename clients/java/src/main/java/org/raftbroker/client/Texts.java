@@ -16,8 +16,8 @@ final class Texts {
         .getHeadersMap()
         .forEach(
             (name, value) -> {
-              check("the name of a header", name);
-              check("the value of a header", value);
+              check("a header name", name);
+              check("a header value", value);
             });
     return message;
   }

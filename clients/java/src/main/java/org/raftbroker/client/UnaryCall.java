@@ -53,7 +53,7 @@ record UnaryCall<Q, A>(
           answer.whenComplete(
               (value, failure) -> {
                 if (failure != null) {
-                  call.cancel("the caller no longer waits", null);
+                  call.cancel("the caller is no longer waiting", null);
                 }
               });
     } catch (RuntimeException e) {

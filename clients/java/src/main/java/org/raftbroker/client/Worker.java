@@ -282,14 +282,14 @@ public final class Worker implements AutoCloseable {
     flush();
     ConsumeCall current = call;
     if (draining && !hasEnded() && now - drainDeadlineNanos >= 0) {
-      String text = "the worker has not drained in time; its messages may be delivered again";
+      String text = "the worker did not drain in time; its messages may be delivered again";
       BrokerClientException late = BrokerClientException.timeout(text, nodes.current());
       nodes.report(ClientEvent.broken(METHOD, late));
       end(late);
     } else if (current != null && (current.isSilent() || batches.mustMove(now))) {
       current.cancel();
       String node = current.node();
-      onEnd(current, BrokerClientException.timeout("no answer from " + node + " in time", node));
+      onEnd(current, BrokerClientException.timeout("request to " + node + " timed out", node));
     }
   }
 

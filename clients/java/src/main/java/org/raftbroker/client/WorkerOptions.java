@@ -35,7 +35,7 @@ public record WorkerOptions(
 
   private static void requirePositive(String name, Duration time) {
     if (time.isNegative() || time.isZero()) {
-      throw new IllegalArgumentException(name + " is " + time + "; it must be above 0");
+      throw new IllegalArgumentException(name + " is " + time + "; it must be positive");
     }
   }
 

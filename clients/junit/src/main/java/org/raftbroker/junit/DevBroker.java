@@ -79,12 +79,13 @@ public final class DevBroker implements BeforeAllCallback, TestInstancePreConstr
               ? "it is not ready after " + START_SECONDS + " s"
               : String.valueOf(e.getCause());
       throw new IllegalStateException(
-          "cannot start broker-server; RAFTBROKER_HOME must name an unpacked release: " + why, e);
+          "cannot start broker-server; RAFTBROKER_HOME must point to an unpacked release: " + why,
+          e);
     } catch (IOException e) {
       throw new IllegalStateException("cannot start sh, which runs broker-server", e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      throw new IllegalStateException("interrupted while broker-server started", e);
+      throw new IllegalStateException("interrupted while starting broker-server", e);
     }
   }
 
@@ -119,7 +120,7 @@ public final class DevBroker implements BeforeAllCallback, TestInstancePreConstr
           System.err.println("broker-server: " + line);
         }
       }
-      started.address.completeExceptionally(new IOException("it has ended:" + untilReady));
+      started.address.completeExceptionally(new IOException("it exited:" + untilReady));
     } catch (IOException e) {
       started.address.completeExceptionally(e);
     }

@@ -49,7 +49,7 @@ final class BrokerHealth implements HealthIndicator {
               == SERVING
           ? Health.up().build()
           : Health.down()
-              .withDetail("error", "the node is not ready; its /readyz says why")
+              .withDetail("error", "the node is not ready; see its /readyz for the reason")
               .build();
     } catch (CompletionException e) {
       return Health.down().withDetail("error", String.valueOf(e.getCause())).build();

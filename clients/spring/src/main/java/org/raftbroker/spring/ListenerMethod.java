@@ -30,7 +30,8 @@ final class ListenerMethod implements MessageHandler {
         || AnnotatedElementUtils.hasAnnotation(type, Async.class)) {
       throw new IllegalArgumentException(
           declared
-              + " must return void and not be @Async, because its return acknowledges the message");
+              + " must return void and not be @Async, because returning acknowledges the"
+              + " message");
     }
     if (Stream.of(declared.getParameterTypes()).filter(each -> each != Delivery.class).count()
         > 1) {

@@ -79,7 +79,7 @@ final class Listeners implements SmartLifecycle {
       return MethodIntrospector.selectMethods(type, annotation);
     } catch (IllegalStateException e) {
       // A library bean may have methods that refer to classes missing from the class path.
-      log.debug(e, "cannot search " + type + " for listeners");
+      log.debug(e, "cannot scan " + type + " for listeners");
       return Map.of();
     }
   }
@@ -105,7 +105,7 @@ final class Listeners implements SmartLifecycle {
       watcherByWorker.put(worker, watcher);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      throw new IllegalStateException("interrupted while " + method + " started", e);
+      throw new IllegalStateException("interrupted while starting " + method, e);
     }
   }
 
@@ -113,7 +113,7 @@ final class Listeners implements SmartLifecycle {
     String text = resolve(listener.concurrency());
     if (!text.matches("[1-9][0-9]{0,8}")) {
       throw new IllegalArgumentException(
-          "the concurrency of %s is \"%s\"; it must be a number from 1".formatted(method, text));
+          "the concurrency of %s is \"%s\"; it must be a positive integer".formatted(method, text));
     }
     return Integer.parseInt(text);
   }
@@ -141,7 +141,7 @@ final class Listeners implements SmartLifecycle {
       worker.await();
     } catch (BrokerClientException e) {
       failureByGroup.put(group, String.valueOf(e.getMessage()));
-      log.error("the listener of " + group + " has ended: " + e.getMessage());
+      log.error("the listener of " + group + " has stopped: " + e.getMessage());
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }

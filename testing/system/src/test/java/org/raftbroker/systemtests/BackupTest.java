@@ -247,8 +247,7 @@ class BackupTest {
     node.environment().put("BROKER_RESTORE_FROM", backups.toString());
 
     Files.write(file, flipped);
-    requireRejection(
-        cluster, backups, file.getFileName() + " in " + backups + " is not what was written");
+    requireRejection(cluster, backups, file.getFileName() + " in " + backups + " is corrupt");
     Files.delete(file);
     requireRejection(cluster, backups, file.getFileName() + " is missing");
     Files.write(file, written);
@@ -294,7 +293,7 @@ class BackupTest {
     cluster.node(2).start();
     Awaitility.await()
         .atMost(BOUND)
-        .until(() -> cluster.node(2).log().contains("refused by a member"));
+        .until(() -> cluster.node(2).log().contains("request rejected by a member"));
     cluster.replaceDisk(2);
     cluster.replaceDisk(3);
     cluster.awaitSpreadOver(3);

@@ -187,7 +187,7 @@ class BrokerctlGroupsTest {
     assertThat(ctl("subjects describe ctl.seen.a"))
         .endsWith(
             "retention policy: ctl.seen.> remove-settled",
-            "group ctl-seen: next id 1, backlog 1; keeps remove-settled from removing more");
+            "group ctl-seen: next id 1, backlog 1; blocks further removal by remove-settled");
     ctl("subjects purge ctl.seen.a --yes");
     assertThat(ctl("groups describe ctl-seen"))
         .contains("backlog: 0 messages", "settled: 1", "removed before settled: 1");

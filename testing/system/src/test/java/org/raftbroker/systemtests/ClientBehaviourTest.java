@@ -199,7 +199,7 @@ class ClientBehaviourTest {
     deleteGroupOfWorker();
     assertThat(handled(client, "a"))
         .containsExactly("1 1", "1 2 the handler reached its timeout of 2000 ms", "2 1");
-    assertThat(client.warnings("reached its timeout"))
+    assertThat(client.warnings("timed out"))
         .singleElement()
         .asString()
         .contains("subject=" + group + ".a id=1");
@@ -315,7 +315,7 @@ class ClientBehaviourTest {
     client.connect(address(1), BOUND.multipliedBy(2), "");
 
     assertThat(client.ask("consume", group, 1, 100, BOUND.toMillis()))
-        .contains("has not drained in time");
+        .contains("did not drain in time");
   }
 
   /**

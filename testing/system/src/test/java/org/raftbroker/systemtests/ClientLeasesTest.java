@@ -86,7 +86,7 @@ class ClientLeasesTest {
     ConsumeRequest timedOut = first.await(has(RETRY, 1));
     assertThat(timedOut.getStuckHandlers()).isEqualTo(1);
     assertThat(timedOut.toString()).contains("the handler reached its timeout of 500 ms");
-    awaitWarnings("reached its timeout", 1);
+    awaitWarnings("timed out", 1);
     client.await("stopped", 1);
 
     first.fail(Status.UNAVAILABLE);
@@ -111,7 +111,7 @@ class ClientLeasesTest {
 
     assertThat(call.await(has(RELEASE, 1)).getStuckHandlers()).isEqualTo(1);
     call.await(has(RELEASE, 4));
-    assertThat(awaitWarnings("the lease is lost", 2))
+    assertThat(awaitWarnings("the lease was lost", 2))
         .satisfiesExactly(
             line -> assertThat(line).contains("subject=jobs.a id=2"),
             line -> assertThat(line).contains("subject=jobs.a id=1"));
@@ -120,7 +120,7 @@ class ClientLeasesTest {
     LongStream.range(10, 1010).forEach(id -> flood.addBatches(batch(id, "")).addLost(id));
     call.send(flood);
     call.await(has(RELEASE, 1009));
-    assertThat(awaitWarnings("the lease is lost", 10)).hasSize(10);
+    assertThat(awaitWarnings("the lease was lost", 10)).hasSize(10);
     Awaitility.await().atMost(BOUND).until(() -> stuckHandlers(call) == 1);
     call.send(frame().addBatches(batch(5, "free")));
     call.await(has(ACK, 5));

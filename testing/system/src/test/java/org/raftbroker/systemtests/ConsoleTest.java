@@ -194,7 +194,7 @@ class ConsoleTest {
     cluster.node(1).kill();
     await(
         "the page reports that its own node does not answer",
-        () -> browser.text("#banner").contains("Node n1 has not answered for"));
+        () -> browser.text("#banner").contains("Node n1 has not responded for"));
     await("others are offered", () -> browser.text("#banner").contains("Others: n2"));
     screenshot("no-answer");
 
@@ -286,7 +286,7 @@ class ConsoleTest {
     browser.type("#search", "24");
     await("ten of them", () -> subjects().size() == 10 && subjects().get(9).equals("orders.249"));
     browser.type("#search", "x");
-    await("none of them", () -> text().contains("No subject starts with this"));
+    await("none of them", () -> text().contains("No subjects match this"));
   }
 
   @Test
@@ -431,7 +431,7 @@ class ConsoleTest {
         .isOne();
 
     open(1, "/subject/mail.123");
-    await("its position", () -> rows("Positions of groups", 3).equals(List.of("2")));
+    await("its position", () -> rows("Group positions", 3).equals(List.of("2")));
     screenshot("subject-positions");
     open(1, "/groups");
     await("it is marked", () -> rows("Groups", 2).contains("no worker"));

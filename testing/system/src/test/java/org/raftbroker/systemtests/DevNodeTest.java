@@ -72,7 +72,7 @@ class DevNodeTest {
     try (ServerSocket taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
       String dev = "bin/broker-server --dev --http-port 0 --port " + taken.getLocalPort();
 
-      assertThat(Shell.run("bash -c '! " + dev + "'")).contains("give it another --port");
+      assertThat(Shell.run("bash -c '! " + dev + "'")).contains("use a different --port");
     }
   }
 
@@ -100,7 +100,7 @@ class DevNodeTest {
     Path copied = Files.createDirectory(directory.resolve("n2")).resolve("broker.yaml");
 
     assertThat(Shell.run("bash -c '! " + dev + " up --secure'"))
-        .contains("was not made by brokerctl dev");
+        .contains("was not created by brokerctl dev");
     Files.writeString(
         copied, "# brokerctl dev wrote this file\nnode: {dataDir: '/elsewhere/n2'}\n");
     assertThat(Shell.run("bash -c '! " + dev + " up'"))

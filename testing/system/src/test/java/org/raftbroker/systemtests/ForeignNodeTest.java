@@ -48,7 +48,7 @@ class ForeignNodeTest {
     survivor.start();
 
     String refusal =
-        "n3 has the data of cluster %s, but n[12] of cluster %s".formatted(oldId, newId);
+        "n3 belongs to cluster %s, but n[12] belongs to cluster %s".formatted(oldId, newId);
     await().atMost(BOUND).untilAsserted(() -> assertThat(survivor.log()).containsPattern(refusal));
     assertThat(cluster.client(1).publish("orders", "new")).isEqualTo(1);
     await().atMost(BOUND).until(() -> survivor.httpStatus("/readyz") == 503);

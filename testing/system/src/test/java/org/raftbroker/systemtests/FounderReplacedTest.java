@@ -36,7 +36,7 @@ class FounderReplacedTest {
       for (int n : List.of(2, 3)) {
         await()
             .atMost(BOUND)
-            .until(() -> cluster.node(n).log().contains("replica is up to date and votes"));
+            .until(() -> cluster.node(n).log().contains("replica has caught up and is a voter"));
       }
 
       replaceDisk(founder);

@@ -41,7 +41,7 @@ class HangingDiskTest {
         assertThat(cluster.client(2).publish("probe", "waits for the next leader")).isEqualTo(1);
         assertThat(cluster.client(3).publish("probe", "does not")).isEqualTo(2);
         assertThat(cluster.node(1).httpStatus("/readyz")).isEqualTo(503);
-        assertThat(cluster.node(1).readiness()).contains("the disk has hung");
+        assertThat(cluster.node(1).readiness()).contains("disk I/O has stalled");
         load.awaitAcknowledged(200, BOUND);
         assertThat(cluster.node(2).httpStatus("/readyz")).isEqualTo(200);
       } finally {

@@ -58,7 +58,7 @@ class InstalledSnapshotTest {
       receiver.start();
       Awaitility.await("its replica has arrived")
           .atMost(LocalCluster.START_BOUND)
-          .until(() -> receiver.log().contains("replica is up to date and votes"));
+          .until(() -> receiver.log().contains("replica has caught up and is a voter"));
       assertThat(digests(receiver.place().dataDirectory())).as("it was a snapshot").isNotEmpty();
 
       cluster.failPower(List.of(RECEIVER));

@@ -138,7 +138,8 @@ class NodeWithoutReplicaTest {
         Refusal.of(() -> cluster.client(OUTSIDE).admin(TIMEOUT).transferLeadership(request));
     assertThat(outside.reason()).isEqualTo("TRANSFER_FAILED");
     // The node names the last leader that it knows. That node knows the current one.
-    assertThat(outside.message()).matches("this node has no replica of shard 0; ask n[123]");
+    assertThat(outside.message())
+        .matches("this node has no replica of shard 0; send the request to n[123]");
   }
 
   @Test

@@ -359,7 +359,7 @@ class PermissionsTest {
 
     client.publish("loud.a", "x".repeat(10_000));
 
-    assertExceeded("10 bytes a second", () -> client.publish("loud.b", "x"));
+    assertExceeded("10 bytes per second", () -> client.publish("loud.b", "x"));
     assertThat(client.publish("quiet.a", "x")).isEqualTo(1);
   }
 

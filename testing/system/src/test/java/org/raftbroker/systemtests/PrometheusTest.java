@@ -67,7 +67,7 @@ class PrometheusTest {
    * Panels that are empty in a healthy cluster, which rejects no requests and has no internal
    * errors.
    */
-  private static final Set<String> EMPTY_WHEN_WELL = Set.of("Refused for the cluster", "INTERNAL");
+  private static final Set<String> EMPTY_WHEN_WELL = Set.of("Cluster-side rejections", "INTERNAL");
 
   @RegisterExtension final OwnCluster own = new OwnCluster();
   @TempDir Path directory;

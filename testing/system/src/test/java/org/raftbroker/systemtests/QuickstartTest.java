@@ -57,7 +57,7 @@ class QuickstartTest {
     for (int node = 1; node <= 3; node++) {
       assertThat(status).containsPattern("(?m)^n" + node + " +ready +" + pid(node));
     }
-    assertThat(Shell.run("./quickstart")).contains("runs already");
+    assertThat(Shell.run("./quickstart")).contains("is already running");
 
     List<Long> others = List.of(pid(1), pid(3));
     ProcessHandle.of(pid(2)).orElseThrow().destroyForcibly();

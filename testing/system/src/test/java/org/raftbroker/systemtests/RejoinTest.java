@@ -71,7 +71,7 @@ class RejoinTest {
 
     Awaitility.await("the node says why it stays outside")
         .atMost(BOUND)
-        .until(() -> node.log().indexOf("refused by a member", logBefore) >= 0);
+        .until(() -> node.log().indexOf("request rejected by a member", logBefore) >= 0);
     assertThat(node.log().substring(logBefore)).contains("shards");
     assertThat(node.httpStatus("/readyz")).isNotEqualTo(200);
   }

@@ -79,7 +79,7 @@ class SpringBootTest {
 
       application.awaitEnd(BOUND);
       assertThat(application.printed())
-          .anyMatch(line -> line.contains("listener of spring-late has ended"));
+          .anyMatch(line -> line.contains("listener of spring-late has stopped"));
       admin.groups().delete("spring-late").join();
     }
   }

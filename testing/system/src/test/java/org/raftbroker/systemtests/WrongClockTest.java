@@ -69,7 +69,9 @@ class WrongClockTest {
         .atMost(BOUND)
         .until(() -> node.httpStatus("/readyz") == HttpURLConnection.HTTP_UNAVAILABLE);
 
-    assertThat(node.readiness()).contains("clock is").contains("ahead of those of other nodes");
+    assertThat(node.readiness())
+        .contains("clock is")
+        .contains("ahead of the clocks of other nodes");
     assertThat(node.httpBody("/metrics")).containsPattern("broker_clock_skew_seconds 3\\.15\\d+E8");
     // A wrong timestamp would also affect all later entries.
     for (int i = 0; i < 50; i++) {

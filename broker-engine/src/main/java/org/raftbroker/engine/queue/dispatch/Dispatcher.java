@@ -154,7 +154,7 @@ public final class Dispatcher {
           GroupQueues served = current();
           if (served == null) {
             refuse.accept(
-                GroupErrors.noLeader(shard.number(), "the node that was asked does not lead it"));
+                GroupErrors.noLeader(shard.number(), "the contacted node is not the leader"));
           } else if (modulus != 0 && modulus != served.term.range.modulus()) {
             refuse.accept(GroupErrors.noLeader(shard.number(), "it has just been split"));
           } else {

@@ -19,6 +19,6 @@ public final class GroupErrors {
   public static BrokerException noLeader(int shard, String why) {
     return new BrokerException(
         Reason.NO_QUORUM,
-        "no leader of shard " + shard + " serves groups: " + why + "; retry later");
+        "shard " + shard + " has no leader available for groups: " + why + "; retry later");
   }
 }

@@ -171,7 +171,7 @@ record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
               reads);
       case QUERY_NOT_SET ->
           throw new BrokerException(
-              Reason.MALFORMED_REQUEST, "this node does not know this type of request");
+              Reason.MALFORMED_REQUEST, "this node does not support this request type");
     };
   }
 
@@ -191,7 +191,8 @@ record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
     if (all.size() == Group.MAX_COUNT) {
       throw new BrokerException(
           Reason.GROUP_INVALID,
-          "the cluster has %s groups, which is the limit; delete one, or let a group with a pattern and a fairness depth serve many tenants"
+          ("the cluster has reached the limit of %s groups; delete one, or let a group with"
+                  + " a pattern and a fairness depth serve many tenants")
               .formatted(Group.MAX_COUNT));
     }
     int used =

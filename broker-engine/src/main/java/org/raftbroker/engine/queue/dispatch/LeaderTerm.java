@@ -236,7 +236,7 @@ final class LeaderTerm {
       log.atWarn()
           .addKeyValue("shard", shard.number())
           .addKeyValue("why", e.getMessage())
-          .log("groups cannot be served; starting over");
+          .log("cannot serve groups; restarting dispatch");
       end(String.valueOf(e.getMessage()));
     } catch (RuntimeException e) {
       end("it failed unexpectedly");

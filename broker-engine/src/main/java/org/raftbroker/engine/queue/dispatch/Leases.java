@@ -375,7 +375,8 @@ final class Leases {
         }
       }
       case EXTEND, START, ACTION_UNSPECIFIED, UNRECOGNIZED ->
-          throw new IllegalStateException(settlement.getAction() + " ends no lease");
+          throw new IllegalStateException(
+              settlement.getAction() + " is not an action that ends a lease");
     }
     if (settlement.getAction() != Settlement.Action.ACK) {
       release(batch);

@@ -55,7 +55,8 @@ final class Workers {
           .close(
               new BrokerException(
                   Reason.WORKER_REPLACED,
-                  "a newer stream has the same session; give each worker its own, and count its reconnects"));
+                  "a newer stream has the same session; use a unique session per worker,"
+                      + " and increment its reconnect count on each reconnect"));
     }
     if (isNewer) {
       bySession.put(worker.session(), worker);
@@ -173,7 +174,9 @@ final class Workers {
       worker.excuse(pausedNanos);
       worker.stopAwaitingSlots();
       if (worker.hasTimedOut(term.nanos())) {
-        worker.close(GroupErrors.noLeader(term.shard.number(), "it has not heard of this worker"));
+        worker.close(
+            GroupErrors.noLeader(
+                term.shard.number(), "the leader timed out waiting for this worker"));
       }
       if (!worker.isClosed()) {
         register(worker);

@@ -162,7 +162,7 @@ public final class Matches implements ApplyListener, AutoCloseable {
     if (!shard.servesHere()) {
       throw new BrokerException(
           Reason.REPLICA_UNAVAILABLE,
-          "no replica of shard " + shard.number() + " serves; retry later, or at another node");
+          "shard " + shard.number() + " has no serving replica; retry later or on another node");
     }
     if (!request.hasFrom()) {
       return shard

@@ -125,7 +125,8 @@ public final class PatternDelivery {
     if (start instanceof Start.FromId) {
       throw new BrokerException(
           Reason.START_INVALID,
-          "from_id is for one subject; a pattern starts with new messages, the earliest ones, a time or a position",
+          "from_id requires a single subject; start a pattern subscription from new"
+              + " messages, the earliest message, a time or a position",
           Map.of("field", "from_id"));
     }
     if (start instanceof Start.New) {
@@ -198,7 +199,8 @@ public final class PatternDelivery {
         || !position.getShardsList().stream().allMatch(PatternDelivery::isValid)) {
       throw new BrokerException(
           Reason.START_INVALID,
-          "from_position is not a position of this cluster; copy it from a message or a progress frame",
+          "from_position is not a valid position in this cluster; copy it from a message"
+              + " or a progress frame",
           Map.of("field", "from_position"));
     }
     return position;

@@ -30,12 +30,15 @@ public final class CommitSignal extends AwaitForSignal {
       signal.set(
           ((RaftServerImpl) division).getState().getStateMachineUpdater(), new CommitSignal());
     } catch (NoSuchFieldException e) {
-      throw new IllegalStateException("this version of Ratis has another signal", e);
+      throw new IllegalStateException(
+          "unsupported Ratis version: the commit signal field was not found", e);
     } catch (IllegalAccessException e) {
       LoggerFactory.getLogger(CommitSignal.class)
           .atWarn()
           .setCause(e)
-          .log("Java forbids replacing a part of Ratis; a few publishes will take 100 ms longer");
+          .log(
+              "the JVM denied access to the Ratis commit signal; a few publishes will take"
+                  + " 100 ms longer");
     }
   }
 

@@ -56,7 +56,7 @@ final class ContactPing extends TCPPING {
         }
       } catch (UnknownHostException e) {
         // The node has not started yet, or is gone. One reachable contact is enough.
-        logger.atDebug().addKeyValue("contact", contact).log("contact's name has no address");
+        logger.atDebug().addKeyValue("contact", contact).log("cannot resolve a gossip contact");
       }
     }
     return found;

@@ -28,7 +28,7 @@ public record JGroupsConfig(List<Address> contacts, Duration failureTimeout) {
   /** Reads the section; by default, the contacts are those in {@code cluster.members}. */
   public static JGroupsConfig read(ConfigSection yaml, List<Address> ifNoContacts) {
     List<Address> contacts = new ArrayList<>(contacts(yaml, ifNoContacts));
-    Address.read(yaml, "dns", "", "name:port, as broker-gossip:9291").ifPresent(contacts::add);
+    Address.read(yaml, "dns", "", "name:port, such as broker-gossip:9291").ifPresent(contacts::add);
     return new JGroupsConfig(
         contacts,
         yaml.duration(
@@ -49,7 +49,7 @@ public record JGroupsConfig(List<Address> contacts, Duration failureTimeout) {
       } catch (IllegalArgumentException e) {
         yaml.problem(
             "contacts",
-            "must be host:port, several separated by commas, as 10.0.0.1:9291,10.0.0.2:9291: "
+            "must be a comma-separated list of host:port, such as 10.0.0.1:9291,10.0.0.2:9291: "
                 + e.getMessage());
         return ifNone;
       }

@@ -103,8 +103,8 @@ public final class JGroupsSource implements MemberSource {
     } catch (Exception e) { // JGroups declares Exception
       throw new IOException(
           String.format(
-              "gossip cannot listen on %s (%s); stop what uses the address, or"
-                  + " change gossip of this member or listen.gossip",
+              "gossip cannot listen on %s (%s); stop the process that uses the address, or"
+                  + " change this member's gossip address or listen.gossip",
               bind, cause(e)),
           e);
     }
@@ -156,13 +156,15 @@ public final class JGroupsSource implements MemberSource {
           left = end - System.nanoTime();
         }
         if (!deaf.isEmpty()) {
-          log.atInfo().addKeyValue("members", deaf).log("not all members confirmed the good-bye");
+          log.atInfo()
+              .addKeyValue("members", deaf)
+              .log("not all members acknowledged the leave notification");
         }
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } catch (Exception e) { // JGroups declares Exception
-      log.atInfo().setCause(e).log("saying good-bye failed; other members will detect the stop");
+      log.atInfo().setCause(e).log("graceful leave failed; other members will detect the shutdown");
     }
   }
 
@@ -233,7 +235,10 @@ public final class JGroupsSource implements MemberSource {
       try {
         opened.send(new BytesMessage(sender, GoodBye.HEARD.bytes()));
       } catch (Exception e) { // JGroups declares Exception
-        log.atDebug().setCause(e).addKeyValue("member", sender).log("good-bye not answered");
+        log.atDebug()
+            .setCause(e)
+            .addKeyValue("member", sender)
+            .log("leave notification not acknowledged");
       }
     }
   }

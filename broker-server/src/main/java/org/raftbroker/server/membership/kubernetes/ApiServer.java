@@ -59,8 +59,8 @@ final class ApiServer {
 
   private static String fix(int code) {
     return switch (code) {
-      case 401 -> "; it does not accept the token of the service account";
-      case 403 -> "; give the service account get and list on pods, and get on the StatefulSet";
+      case 401 -> "; it rejected the service account token";
+      case 403 -> "; grant the service account get and list on pods, and get on the StatefulSet";
       default -> "";
     };
   }
@@ -78,7 +78,7 @@ final class ApiServer {
       return asked.get(REQUEST_SECONDS, TimeUnit.SECONDS);
     } catch (TimeoutException e) {
       asked.cancel(true);
-      throw new IOException("no answer within " + REQUEST_SECONDS + " s", e);
+      throw new IOException("no response within " + REQUEST_SECONDS + " s", e);
     } catch (InterruptedException e) {
       asked.cancel(true);
       Thread.currentThread().interrupt();

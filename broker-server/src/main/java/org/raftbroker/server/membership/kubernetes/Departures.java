@@ -64,7 +64,9 @@ final class Departures {
     }
     missingSinceById.keySet().retainAll(away);
     if (gone.retainAll(away)) {
-      log.atInfo().addKeyValue("gone", gone).log("a pod that was scaled away is wanted again");
+      log.atInfo()
+          .addKeyValue("gone", gone)
+          .log("a pod removed by a scale-down is back in the desired set");
     }
     for (String id : away) {
       if (!gone.contains(id)
@@ -74,7 +76,7 @@ final class Departures {
         } else {
           missingSinceById.remove(id);
           gone.add(id);
-          log.atInfo().addKeyValue("pod", id).log("a pod was scaled away");
+          log.atInfo().addKeyValue("pod", id).log("a pod was removed by a scale-down");
         }
       }
     }

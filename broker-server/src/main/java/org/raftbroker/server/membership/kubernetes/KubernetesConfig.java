@@ -65,7 +65,7 @@ public record KubernetesConfig(
   private void check(ConfigSection yaml, String nodeId, boolean seesMembers) {
     List<String> missing = new ArrayList<>();
     if (!seesMembers) {
-      missing.add("membership.provider jgroups or serf, because static cannot tell who is up");
+      missing.add("membership.provider jgroups or serf, because static has no failure detection");
     }
     if (api.isEmpty()) {
       missing.add("the variable KUBERNETES_SERVICE_HOST, which every pod has");

@@ -84,7 +84,7 @@ public final class KubernetesSource implements MemberSource {
         "kubernetes", Duration.ZERO, Duration.ofMillis(PERIOD_MILLIS), () -> poll(membership));
     try {
       if (!answered.await(FIRST_ANSWER_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)) {
-        log.atWarn().log("no contacts from the Kubernetes API server yet; starting without");
+        log.atWarn().log("no contacts from the Kubernetes API server yet; starting without them");
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -134,9 +134,9 @@ public final class KubernetesSource implements MemberSource {
           .addKeyValue("pod", self)
           .addKeyValue("labelSelector", config.labelSelector())
           .log(
-              "Kubernetes does not list this node's own pod, so missing pods do not count as"
-                  + " gone; set membership.kubernetes.labelSelector to match the pods of the"
-                  + " StatefulSet, and node.id to the pod's name");
+              "Kubernetes does not list this node's own pod, so missing pods are not"
+                  + " treated as removed; set membership.kubernetes.labelSelector to match the"
+                  + " pods of the StatefulSet, and node.id to the pod's name");
     }
     warnedOfSelf = !isListed;
     return isListed;

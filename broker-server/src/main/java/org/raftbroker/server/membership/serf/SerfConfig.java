@@ -16,7 +16,7 @@ public record SerfConfig(Address rpc, Secret authKey) {
 
   public static SerfConfig read(ConfigSection yaml) {
     return new SerfConfig(
-        Address.read(yaml, "rpc", RPC.toString(), "host:port, as 127.0.0.1:7373").orElse(RPC),
+        Address.read(yaml, "rpc", RPC.toString(), "host:port, such as 127.0.0.1:7373").orElse(RPC),
         new Secret(yaml.text("authKey", "")));
   }
 }

@@ -80,12 +80,12 @@ final class SerfConnection implements AutoCloseable {
     Map<Value, Value> header = read();
     String error = SerfMember.text(header, "Error");
     if (!error.isEmpty()) {
-      throw new IOException("the Serf agent refused: " + error);
+      throw new IOException("the Serf agent rejected the request: " + error);
     }
     String answered = SerfMember.text(header, "Seq");
     if (!answered.equals(Long.toString(sequence))) {
       throw new IOException(
-          "the Serf agent answered command " + answered + " instead of " + sequence);
+          "the Serf agent responded to command " + answered + " instead of " + sequence);
     }
   }
 
@@ -114,7 +114,7 @@ final class SerfConnection implements AutoCloseable {
     } catch (MessageInsufficientBufferException e) {
       throw new IOException("the Serf agent closed the connection", e);
     } catch (MessagePackException e) {
-      throw new IOException("the Serf agent sent an answer that cannot be decoded", e);
+      throw new IOException("the Serf agent sent a response that cannot be decoded", e);
     }
   }
 

@@ -103,7 +103,9 @@ public final class SerfSource implements MemberSource {
       } catch (IOException e) {
         log.atInfo()
             .addKeyValue("agent", config.rpc())
-            .log("saying good-bye failed ({}); other members will detect the stop", e.getMessage());
+            .log(
+                "graceful leave failed ({}); other members will detect the shutdown",
+                e.getMessage());
       }
     }
     Scheduler started = thread;

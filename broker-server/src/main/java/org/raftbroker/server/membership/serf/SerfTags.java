@@ -37,8 +37,8 @@ final class SerfTags {
     if (bytes > MAX_BYTES) {
       throw new IOException(
           String.format(
-              "the tags of this node need %s bytes, Serf takes %s; use shorter host names or IP"
-                  + " addresses: %s",
+              "the tags of this node need %s bytes, but the Serf limit is %s; use shorter"
+                  + " host names or IP addresses: %s",
               bytes, MAX_BYTES, tags));
     }
     return tags;

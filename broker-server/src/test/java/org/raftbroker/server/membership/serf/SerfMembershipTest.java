@@ -117,6 +117,6 @@ final class SerfMembershipTest extends DynamicMembershipTest {
             () -> serf().membership(far, "").start(SystemScheduler.create("membership", 1)))
         .isInstanceOf(IOException.class)
         .hasMessageStartingWith("the tags of this node need 5")
-        .hasMessageContaining("Serf takes 512; use shorter host names");
+        .hasMessageContaining("the Serf limit is 512; use shorter host names");
   }
 }
