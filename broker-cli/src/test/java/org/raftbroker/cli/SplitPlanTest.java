@@ -65,7 +65,7 @@ class SplitPlanTest {
     assertThatThrownBy(() -> SplitPlan.of(view(), 4))
         .isInstanceOfSatisfying(
             Failure.class,
-            failure -> assertThat(failure.text()).contains("the last split is still deleting"));
+            failure -> assertThat(failure.text()).contains("the last split is still pruning"));
   }
 
   @Test

@@ -37,7 +37,7 @@ class BootstrapTest {
 
     assertThat(decide(answers))
         .isInstanceOfSatisfying(
-            Wait.class, wait -> assertThat(wait.why()).contains("n3 is not responding"));
+            Wait.class, wait -> assertThat(wait.why()).contains("n3 does not respond"));
   }
 
   @Test

@@ -116,7 +116,7 @@ class ClusterClockTest {
 
     assertThat(clock.stampMillis()).isEqualTo(START + 2_000);
     assertThat(clock.skewMillis()).isEqualTo(YEARS);
-    assertThat(clock.problem()).contains("315360000 s ahead of those of other nodes");
+    assertThat(clock.problem()).contains("315360000 s ahead of the clocks of other nodes");
 
     ownMillis -= YEARS;
     clock.compare();

@@ -61,8 +61,8 @@ final class CassandraConfigTest {
     "replicationFactor, -1, not from 0 to 9",
     "replicationFactor, 10, not from 0 to 9",
     "consistency, MOST, 'ONE, TWO, THREE, QUORUM, ALL, LOCAL_QUORUM, LOCAL_ONE'",
-    "password, p, username: is missing",
-    "passwordFile, p, username: is missing",
+    "password, p, username: is required",
+    "passwordFile, p, username: is required",
     "certFile, c, needs all of certFile",
   })
   void reportsInvalidValue(String key, String value, String problem) {
