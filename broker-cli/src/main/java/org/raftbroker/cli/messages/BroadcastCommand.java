@@ -49,7 +49,7 @@ public final class BroadcastCommand implements Callable<Integer> {
     parent.print(Integer.toString(reached), answer);
     if (unreachable > 0 && !parent.json()) {
       parent.terminal.note(
-          "warning: %s nodes did not answer; their subscribers may have missed the message"
+          "warning: %s nodes did not respond; their subscribers may have missed the message"
               .formatted(unreachable));
     }
     return ExitCode.OK;

@@ -163,7 +163,7 @@ class BenchCommandTest {
               "1s");
 
       assertThat(run.exitCode()).isEqualTo(ExitCode.REFUSED);
-      assertThat(run.out()).contains("VIOLATED").contains("ids given twice");
+      assertThat(run.out()).contains("VIOLATED").contains("IDs duplicated");
     }
   }
 
@@ -193,9 +193,10 @@ class BenchCommandTest {
 
   @Test
   void rejectsInvalidSettings() {
-    assertThat(bench("publish", "--body", "3").err()).startsWith("error: BENCH body of 3 bytes");
+    assertThat(bench("publish", "--body", "3").err())
+        .startsWith("error: BENCH the body size is 3 bytes");
     assertThat(bench("publish", "--outstanding", "0").err())
-        .contains("at least 1 must be outstanding");
+        .contains("at least 1 in-flight request is required");
     assertThat(bench().exitCode()).isEqualTo(ExitCode.USAGE);
   }
 

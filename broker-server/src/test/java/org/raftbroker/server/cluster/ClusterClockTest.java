@@ -43,7 +43,7 @@ class ClusterClockTest {
 
   @Test
   void entriesAreStampedOnlyAfterClocksWereCompared() throws InterruptedException {
-    assertThatThrownBy(clock::stampMillis).hasMessageContaining("not compared");
+    assertThatThrownBy(clock::stampMillis).hasMessageContaining("not been compared");
 
     clock.compare();
 
@@ -54,7 +54,7 @@ class ClusterClockTest {
   void isolatedNodeTrustsItsClockAfterATimeout() throws InterruptedException {
     others.replaceAll(millis -> -1L);
     clock.compare();
-    assertThatThrownBy(clock::stampMillis).hasMessageContaining("not compared");
+    assertThatThrownBy(clock::stampMillis).hasMessageContaining("not been compared");
 
     pass(Duration.ofSeconds(5));
 
@@ -70,7 +70,7 @@ class ClusterClockTest {
       clock.compare();
       pass(Duration.ofSeconds(1));
     }
-    assertThatThrownBy(clock::stampMillis).hasMessageContaining("not compared");
+    assertThatThrownBy(clock::stampMillis).hasMessageContaining("not been compared");
 
     others.replaceAll(millis -> START + 60_000);
     clock.compare();
@@ -116,7 +116,7 @@ class ClusterClockTest {
 
     assertThat(clock.stampMillis()).isEqualTo(START + 2_000);
     assertThat(clock.skewMillis()).isEqualTo(YEARS);
-    assertThat(clock.problem()).contains("315360000 s ahead of those of other nodes");
+    assertThat(clock.problem()).contains("315360000 s ahead of the clocks of other nodes");
 
     ownMillis -= YEARS;
     clock.compare();

@@ -44,8 +44,8 @@ public record Authentication(
   private static final int MAX_ADDRESS_LENGTH = 45;
 
   /** Returns the current caller. Valid only while a handler is starting its call. */
-  public static Caller caller() {
-    return Objects.requireNonNull(CALLER.get(), "the service is not behind authentication");
+public   static Caller caller() {
+    return Objects.requireNonNull(CALLER.get(), "the service has no authentication interceptor");
   }
 
   @Override
@@ -98,7 +98,7 @@ public record Authentication(
         connections.close(call.getAttributes().get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR));
         throw new BrokerException(
             Reason.CREDENTIAL_EXPIRED,
-            "the certificate of %s expired at %s; connect with a new one"
+            "the certificate of %s expired at %s; reconnect with a new certificate"
                 .formatted(direct, direct.expires()));
       }
       return access.authenticate(null, certificates.of(call, headers), address(call, headers));

@@ -19,7 +19,7 @@ public final class GroupAccess {
       // The usual error would reveal subject names that the caller must not see.
       throw new BrokerException(
           Reason.NOT_PERMITTED,
-          "%s has no permission on the subjects of group \"%s\"; an administrator can give \"%s\" with \"brokerctl permissions grant\""
+          "%s has no permission on the subjects of group \"%s\"; an administrator can grant \"%s\" with \"brokerctl permissions grant\""
               .formatted(
                   caller.principal().name(), group.name(), action.name().toLowerCase(Locale.ROOT)));
     }

@@ -24,7 +24,10 @@ public record PeersOnly(PeerCredentials own, RequestObserver observer)
     PeerIdentity holder = ClientCertificates.ofConnection(call);
     String mismatch = id == null ? null : own.mismatch(id, headers);
     if (id == null) {
-      refuse(call, Code.PERMISSION_DENIED, "the caller is no node, or has another cluster.name");
+      refuse(
+          call,
+          Code.PERMISSION_DENIED,
+          "the caller is not a node, or has a different cluster.name");
     } else if (own.node().certificates() != null && (holder == null || !holder.isNode(id))) {
       refuse(
           call,
@@ -44,7 +47,7 @@ public record PeersOnly(PeerCredentials own, RequestObserver observer)
   private void refuse(ServerCall<?, ?> call, Code code, String what) {
     ErrorStatus.of(
             new BrokerException(
-                Reason.NOT_A_PEER, "only nodes of this cluster may call this: " + what),
+                Reason.NOT_A_PEER, "only nodes of this cluster may call this method: " + what),
             code)
         .end(call, observer);
   }

@@ -82,7 +82,7 @@ public class SpringBootTest {
 
       application.awaitEnd(BOUND);
       assertThat(application.printed())
-          .anyMatch(line -> line.contains("listener of spring-late has ended"));
+          .anyMatch(line -> line.contains("listener of spring-late has stopped"));
       admin.groups().delete("spring-late").join();
     }
   }
