@@ -87,7 +87,7 @@ class BrokerctlGroupsTest {
     assertThat(ctl("groups list")).anyMatch(row -> row.matches("ctl-jobs .* no +ctl.jobs.>"));
     ctl("groups delete ctl-jobs --yes");
     assertThatThrownBy(() -> ctl("consume ctl-jobs"))
-        .hasMessageContaining("ended with 4: error: NOT_FOUND GROUP_NOT_FOUND");
+        .hasMessageContaining("exited with code 4: error: NOT_FOUND GROUP_NOT_FOUND");
   }
 
   @Test
@@ -218,7 +218,7 @@ class BrokerctlGroupsTest {
   void aPatternResumesAfterAPrintedPosition() {
     ctl("publish ctl.events.a first --expected-last-id 0 --deliver-after 5m");
     assertThatThrownBy(() -> ctl("publish ctl.events.a again --expected-last-id 0"))
-        .hasMessageContaining("ended with 1: error: FAILED_PRECONDITION UNEXPECTED_LAST_ID");
+        .hasMessageContaining("exited with code 1: error: FAILED_PRECONDITION UNEXPECTED_LAST_ID");
 
     String first = ctl("subscribe ctl.events.* --from earliest --count 1 -q --output json").get(0);
     node.publish("ctl.events.b", "second");

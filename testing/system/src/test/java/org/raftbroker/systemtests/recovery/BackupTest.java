@@ -263,7 +263,7 @@ class BackupTest {
 
   private void requireRejection(LocalCluster cluster, Path backups, String why) {
     assertThatThrownBy(() -> ctl(cluster, "backup verify " + backups))
-        .hasMessageContainingAll("ended with 1", why);
+        .hasMessageContainingAll("exited with code 1", why);
     BrokerProcess node = cluster.node(1);
     node.kill();
     DirectoryTree.delete(node.place().dataDirectory());

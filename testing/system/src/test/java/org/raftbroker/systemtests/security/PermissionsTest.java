@@ -102,7 +102,7 @@ class PermissionsTest {
         .contains("key:billing", "publish", "billing.a.b", "permissions grant");
     assertThat(cluster.administer("can-i fetch billing.* --as key:billing")).isEqualTo("yes");
     assertThatThrownBy(() -> cluster.administer("can-i fetch billing.> --as key:billing"))
-        .hasMessageContaining("ended with 1")
+        .hasMessageContaining("exited with code 1")
         .hasMessageEndingWith("no\n");
     assertThat(cluster.administer("keys list")).containsPattern("billing +never");
     assertThat(cluster.administer("permissions list"))
