@@ -37,7 +37,7 @@ lint:
       - src/main/proto/cluster.proto
       - src/main/proto/log.proto
 breaking:
-  # Programs that use code generated from the baseline must compile with newly generated code.
+  # Programs that use code generated from the previous release must compile with newly generated code.
   use:
     - FILE
   ignore:

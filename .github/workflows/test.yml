@@ -22,6 +22,8 @@ jobs:
         java: ["17", "25"]
     steps:
       - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the compatibility checks use the previous release
       - uses: ./.github/actions/setup
         with:
           java: ${{ matrix.java }}

@@ -66,7 +66,7 @@ class SourceChecksTest {
 
   @TestFactory
   @Tag("integration")
-  Stream<DynamicTest> theContractIsCompatibleWithItsBaseline() throws Exception {
+  Stream<DynamicTest> protosAreCompatibleWithThePreviousRelease() throws Exception {
     return Shell.checksOf("proto/validate");
   }
 
