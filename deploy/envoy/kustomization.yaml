@@ -1,5 +1,5 @@
 # The sidecar configuration files for deploy/kustomize. The chart has the same two ConfigMaps
-# (deploy/templates/envoy.yaml).
+# (deploy/helm/templates/envoy.yaml).
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 

@@ -446,10 +446,11 @@ def upgrade_and_rollback(installation):
     """Upgrades, rolls back, upgrades again and finalizes. Installs a new cluster with the image and the manifests of
     the previous release."""
     previous = shell(f"{ROOT}/testing/previous-release --tarball").strip()
-    old_version = shell(f"sed -n 's/^appVersion: //p' {previous}/deploy/Chart.yaml").strip()
 
     def use_manifests(sources):
         shell(f"rm -r deploy && cp -r {sources}/deploy .")
+        # In release 1.1.0, deploy itself is the chart.
+        shell(f"[ -d deploy/helm ] || cp -r {sources}/deploy deploy/helm")
 
     def old_nodes():
         return await_nodes(3).split().count(old_version)
@@ -464,6 +465,7 @@ def upgrade_and_rollback(installation):
     page("namespace")
     page("certificates")
     use_manifests(previous)
+    old_version = shell("sed -n 's/^appVersion: //p' deploy/helm/Chart.yaml").strip()
     installation.apply(PAGE[f"{installation.tool} file"])
     start_application()
     level = json.loads(brokerctl("--output json cluster"))["upgrade"]["targetLevel"]

@@ -1,4 +1,4 @@
-# Do not edit: deploy/kustomize/render writes this file from deploy/templates, which has the comments.
+# Do not edit: deploy/kustomize/render writes this file from deploy/helm/templates, which has the comments.
 ---
 apiVersion: cert-manager.io/v1
 kind: Certificate

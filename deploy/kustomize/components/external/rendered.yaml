@@ -1,4 +1,4 @@
-# Do not edit: deploy/kustomize/render writes this file from deploy/templates, which has the comments.
+# Do not edit: deploy/kustomize/render writes this file from deploy/helm/templates, which has the comments.
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

@@ -210,7 +210,7 @@ class ComposeFileTest {
     assertThat(compose.service("envoy").text("image"))
         .isEqualTo(
             "docker.io/envoyproxy/envoy:v" + found("deploy/envoy-binary", "(?m)^version=(.+)$"));
-    assertThat(Files.readString(REPOSITORY.resolve("deploy/values.yaml")))
+    assertThat(Files.readString(REPOSITORY.resolve("deploy/helm/values.yaml")))
         .contains(":distroless-v" + found("deploy/envoy-binary", "(?m)^version=(.+)$"));
   }
 

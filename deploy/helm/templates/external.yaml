@@ -1,7 +1,7 @@
 {{- with .Values.external }}
 {{- if .enabled }}
 {{- if not .sourceRanges }}
-{{- fail "external.sourceRanges is empty; list the networks of your clients, or 0.0.0.0/0 to admit everyone" }}
+{{- fail "external.sourceRanges is required when external.enabled is true; list the client CIDR ranges, or use 0.0.0.0/0 to allow all addresses" }}
 {{- end }}
 apiVersion: v1
 kind: Service

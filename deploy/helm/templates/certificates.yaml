@@ -6,7 +6,7 @@
 {{- if regexMatch "^[0-9.]+$|:" . }}{{ $addresses = append $addresses . }}{{ else }}{{ $hosts = append $hosts . }}{{ end }}
 {{- end }}
 {{- if and (lookup "v1" "Secret" .Release.Namespace "broker-nodes") (not (lookup "v1" "Secret" .Release.Namespace "broker-authority")) }}
-{{- fail "cert-manager would replace the authority that signed the Secret broker-nodes, and clients would refuse the cluster; see \"Replace the CA\" in docs/operations/kubernetes.md" }}
+{{- fail "cert-manager would replace the CA that issued the certificate in the broker-nodes Secret, and clients would no longer trust the cluster; see \"Replace the CA\" in docs/operations/kubernetes.md" }}
 {{- end }}
 apiVersion: cert-manager.io/v1
 kind: Issuer
@@ -57,5 +57,5 @@ spec:
   issuerRef: {name: broker-authority}
 {{- end }}
 {{- else if .Values.certificates.hosts }}
-{{- fail "certificates.hosts needs certificates.certManager; without it, give the names to brokerctl certs (docs/operations/kubernetes.md)" }}
+{{- fail "certificates.hosts requires certificates.certManager; without cert-manager, pass the host names to brokerctl certs (see docs/operations/kubernetes.md)" }}
 {{- end }}

@@ -57,7 +57,7 @@ spec:
 
 {{- if .Values.backup.target }}
 {{- if not (or (hasPrefix "s3://" .Values.backup.target) (and .Values.backup.claim (hasPrefix "/backups" .Values.backup.target))) }}
-{{- fail "backup.target must be s3://BUCKET/PREFIX, or /backups together with backup.claim" }}
+{{- fail "backup.target must be s3://BUCKET/PREFIX, or /backups if backup.claim is set" }}
 {{- end }}
 {{- if .Values.backup.follow }}
 apiVersion: apps/v1
