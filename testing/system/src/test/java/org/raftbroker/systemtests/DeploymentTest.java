@@ -3,6 +3,7 @@ package org.raftbroker.systemtests;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
 
 /**
@@ -17,8 +18,10 @@ class DeploymentTest {
     return Shell.checksOf("docker/check");
   }
 
-  @TestFactory
-  Stream<DynamicTest> theManifestsMatchTheirSchemasAndEachOther() throws Exception {
-    return Shell.checksOf("deploy/validate");
+  @Test
+  void theManifestsMatchTheirSchemasAndEachOther() throws Exception {
+    String output = Shell.run("deploy/validate");
+
+    Program.skipUnless(!output.contains("skipped"), "more tools for deploy/validate:\n" + output);
   }
 }
