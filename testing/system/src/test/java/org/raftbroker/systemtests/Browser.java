@@ -2,47 +2,39 @@ package org.raftbroker.systemtests;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.net.URI;
-import java.net.http.HttpClient;
-import java.net.http.HttpRequest;
-import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Base64;
 import java.util.List;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
+import java.util.Map;
 import org.awaitility.Awaitility;
+import org.openqa.selenium.By;
+import org.openqa.selenium.Keys;
+import org.openqa.selenium.NoAlertPresentException;
+import org.openqa.selenium.OutputType;
+import org.openqa.selenium.chrome.ChromeDriver;
+import org.openqa.selenium.chrome.ChromeDriverService;
+import org.openqa.selenium.chrome.ChromeOptions;
+import org.openqa.selenium.interactions.Actions;
+import org.openqa.selenium.logging.LogType;
 import org.raftbroker.localservers.PortBlock;
 import org.raftbroker.systemtests.monitoring.Yaml;
 
-/** A headless Chromium, controlled with the W3C's WebDriver protocol. Not thread-safe. */
+/** A headless Chromium, controlled with Selenium. Not thread-safe. */
 final class Browser implements AutoCloseable {
-  static final String TAB = "\uE004";
-  static final String ENTER = "\uE007";
-  static final String ESCAPE = "\uE00C";
-  static final String LEFT = "\uE012";
+  static final String TAB = Keys.TAB.toString();
+  static final String ENTER = Keys.ENTER.toString();
+  static final String ESCAPE = Keys.ESCAPE.toString();
+  static final String LEFT = Keys.LEFT.toString();
 
-  private static final Duration START_BOUND = Duration.ofSeconds(60);
-  private static final Duration TIMEOUT = Duration.ofSeconds(30);
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
-  /** The JSON key with which WebDriver identifies an element. */
-  private static final String ELEMENT = "element-6066-11e4-a52e-4f735466cecf";
+  private final PortBlock ports;
+  private final ChromeDriver driver;
 
-  private final PortBlock ports = PortBlock.reserve();
-  private final HttpClient http =
-      HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).connectTimeout(TIMEOUT).build();
-  private final Program driver;
-  private String session = "";
-
-  private Browser(Path log) {
-    try {
-      driver = Program.start(log, "chromedriver", "--port=" + ports.port(1));
-    } catch (UncheckedIOException e) {
-      ports.close();
-      throw e;
-    }
+  private Browser(PortBlock ports, ChromeDriver driver) {
+    this.ports = ports;
+    this.driver = driver;
   }
 
   /** Skips the test, with a message, if Chromium is not installed. */
@@ -50,68 +42,45 @@ final class Browser implements AutoCloseable {
     Program.requireOrSkip("apt-get install chromium chromium-driver", "chromium", "chromedriver");
   }
 
-  /**
-   * Starts a browser.
-   *
-   * @param directory for its profile
-   * @param further additional arguments for Chromium
-   */
-  static Browser start(Path directory, Path log, String... further) {
-    Browser browser = new Browser(log);
+  /** Starts Chromium with additional arguments, and stores its profile in {@code directory}. */
+  static Browser start(Path directory, Path log, String... arguments) {
+    ChromeOptions options = new ChromeOptions();
+    options.addArguments(
+        "--headless",
+        "--no-sandbox", // the sandbox does not work as root
+        "--disable-gpu",
+        "--disable-quic",
+        "--disable-dev-shm-usage",
+        "--disable-component-update",
+        "--hide-scrollbars",
+        "--user-data-dir=" + directory.resolve("chromium"));
+    options.addArguments(arguments);
+    options.setCapability(ChromeOptions.LOGGING_PREFS, Map.of(LogType.BROWSER, "ALL"));
+    write(log, new byte[0]);
+    PortBlock ports = PortBlock.reserve();
     try {
-      Awaitility.await("chromedriver answers; " + log + " is its log")
-          .atMost(START_BOUND)
-          .ignoreExceptionsInstanceOf(UncheckedIOException.class)
-          .until(() -> browser.send("GET", "/status", "").at("ready").text().equals("true"));
-      // Chromium's sandbox does not work as root. The other options prevent requests to the
-      // internet.
-      String arguments =
-          Stream.concat(
-                  Stream.of(
-                      "--headless",
-                      "--no-sandbox",
-                      "--disable-gpu",
-                      "--disable-quic",
-                      "--disable-dev-shm-usage",
-                      "--no-first-run",
-                      "--disable-background-networking",
-                      "--disable-component-update",
-                      "--disable-sync",
-                      "--hide-scrollbars",
-                      "--user-data-dir=" + directory.resolve("chromium")),
-                  Stream.of(further))
-              .map(Browser::quoted)
-              .collect(Collectors.joining(","));
-      browser.session =
-          "/session/"
-              + browser
-                  .send(
-                      "POST",
-                      "/session",
-                      """
-                      {"capabilities": {"alwaysMatch": {
-                        "goog:chromeOptions": {"args": [%s]},
-                        "goog:loggingPrefs": {"browser": "ALL"}}}}
-                      """
-                          .formatted(arguments))
-                  .at("sessionId")
-                  .text();
-      return browser;
-    } catch (RuntimeException | Error e) {
-      browser.close();
+      // An explicit executable prevents Selenium Manager from downloading a driver.
+      ChromeDriverService service =
+          new ChromeDriverService.Builder()
+              .usingDriverExecutable(Program.find("chromedriver").orElseThrow().toFile())
+              .usingPort(ports.port(1))
+              .withTimeout(TIMEOUT)
+              .withLogFile(log.toFile())
+              .build();
+      return new Browser(ports, new ChromeDriver(service, options));
+    } catch (RuntimeException e) {
+      ports.close();
       throw e;
     }
   }
 
   void open(String url) {
-    command("POST", "/url", "{\"url\": " + quoted(url) + "}");
+    driver.get(url);
   }
 
   /** Runs the body of a function in the page; its {@code arguments} are strings. */
   Yaml script(String body, String... arguments) {
-    String texts = Stream.of(arguments).map(Browser::quoted).collect(Collectors.joining(","));
-    return command(
-        "POST", "/execute/sync", "{\"script\": " + quoted(body) + ", \"args\": [" + texts + "]}");
+    return new Yaml(driver.executeScript(body, (Object[]) arguments));
   }
 
   /** Runs the body of a function that returns a list of strings. */
@@ -119,149 +88,71 @@ final class Browser implements AutoCloseable {
     return script(body, arguments).items().stream().map(Yaml::text).toList();
   }
 
-  /**
-   * Returns the visible text of the first element that matches a CSS selector; empty if none does.
-   */
+  /** Returns the visible text of the first matching element, or "" if no element matches. */
   String text(String selector) {
     return script("return document.querySelector(arguments[0])?.innerText ?? ''", selector).text();
   }
 
   void click(String selector) {
-    command("POST", "/element/" + element(selector) + "/click", "{}");
+    driver.findElement(By.cssSelector(selector)).click();
   }
 
   /** Waits for a {@code confirm()} dialog and accepts it. */
   void confirm() {
     Awaitility.await()
         .atMost(TIMEOUT)
-        .ignoreException(IllegalStateException.class)
-        .untilAsserted(() -> command("POST", "/alert/accept", "{}"));
+        .ignoreException(NoAlertPresentException.class)
+        .untilAsserted(() -> driver.switchTo().alert().accept());
   }
 
-  /** Types into an element, like a user. */
   void type(String selector, String text) {
-    command("POST", "/element/" + element(selector) + "/value", "{\"text\": " + quoted(text) + "}");
+    driver.findElement(By.cssSelector(selector)).sendKeys(text);
   }
 
-  /** Presses keys one after the other, in the focused element. */
+  /** Sends keys to the focused element. */
   void press(String keys) {
-    String actions =
-        keys.codePoints()
-            .mapToObj(Character::toString)
-            .map(Browser::quoted)
-            .map(
-                key ->
-                    "{\"type\":\"keyDown\",\"value\":%1$s},{\"type\":\"keyUp\",\"value\":%1$s}"
-                        .formatted(key))
-            .collect(Collectors.joining(","));
-    command(
-        "POST",
-        "/actions",
-        "{\"actions\": [{\"type\": \"key\", \"id\": \"keyboard\", \"actions\": ["
-            + actions
-            + "]}]}");
+    new Actions(driver).sendKeys(keys).perform();
   }
 
   /** Sets the screen size in CSS pixels. */
   void screen(int width, int height, boolean phone) {
-    devTools(
+    driver.executeCdpCommand(
         "Emulation.setDeviceMetricsOverride",
-        "{\"width\": %d, \"height\": %d, \"deviceScaleFactor\": 1, \"mobile\": %s}"
-            .formatted(width, height, phone));
+        Map.of("width", width, "height", height, "deviceScaleFactor", 1, "mobile", phone));
   }
 
   /** Sets the preferred color scheme: {@code light} or {@code dark}. */
   void scheme(String name) {
-    devTools(
+    driver.executeCdpCommand(
         "Emulation.setEmulatedMedia",
-        "{\"features\": [{\"name\": \"prefers-color-scheme\", \"value\": " + quoted(name) + "}]}");
+        Map.of("features", List.of(Map.of("name", "prefers-color-scheme", "value", name))));
   }
 
   /** Returns the browser's log messages since the last call. */
   List<String> complaints() {
-    return command("POST", "/se/log", "{\"type\": \"browser\"}").items().stream()
-        .map(entry -> entry.at("level").text() + ": " + entry.at("message").text())
+    return driver.manage().logs().get(LogType.BROWSER).getAll().stream()
+        .filter(entry -> !entry.getMessage().startsWith("chrome://")) // the initial tab
+        .map(entry -> entry.getLevel() + ": " + entry.getMessage())
         .toList();
   }
 
   void screenshot(Path file) {
-    String png = command("GET", "/screenshot", "").text();
+    write(file, driver.getScreenshotAs(OutputType.BYTES));
+  }
+
+  private static void write(Path file, byte[] content) {
     try {
       Files.createDirectories(file.getParent());
-      Files.write(file, Base64.getDecoder().decode(png));
+      Files.write(file, content);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
-  }
-
-  private String element(String selector) {
-    return command(
-            "POST",
-            "/element",
-            "{\"using\": \"css selector\", \"value\": " + quoted(selector) + "}")
-        .at(ELEMENT)
-        .text();
-  }
-
-  private void devTools(String method, String parameters) {
-    command(
-        "POST",
-        "/goog/cdp/execute",
-        "{\"cmd\": " + quoted(method) + ", \"params\": " + parameters + "}");
-  }
-
-  private Yaml command(String method, String path, String json) {
-    return send(method, session + path, json);
-  }
-
-  private Yaml send(String method, String path, String json) {
-    HttpRequest request =
-        HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + ports.port(1) + path))
-            .timeout(TIMEOUT)
-            .method(
-                method,
-                json.isEmpty()
-                    ? HttpRequest.BodyPublishers.noBody()
-                    : HttpRequest.BodyPublishers.ofString(json))
-            .build();
-    try {
-      HttpResponse<String> response = http.send(request, HttpResponse.BodyHandlers.ofString());
-      Yaml value = Yaml.parse(response.body()).at("value");
-      if (response.statusCode() != 200) {
-        throw new IllegalStateException(path + " " + json + ": " + value.at("message").text());
-      }
-      return value;
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new IllegalStateException(e);
-    }
-  }
-
-  private static String quoted(String text) {
-    StringBuilder json = new StringBuilder("\"");
-    text.chars()
-        .forEach(
-            c -> {
-              if (c == '"' || c == '\\' || c < ' ' || c > '~') {
-                json.append(String.format("\\u%04x", c));
-              } else {
-                json.append((char) c);
-              }
-            });
-    return json.append('"').toString();
   }
 
   @Override
   public void close() {
-    try {
-      if (!session.isEmpty()) {
-        var unused = command("DELETE", "", ""); // quits Chromium
-      }
-    } finally {
-      driver.close();
-      ports.close();
+    try (ports) {
+      driver.quit();
     }
   }
 }

@@ -35,6 +35,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.openqa.selenium.WebDriverException;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.client.Publisher;
 import org.raftbroker.client.StartAt;
@@ -459,7 +460,7 @@ class PermissionsTest {
     // A script fails while the page reloads.
     Awaitility.await()
         .atMost(BOUND)
-        .ignoreExceptionsInstanceOf(IllegalStateException.class)
+        .ignoreExceptionsInstanceOf(WebDriverException.class)
         .untilAsserted(() -> assertThat(browser.text(selector)).containsIgnoringCase(text));
   }
 

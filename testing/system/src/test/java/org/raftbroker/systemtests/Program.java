@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
@@ -27,7 +28,7 @@ final class Program implements AutoCloseable {
    */
   static void requireOrSkip(String how, String... names) {
     skipUnless(
-        Stream.of(names).allMatch(Program::isInstalled),
+        Stream.of(names).allMatch(name -> find(name).isPresent()),
         String.join(", ", names) + " (" + how + ")");
   }
 
@@ -40,9 +41,12 @@ final class Program implements AutoCloseable {
     assumeTrue(isThere, text);
   }
 
-  private static boolean isInstalled(String name) {
+  /** Returns the executable with this name on the {@code PATH}. */
+  static Optional<Path> find(String name) {
     return Stream.of(System.getenv().getOrDefault("PATH", "").split(File.pathSeparator))
-        .anyMatch(directory -> Files.isExecutable(Path.of(directory, name)));
+        .map(directory -> Path.of(directory, name))
+        .filter(Files::isExecutable)
+        .findFirst();
   }
 
   /**
