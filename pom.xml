@@ -46,6 +46,8 @@
     <tests.at.once>4</tests.at.once>
     <!-- Tests and short-lived nodes exit before the optimizing JIT compiler pays off. -->
     <tests.java.options>-XX:TieredStopAtLevel=1</tests.java.options>
+    <!-- The coverage profile sets this to the JaCoCo agent. -->
+    <argLine />
     <!-- The programs and the system tests set "verify": their class paths contain the libraries of the other modules. -->
     <libraries.check.phase>none</libraries.check.phase>
     <maven.compiler.release>17</maven.compiler.release>
@@ -73,7 +75,6 @@
     <jgroups.version>5.5.7.Final</jgroups.version>
     <jspecify.version>1.0.1</jspecify.version>
     <junit.version>6.1.3</junit.version>
-    <lincheck.version>3.7</lincheck.version>
     <logback.version>1.6.6</logback.version>
     <micrometer.version>1.17.2</micrometer.version>
     <msgpack.version>0.9.12</msgpack.version>
@@ -306,11 +307,6 @@
         <version>${hdrhistogram.version}</version>
       </dependency>
       <dependency>
-        <groupId>org.jetbrains.lincheck</groupId>
-        <artifactId>lincheck</artifactId>
-        <version>${lincheck.version}</version>
-      </dependency>
-      <dependency>
         <groupId>org.jgroups</groupId>
         <artifactId>jgroups</artifactId>
         <version>${jgroups.version}</version>
@@ -482,6 +478,21 @@
           <version>3.4.0</version>
         </plugin>
         <plugin>
+          <groupId>org.apache.maven.plugins</groupId>
+          <artifactId>maven-source-plugin</artifactId>
+          <version>3.4.0</version>
+        </plugin>
+        <plugin>
+          <groupId>org.apache.maven.plugins</groupId>
+          <artifactId>maven-javadoc-plugin</artifactId>
+          <version>3.12.0</version>
+          <configuration>
+            <doclint>all,-missing</doclint>
+            <!-- Uses the class path, because the clients are only automatic modules. -->
+            <legacyMode>true</legacyMode>
+          </configuration>
+        </plugin>
+        <plugin>
           <groupId>io.github.ascopes</groupId>
           <artifactId>protobuf-maven-plugin</artifactId>
           <version>3.10.2</version>
@@ -532,7 +543,7 @@
         <artifactId>maven-surefire-plugin</artifactId>
         <version>3.6.1</version>
         <configuration>
-          <argLine>-Xmx1g ${tests.java.options} -XX:+EnableDynamicAgentLoading -Djava.util.logging.config.file=/dev/null</argLine>
+          <argLine>@{argLine} -Xmx1g ${tests.java.options} -XX:+EnableDynamicAgentLoading -Djava.util.logging.config.file=/dev/null</argLine>
           <forkCount>${tests.at.once}</forkCount>
           <groups>${tests.tags}</groups>
           <trimStackTrace>false</trimStackTrace>
@@ -651,7 +662,7 @@
         </executions>
       </plugin>
       <plugin>
-        <!-- Resolves the revision property in the POMs that "mvn install" copies. -->
+        <!-- Resolves the revision property in the POMs that are installed or deployed. -->
         <groupId>org.codehaus.mojo</groupId>
         <artifactId>flatten-maven-plugin</artifactId>
         <version>1.7.3</version>
@@ -762,6 +773,35 @@
               <execution>
                 <id>default-test</id>
                 <phase>none</phase>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <profile>
+      <!-- Writes a report of each module's own tests to its target/site/jacoco. -->
+      <id>coverage</id>
+      <properties>
+        <tests.tags>!(system | slow)</tests.tags>
+      </properties>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.jacoco</groupId>
+            <artifactId>jacoco-maven-plugin</artifactId>
+            <version>0.8.15</version>
+            <executions>
+              <execution>
+                <goals>
+                  <goal>prepare-agent</goal>
+                  <goal>report</goal>
+                </goals>
+                <configuration>
+                  <includes>
+                    <include>org/raftbroker/**</include>
+                  </includes>
+                </configuration>
               </execution>
             </executions>
           </plugin>

@@ -20,7 +20,7 @@ COPY broker-cli/ broker-cli/
 COPY deploy/distribution/ deploy/distribution/
 COPY bin/ bin/
 COPY docker/assemble docker/
-COPY LICENSE ./
+COPY LICENSE NOTICE ./
 # Not built here, but Maven reads the POM of every module.
 COPY clients/junit/pom.xml clients/junit/
 COPY clients/spring/pom.xml clients/spring/

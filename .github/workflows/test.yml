@@ -28,6 +28,11 @@ jobs:
         with:
           java: ${{ matrix.java }}
       - run: ./test
+      - name: Check the Java client's API compatibility and Javadoc
+        if: matrix.java == '17'
+        run: |
+          previous=$(testing/previous-release --client)
+          mvn -B -ntp -DskipTests "-Dprevious.client.jar=$previous" -pl clients/junit,clients/spring -am package javadoc:jar
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
