@@ -22,10 +22,17 @@ jobs:
         java: ["17", "25"]
     steps:
       - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the compatibility checks use the previous release
       - uses: ./.github/actions/setup
         with:
           java: ${{ matrix.java }}
       - run: ./test
+      - name: Check the Java client's API compatibility and Javadoc
+        if: matrix.java == '17'
+        run: |
+          previous=$(testing/previous-release --client)
+          mvn -B -ntp -DskipTests "-Dprevious.client.jar=$previous" -pl clients/junit,clients/spring -am package javadoc:jar
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
