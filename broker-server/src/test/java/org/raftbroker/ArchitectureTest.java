@@ -1,5 +1,7 @@
 package org.raftbroker;
 
+import java.util.ArrayList;
+import java.util.List;
 import static com.tngtech.archunit.base.DescribedPredicate.describe;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAPackage;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
@@ -42,7 +44,10 @@ final class ArchitectureTest {
   private static final String MICROMETER = "io.micrometer..";
   private static final String OPEN_TELEMETRY = "io.opentelemetry..";
 
-  // --- broker-model and broker-storage
+  /** Filled by {@link #mayDependOn} while the rules below are initialized. */
+private static final List<String> PACKAGES_WITH_RULES = new ArrayList<>();
+
+// --- broker-model and broker-storage
 
   @ArchTest
   static final ArchRule message =
@@ -626,51 +631,7 @@ final class ArchitectureTest {
                           "org.raftbroker.testservers..")))
           .should()
           .resideInAnyPackage(
-              Stream.of(
-                      "message",
-                      "group",
-                      "retention",
-                      "engine.retention",
-                      "config",
-                      "tls",
-                      "time",
-                      "storage",
-                      "storage.rocksdb",
-                      "storage.postgres",
-                      "storage.cassandra",
-                      "raft.command",
-                      "raft.apply",
-                      "raft",
-                      "raft.placement",
-                      "raft.health",
-                      "raft.rpc",
-                      "raft.ratis",
-                      "raft.archive",
-                      "server.membership",
-                      "server.membership.jgroups",
-                      "server.membership.kubernetes",
-                      "server.membership.serf",
-                      "engine.subscription",
-                      "engine.subscription.pattern",
-                      "engine.queue.dispatch",
-                      "engine.queue",
-                      "server.transport",
-                      "server.peer",
-                      "server.cluster",
-                      "server.restore",
-                      "backup",
-                      "engine.policy",
-                      "server.access",
-                      "engine.quota",
-                      "server.grpc..",
-                      "server.http",
-                      "server.console",
-                      "server.tracing",
-                      "server.metrics",
-                      "server.config",
-                      "server.logging",
-                      "server")
-                  .map(ArchitectureTest::ours)
+              Stream.concat(PACKAGES_WITH_RULES.stream(), Stream.of("server")).map(ArchitectureTest::ours)
                   .toArray(String[]::new));
 
   @ArchTest
@@ -702,7 +663,7 @@ final class ArchitectureTest {
    * Every package may depend on the JDK, the domain types, the configuration reader, certificates,
    * the scheduler and the nullness annotations.
    */
-  private static ArchRule mayDependOn(String name, String... known) {
+  private static ArchRule mayDependOn(String name, String... known) { PACKAGES_WITH_RULES.add(name);
     String[] all =
         Stream.concat(
                 Stream.of(

@@ -10,13 +10,13 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /** One thread that runs tasks in order, like a transport's event loop. */
-final class EventLoop implements Executor, AutoCloseable {
+public final class EventLoop implements Executor, AutoCloseable {
   private static final AtomicInteger NUMBER = new AtomicInteger();
 
   private final ExecutorService tasks;
   private volatile @Nullable Thread thread;
 
-  EventLoop() {
+  public EventLoop() {
     tasks =
         Executors.newSingleThreadExecutor(
             task -> {

@@ -16,7 +16,7 @@ import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 
 /** A client whose transport is ready for as many messages as the test has allowed. */
-final class ReceivingClient implements Outbound {
+public final class ReceivingClient implements Outbound {
   static final Duration TIMEOUT = Duration.ofSeconds(60);
   private static final Duration POLL = Duration.ofMillis(1);
   static final long ALL = Long.MAX_VALUE / 2;
@@ -46,19 +46,19 @@ final class ReceivingClient implements Outbound {
    * @param afterMessages number of messages received before it
    * @param lastId ID of the last message before it; 0 if there was none
    */
-  record Progressed(long headId, int afterMessages, long lastId) {}
+  public record Progressed(long headId, int afterMessages, long lastId) {}
 
   ReceivingClient(EventLoop loop, long allowed) {
     this.loop = loop;
     this.allowed = allowed;
   }
 
-  static void awaitUntil(Callable<Boolean> condition) {
+  public static void awaitUntil(Callable<Boolean> condition) {
     await().atMost(TIMEOUT).pollDelay(Duration.ZERO).pollInterval(POLL).until(condition);
   }
 
   /** Returns a client that accepts all messages immediately. */
-  static ReceivingClient fast(EventLoop loop) {
+  public static ReceivingClient fast(EventLoop loop) {
     return new ReceivingClient(loop, ALL);
   }
 
@@ -68,11 +68,11 @@ final class ReceivingClient implements Outbound {
     return this;
   }
 
-  ReceivingClient subscribe(Delivery delivery, Subject subject, Start start) {
+  public ReceivingClient subscribe(Delivery delivery, Subject subject, Start start) {
     return subscribe(delivery, subject, start, false);
   }
 
-  ReceivingClient subscribe(Delivery delivery, Subject subject, Start start, boolean progress) {
+  public ReceivingClient subscribe(Delivery delivery, Subject subject, Start start, boolean progress) {
     subscription = delivery.subscribe(subject, start, progress, this).join();
     return this;
   }
@@ -94,7 +94,7 @@ final class ReceivingClient implements Outbound {
     }
   }
 
-  void cancel() {
+  public void cancel() {
     loop.call(
         () -> {
           requireNonNull(subscription).cancel();
@@ -103,7 +103,7 @@ final class ReceivingClient implements Outbound {
         });
   }
 
-  void awaitReceived(int count) {
+  public void awaitReceived(int count) {
     awaitUntil(() -> receivedSoFar >= count);
   }
 
@@ -117,7 +117,7 @@ final class ReceivingClient implements Outbound {
   }
 
   /** Returns the IDs in the order of their arrival. Everything sent must have been flushed. */
-  long[] ids() {
+  public long[] ids() {
     return loop.call(
         () -> {
           assertThat(unflushed).as("sent and not flushed").isZero();
@@ -131,7 +131,7 @@ final class ReceivingClient implements Outbound {
     return received + progress.size() + broadcasts.size();
   }
 
-  List<Progressed> progress() {
+  public List<Progressed> progress() {
     return loop.call(() -> List.copyOf(progress));
   }
 

@@ -57,124 +57,124 @@ final class RefusalsTest {
   static Stream<Arguments> badInputs() {
     return Stream.of(
         // Subjects, in each request that has one.
-        bad("Publish", publish(""), Code.INVALID_ARGUMENT, "SUBJECT_INVALID", "subject"),
-        bad(
+        invalid("Publish", publish(""),  "SUBJECT_INVALID", "subject"),
+        invalid(
             "Publish",
-            publish("a".repeat(256)),
-            Code.INVALID_ARGUMENT,
+            publish("é".repeat(128)),
+            
             "SUBJECT_INVALID",
             "subject"),
-        bad(
+        invalid(
             "Publish",
             publish("a".repeat(1 << 20)),
-            Code.INVALID_ARGUMENT,
+            
             "SUBJECT_INVALID",
             "subject"),
-        bad("Publish", publish("a b"), Code.INVALID_ARGUMENT, "SUBJECT_INVALID", "subject"),
-        bad("Publish", publish("a\0b"), Code.INVALID_ARGUMENT, "SUBJECT_INVALID", "subject"),
-        bad("Publish", publish("a\u202eb"), Code.INVALID_ARGUMENT, "SUBJECT_INVALID", "subject"),
-        bad("Publish", publish("a\u200bb"), Code.INVALID_ARGUMENT, "SUBJECT_INVALID", "subject"),
-        bad("Publish", publish("a..b"), Code.INVALID_ARGUMENT, "SUBJECT_INVALID", "subject"),
-        bad("Publish", publish(".a"), Code.INVALID_ARGUMENT, "SUBJECT_INVALID", "subject"),
-        bad("Publish", publish("a."), Code.INVALID_ARGUMENT, "SUBJECT_INVALID", "subject"),
-        bad("Publish", publish("*"), Code.INVALID_ARGUMENT, "WILDCARD_NOT_ALLOWED", "subject"),
-        bad(
+        invalid("Publish", publish("a b"),  "SUBJECT_INVALID", "subject"),
+        invalid("Publish", publish("a\0b"),  "SUBJECT_INVALID", "subject"),
+        invalid("Publish", publish("a\u202eb"),  "SUBJECT_INVALID", "subject"),
+        invalid("Publish", publish("a\u200bb"),  "SUBJECT_INVALID", "subject"),
+        invalid("Publish", publish("a..b"),  "SUBJECT_INVALID", "subject"),
+        invalid("Publish", publish(".a"),  "SUBJECT_INVALID", "subject"),
+        invalid("Publish", publish("a."),  "SUBJECT_INVALID", "subject"),
+        invalid("Publish", publish("*"),  "WILDCARD_NOT_ALLOWED", "subject"),
+        invalid(
             "Publish",
             publish("orders.>"),
-            Code.INVALID_ARGUMENT,
+            
             "WILDCARD_NOT_ALLOWED",
             "subject"),
         bad("Publish", publish("$sys.x"), Code.PERMISSION_DENIED, "SUBJECT_RESERVED", null),
-        bad("Fetch", fetch(">", 1), Code.INVALID_ARGUMENT, "WILDCARD_NOT_ALLOWED", "subject"),
-        bad("Fetch", fetch("", 1), Code.INVALID_ARGUMENT, "SUBJECT_INVALID", "subject"),
-        bad("Broadcast", publish("a b"), Code.INVALID_ARGUMENT, "SUBJECT_INVALID", "subject"),
-        bad("IncIdx", incIdx("", 1), Code.INVALID_ARGUMENT, "SUBJECT_INVALID", "subject"),
-        bad("Subscribe", subscribe("a.>.b"), Code.INVALID_ARGUMENT, "SUBJECT_INVALID", "subject"),
-        bad(
+        invalid("Fetch", fetch(">", 1),  "WILDCARD_NOT_ALLOWED", "subject"),
+        invalid("Fetch", fetch("", 1),  "SUBJECT_INVALID", "subject"),
+        invalid("Broadcast", publish("a b"),  "SUBJECT_INVALID", "subject"),
+        invalid("IncIdx", incIdx("", 1),  "SUBJECT_INVALID", "subject"),
+        invalid("Subscribe", subscribe("a*"),  "SUBJECT_INVALID", "subject"), invalid("Subscribe", subscribe("a.>.b"),  "SUBJECT_INVALID", "subject"),
+        invalid(
             "Subscribe",
             subscribe("a.*").toBuilder().setFromId(1).build(),
-            Code.INVALID_ARGUMENT,
+            
             "START_INVALID",
             "from_id"),
-        bad(
+        invalid(
             "Subscribe",
             subscribe("a.*").toBuilder().setFromPosition(ByteString.copyFromUtf8("?")).build(),
-            Code.INVALID_ARGUMENT,
+            
             "START_INVALID",
             "from_position"),
-        bad(
+        invalid(
             "Subscribe",
             subscribe("a").toBuilder().setFromPosition(ByteString.EMPTY).build(),
-            Code.INVALID_ARGUMENT,
+            
             "START_INVALID",
             "from_position"),
-        bad(
+        invalid(
             "Publish",
             publish("a").toBuilder().setExpectedLastId(-1).build(),
-            Code.INVALID_ARGUMENT,
+            
             "ID_INVALID",
             "expected_last_id"),
-        bad(
+        invalid(
             "Publish",
             publish("a").toBuilder().setDeliverAfterMillis(-1).build(),
-            Code.INVALID_ARGUMENT,
+            
             "DELAY_INVALID",
             "deliver_after_millis"),
-        bad(
+        invalid(
             "Publish",
             publish("a").toBuilder().setDeliverAfterMillis(Long.MAX_VALUE).build(),
-            Code.INVALID_ARGUMENT,
+            
             "DELAY_INVALID",
             "deliver_after_millis"),
-        bad(
+        invalid(
             "Publish",
             publish("a").toBuilder().setDeliverAfterMillis(1_000).setExpirationSeconds(1).build(),
-            Code.INVALID_ARGUMENT,
+            
             "DELAY_INVALID",
             "deliver_after_millis"),
-        bad(
+        invalid(
             "Broadcast",
             publish("a").toBuilder().setExpectedLastId(0).build(),
-            Code.INVALID_ARGUMENT,
+            
             "MALFORMED_REQUEST",
             ""),
         bad("Subscribe", subscribe("$x"), Code.PERMISSION_DENIED, "SUBJECT_RESERVED", null),
-        bad("SubscribeBatches", subscribe(""), Code.INVALID_ARGUMENT, "SUBJECT_INVALID", "subject"),
+        invalid("SubscribeBatches", subscribe(""),  "SUBJECT_INVALID", "subject"),
         // Other fields of a message.
-        bad(
+        invalid(
             "Publish",
             publish("a").toBuilder().setExpirationSeconds(-1).build(),
-            Code.INVALID_ARGUMENT,
+            
             "EXPIRATION_INVALID",
             "expirationSeconds"),
-        bad(
+        invalid(
             "Publish",
             publish("a").toBuilder().setExpirationSeconds(Integer.MIN_VALUE).build(),
-            Code.INVALID_ARGUMENT,
+            
             "EXPIRATION_INVALID",
             "expirationSeconds"),
-        bad(
+        invalid(
             "Publish",
             publish("a").toBuilder().putHeaders("", "v").build(),
-            Code.INVALID_ARGUMENT,
+            
             "HEADERS_INVALID",
             "headers"),
-        bad(
+        invalid(
             "Publish",
             publish("a").toBuilder().putHeaders("k".repeat(129), "v").build(),
-            Code.INVALID_ARGUMENT,
+            
             "HEADERS_INVALID",
             "headers"),
-        bad(
+        invalid(
             "Publish",
             publish("a").toBuilder().putHeaders("k", "v".repeat(16 * 1024)).build(),
-            Code.INVALID_ARGUMENT,
+            
             "HEADERS_INVALID",
             "headers"),
-        bad(
+        invalid(
             "Publish",
             publish("a").toBuilder().setIdempotencyKey("é".repeat(65)).build(),
-            Code.INVALID_ARGUMENT,
+            
             "IDEMPOTENCY_KEY_INVALID",
             "idempotency_key"),
         bad(
@@ -192,34 +192,34 @@ final class RefusalsTest {
             "BODY_TOO_LARGE",
             null),
         // IDs, counts and start positions.
-        bad("Fetch", fetch("a", 0), Code.INVALID_ARGUMENT, "ID_INVALID", "id"),
-        bad("Fetch", fetch("a", -1), Code.INVALID_ARGUMENT, "ID_INVALID", "id"),
-        bad("Fetch", fetch("a", Long.MIN_VALUE), Code.INVALID_ARGUMENT, "ID_INVALID", "id"),
+        invalid("Fetch", fetch("a", 0),  "ID_INVALID", "id"),
+        invalid("Fetch", fetch("a", -1),  "ID_INVALID", "id"),
+        invalid("Fetch", fetch("a", Long.MIN_VALUE),  "ID_INVALID", "id"),
         bad("Fetch", fetch("a", 1), Code.NOT_FOUND, "ID_NOT_PUBLISHED", null),
         bad("Fetch", fetch("a", Long.MAX_VALUE), Code.NOT_FOUND, "ID_NOT_PUBLISHED", null),
-        bad("IncIdx", incIdx("a", -1), Code.INVALID_ARGUMENT, "COUNT_INVALID", "count"),
-        bad("IncIdx", incIdx("a", 1_000_001), Code.INVALID_ARGUMENT, "COUNT_INVALID", "count"),
-        bad(
+        invalid("IncIdx", incIdx("a", -1),  "COUNT_INVALID", "count"),
+        invalid("IncIdx", incIdx("a", 1_000_001),  "COUNT_INVALID", "count"),
+        invalid(
             "Subscribe",
             subscribe("a").toBuilder().setFromId(0).build(),
-            Code.INVALID_ARGUMENT,
+            
             "START_INVALID",
             "from_id"),
-        bad(
+        invalid(
             "SubscribeBatches",
             subscribe("a").toBuilder().setFromTimeMillis(-1).build(),
-            Code.INVALID_ARGUMENT,
+            
             "START_INVALID",
             "from_time_millis"),
         // Whole batches.
-        bad(
+        invalid(
             "PublishBatch",
             PublishBatchRequest.getDefaultInstance(),
-            Code.INVALID_ARGUMENT,
+            
             "BATCH_INVALID",
             "messages"),
-        bad("PublishBatch", batch(10_001, 0), Code.INVALID_ARGUMENT, "BATCH_INVALID", "messages"),
-        bad("PublishBatch", batch(3, 2 << 20), Code.INVALID_ARGUMENT, "BATCH_INVALID", "messages"));
+        invalid("PublishBatch", batch(10_001, 0),  "BATCH_INVALID", "messages"),
+        invalid("PublishBatch", batch(3, 2 << 20),  "BATCH_INVALID", "messages"));
   }
 
   @ParameterizedTest(name = "{index} {0} {3}")
@@ -376,7 +376,9 @@ final class RefusalsTest {
     }
   }
 
-  private static Arguments bad(
+  private static Arguments invalid(String method, Message request, String reason, String field) { return bad(method, request, Code.INVALID_ARGUMENT, reason, field); }
+
+private static Arguments bad(
       String method, Message request, Code code, String reason, @Nullable String field) {
     return Arguments.of(method, request.toByteArray(), code, reason, field);
   }

@@ -13,6 +13,8 @@ import java.util.stream.Collectors;
  * machine has other work; durability and timeouts are Cassandra's defaults.
  */
 final class CassandraFiles {
+private static final int HEAP_MEBIBYTES = 512;
+
   private static final String MAIN = "org.apache.cassandra.service.CassandraDaemon";
 
   /**
@@ -83,9 +85,9 @@ final class CassandraFiles {
 
   private List<String> arguments(Path libraries, Path yaml, Path logback) {
     List<String> all = new ArrayList<>();
-    all.add("-Xms" + settings.heapMebibytes() + "m");
-    all.add("-Xmx" + settings.heapMebibytes() + "m");
-    all.add("-XX:MaxDirectMemorySize=" + settings.heapMebibytes() / 2 + "m");
+    all.add("-Xms" + HEAP_MEBIBYTES + "m");
+    all.add("-Xmx" + HEAP_MEBIBYTES + "m");
+    all.add("-XX:MaxDirectMemorySize=" + HEAP_MEBIBYTES / 2 + "m");
     all.add("-XX:+ExitOnOutOfMemoryError");
     all.add("-XX:+PerfDisableSharedMem");
     all.add("-Xss512k");
@@ -105,9 +107,7 @@ final class CassandraFiles {
     all.add("-Dcassandra.skip_wait_for_gossip_to_settle=0");
     all.add("-Dcassandra.ring_delay_ms=1");
     all.add("-Dcassandra.superuser_setup_delay_ms=0");
-    if (settings.jmxPort() != 0) {
-      all.add("-Dcassandra.jmx.local.port=" + settings.jmxPort());
-    }
+    
     EXPORTS.forEach(name -> all.add("--add-exports=" + name + "=ALL-UNNAMED"));
     OPENS.forEach(name -> all.add("--add-opens=" + name + "=ALL-UNNAMED"));
     all.add("-cp");
@@ -123,7 +123,7 @@ final class CassandraFiles {
 
   private String yaml() {
     String data = settings.directory().resolve("data").toString();
-    int heap = settings.heapMebibytes();
+    int heap = HEAP_MEBIBYTES;
     return String.join(
         "\n",
         "cluster_name: local",

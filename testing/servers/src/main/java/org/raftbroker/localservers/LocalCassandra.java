@@ -120,17 +120,17 @@ public final class LocalCassandra implements AutoCloseable {
       process.destroyForcibly();
       Thread.currentThread().interrupt();
     }
-    leave();
+    detach();
   }
 
   /** Kills the server, like a crash. */
   void kill() {
     process.destroyForcibly().onExit().join();
-    leave();
+    detach();
   }
 
   /** Detaches the server, so that it keeps running after this JVM exits. */
-  private void leave() {
+  void detach() {
     try {
       Runtime.getRuntime().removeShutdownHook(killAtExit);
     } catch (IllegalStateException e) {
@@ -143,7 +143,7 @@ public final class LocalCassandra implements AutoCloseable {
     try {
       while (!answers()) {
         if (process.waitFor(POLL.toMillis(), TimeUnit.MILLISECONDS)) {
-          leave();
+          detach();
           throw new IllegalStateException(
               "Cassandra exited with code " + process.exitValue() + " during startup" + logEnd());
         }
@@ -233,49 +233,4 @@ public final class LocalCassandra implements AutoCloseable {
     return libraries;
   }
 
-  /**
-   * Runs a server from a script; {@code --help} explains how.
-   *
-   * <p>Exits with code 0 if the server runs detached, 143 after SIGTERM, as usual with Java, 1 if
-   * the server did not start or ended unexpectedly, and 2 if an argument is invalid.
-   */
-  public static void main(String[] arguments) {
-    System.exit(run(arguments, System.out, System.err));
   }
-
-  static int run(String[] arguments, PrintStream out, PrintStream err) {
-    LocalCassandraCall call;
-    try {
-      call = LocalCassandraCall.parse(arguments);
-    } catch (IllegalArgumentException e) {
-      err.println("cassandra: " + e.getMessage());
-      err.print(LocalCassandraCall.USAGE);
-      return 2;
-    }
-    if (call.help()) {
-      out.print(LocalCassandraCall.USAGE);
-      return 0;
-    }
-    LocalCassandra server;
-    try {
-      server = start(call.settings());
-    } catch (IllegalStateException | UncheckedIOException e) {
-      err.println("cassandra: " + e.getMessage());
-      return 1;
-    }
-    out.println(
-        "ready at " + server.contactPoint() + " pid=" + server.pid() + " log=" + server.log());
-    out.flush();
-    server.leave();
-    if (call.detach()) {
-      return 0;
-    }
-    Runtime.getRuntime().addShutdownHook(new Thread(server::close, "stop-cassandra"));
-    try {
-      err.println("cassandra: exited with code " + server.process.waitFor());
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
-    return 1;
-  }
-}

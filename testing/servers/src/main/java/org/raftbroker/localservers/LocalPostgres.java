@@ -404,13 +404,4 @@ public final class LocalPostgres implements AutoCloseable {
     }
   }
 
-  /**
-   * Runs a command for scripts. {@code --dir D --port P} starts a server that keeps running, prints
-   * {@code ready pid=... url=...} and exits with 0; it prints the same if the server is already
-   * running. {@code --dir D --stop} stops it. Exits with 1 if that fails, and with 2 if an argument
-   * is invalid.
-   */
-  public static void main(String[] arguments) {
-    System.exit(LocalPostgresCommand.run(List.of(arguments), System.out, System.err));
   }
-}

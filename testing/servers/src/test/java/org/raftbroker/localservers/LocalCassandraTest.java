@@ -25,7 +25,7 @@ final class LocalCassandraTest {
   void reportsPortInUse() throws IOException {
     try (ServerSocket taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
       CassandraSettings settings =
-          new CassandraSettings(directory, taken.getLocalPort(), 7000, 0, 256, false);
+          new CassandraSettings(directory, taken.getLocalPort(), 7000, false);
 
       assertThatThrownBy(() -> LocalCassandra.start(settings))
           .isInstanceOf(IllegalStateException.class)
@@ -43,19 +43,4 @@ final class LocalCassandraTest {
         .hasMessageContaining("the end of " + directory.resolve("cassandra.log"));
   }
 
-  @Test
-  void invalidArgumentsPrintUsageAndExitWithCodeTwo() {
-    ByteArrayOutputStream err = new ByteArrayOutputStream();
-
-    int status =
-        LocalCassandra.run(
-            new String[] {"--port", "1"},
-            new PrintStream(OutputStream.nullOutputStream(), true, StandardCharsets.UTF_8),
-            new PrintStream(err, true, StandardCharsets.UTF_8));
-
-    assertThat(status).isEqualTo(2);
-    assertThat(err.toString(StandardCharsets.UTF_8))
-        .startsWith("cassandra: unknown option \"--port\"")
-        .contains("Usage:");
   }
-}

@@ -112,19 +112,19 @@ final class LocalPostgresTest {
 
   @Test
   void launcherDetachesTheServerAndStopsItByDirectory() throws Exception {
-    String started = launch("--dir", directory.toString(), "--port", "0");
+    String started = launch("start-postgres", directory.toString(), "0");
     LocalPostgres server = LocalPostgres.running(directory, Account.DEFAULT).orElseThrow();
     assertThat(started.strip())
         .isEqualTo("ready pid=" + server.pid() + " url=" + server.jdbcUrl())
         .isEqualTo(
-            launch("--dir", directory.toString(), "--port", Integer.toString(server.port()))
+            launch("start-postgres", directory.toString(), Integer.toString(server.port()))
                 .strip());
     assertThat(query(server, "raftbroker", "raftbroker", "SELECT 1")).isEqualTo("1");
 
-    launch("--dir", directory.toString(), "--stop");
+    launch("stop-postgres", directory.toString());
 
     assertThat(LocalPostgres.running(directory, Account.DEFAULT)).isEmpty();
-    assertThat(launch("--dir", directory.toString(), "--stop").strip()).isEqualTo("not running");
+    assertThat(launch("stop-postgres", directory.toString()).strip()).isEqualTo("not running");
   }
 
   /** Runs the command in its own JVM, as scripts do. */
@@ -135,7 +135,7 @@ final class LocalPostgresTest {
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                 "-cp",
                 System.getProperty("java.class.path"),
-                LocalPostgres.class.getName()));
+                Launcher.class.getName()));
     command.addAll(List.of(arguments));
     return ShellCommand.require(command, "", LIMIT);
   }

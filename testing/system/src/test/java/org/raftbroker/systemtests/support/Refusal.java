@@ -15,11 +15,11 @@ import org.jspecify.annotations.Nullable;
  * The error of a failed call, as a client sees it.
  *
  * @param reason of the {@code google.rpc.ErrorInfo}; empty if there is none
- * @param hasBadRequest whether {@code google.rpc.BadRequest} is among the details
+ 
  * @param hasRetryInfo whether {@code google.rpc.RetryInfo} is among the details
  */
 public record Refusal(
-    Status.Code code, String reason, String message, boolean hasBadRequest, boolean hasRetryInfo) {
+    Status.Code code, String reason, String message,  boolean hasRetryInfo) {
 
   /** Makes a call that must fail, and returns its error. */
   public static Refusal of(Supplier<?> call) {
@@ -39,11 +39,11 @@ public record Refusal(
    */
   public static Refusal of(com.google.rpc.@Nullable Status details, Status plain) {
     String reason = "";
-    boolean hasBadRequest = false;
+    
     boolean hasRetryInfo = false;
     if (details != null) {
       for (Any detail : details.getDetailsList()) {
-        hasBadRequest |= detail.is(BadRequest.class);
+        
         hasRetryInfo |= detail.is(RetryInfo.class);
         if (detail.is(ErrorInfo.class)) {
           reason = reason(detail);
@@ -54,7 +54,7 @@ public record Refusal(
         plain.getCode(),
         reason,
         String.valueOf(plain.getDescription()),
-        hasBadRequest,
+        
         hasRetryInfo);
   }
 

@@ -1,5 +1,10 @@
-package org.raftbroker.engine.subscription;
+package org.raftbroker.server.peer;
 
+import org.raftbroker.engine.subscription.Start;
+import org.raftbroker.engine.subscription.ReceivingClient;
+import org.raftbroker.engine.subscription.EventLoop;
+import org.raftbroker.engine.subscription.CursorDelivery;
+import org.raftbroker.engine.subscription.DeliveryConfig;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
@@ -14,9 +19,6 @@ import org.raftbroker.raft.command.Command.AppendBatch;
 import org.raftbroker.server.grpc.TestNode;
 import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.StaticMembership;
-import org.raftbroker.server.peer.PeerConfig;
-import org.raftbroker.server.peer.PeerConnections;
-import org.raftbroker.server.peer.PeerFeeds;
 import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.time.SystemScheduler;
 

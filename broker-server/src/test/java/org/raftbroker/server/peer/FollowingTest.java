@@ -1,5 +1,10 @@
-package org.raftbroker.engine.subscription;
+package org.raftbroker.server.peer;
 
+import org.raftbroker.engine.subscription.Start;
+import org.raftbroker.engine.subscription.ReceivingClient;
+import org.raftbroker.engine.subscription.EventLoop;
+import org.raftbroker.engine.subscription.CursorDelivery;
+import org.raftbroker.engine.subscription.DeliveryConfig;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
@@ -31,7 +36,6 @@ import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.SubjectBounds;
 import org.raftbroker.server.grpc.TestNode;
 import org.raftbroker.server.membership.Member;
-import org.raftbroker.server.peer.PeerConfig;
 import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 

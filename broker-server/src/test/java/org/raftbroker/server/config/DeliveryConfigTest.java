@@ -1,5 +1,10 @@
-package org.raftbroker.engine.subscription;
+package org.raftbroker.server.config;
 
+import org.raftbroker.engine.subscription.Start;
+import org.raftbroker.engine.subscription.ReceivingClient;
+import org.raftbroker.engine.subscription.EventLoop;
+import org.raftbroker.engine.subscription.CursorDelivery;
+import org.raftbroker.engine.subscription.DeliveryConfig;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
@@ -11,9 +16,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import org.raftbroker.server.config.ConfigException;
-import org.raftbroker.server.config.NodeConfig;
-import org.raftbroker.server.config.SmallestNode;
 
 final class DeliveryConfigTest {
   @TempDir private Path directory;
