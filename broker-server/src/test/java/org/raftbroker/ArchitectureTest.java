@@ -1,7 +1,5 @@
 package org.raftbroker;
 
-import java.util.ArrayList;
-import java.util.List;
 import static com.tngtech.archunit.base.DescribedPredicate.describe;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAPackage;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
@@ -21,6 +19,8 @@ import com.tngtech.archunit.lang.ConditionEvents;
 import com.tngtech.archunit.lang.SimpleConditionEvent;
 import java.time.Clock;
 import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
 
@@ -45,9 +45,9 @@ final class ArchitectureTest {
   private static final String OPEN_TELEMETRY = "io.opentelemetry..";
 
   /** Filled by {@link #mayDependOn} while the rules below are initialized. */
-private static final List<String> PACKAGES_WITH_RULES = new ArrayList<>();
+  private static final List<String> PACKAGES_WITH_RULES = new ArrayList<>();
 
-// --- broker-model and broker-storage
+  // --- broker-model and broker-storage
 
   @ArchTest
   static final ArchRule message =
@@ -631,7 +631,8 @@ private static final List<String> PACKAGES_WITH_RULES = new ArrayList<>();
                           "org.raftbroker.testservers..")))
           .should()
           .resideInAnyPackage(
-              Stream.concat(PACKAGES_WITH_RULES.stream(), Stream.of("server")).map(ArchitectureTest::ours)
+              Stream.concat(PACKAGES_WITH_RULES.stream(), Stream.of("server"))
+                  .map(ArchitectureTest::ours)
                   .toArray(String[]::new));
 
   @ArchTest
@@ -663,7 +664,8 @@ private static final List<String> PACKAGES_WITH_RULES = new ArrayList<>();
    * Every package may depend on the JDK, the domain types, the configuration reader, certificates,
    * the scheduler and the nullness annotations.
    */
-  private static ArchRule mayDependOn(String name, String... known) { PACKAGES_WITH_RULES.add(name);
+  private static ArchRule mayDependOn(String name, String... known) {
+    PACKAGES_WITH_RULES.add(name);
     String[] all =
         Stream.concat(
                 Stream.of(

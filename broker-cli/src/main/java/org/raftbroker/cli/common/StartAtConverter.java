@@ -20,7 +20,7 @@ public final class StartAtConverter implements ITypeConverter<StartAt> {
    */
   private static final int TIME_DIGITS = 13;
 
-public   static final String TIMES =
+  public static final String TIMES =
       "a time (2026-01-31T12:00:00Z, 2026-01-31, @1769860800000) or a relative time (10m)";
 
   private static final String POSITION = "position:";

@@ -262,7 +262,8 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
     subjects.all().forEach(subscribed -> subscribed.endAll(reason));
   }
 
-  /** Returns the number of subjects that have subscriptions on this node. */ public int subscribedSubjects() {
+  /** Returns the number of subjects that have subscriptions on this node. */
+  public int subscribedSubjects() {
     return subjects.all().size();
   }
 

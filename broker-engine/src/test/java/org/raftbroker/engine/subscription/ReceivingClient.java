@@ -72,7 +72,8 @@ public final class ReceivingClient implements Outbound {
     return subscribe(delivery, subject, start, false);
   }
 
-  public ReceivingClient subscribe(Delivery delivery, Subject subject, Start start, boolean progress) {
+  public ReceivingClient subscribe(
+      Delivery delivery, Subject subject, Start start, boolean progress) {
     subscription = delivery.subscribe(subject, start, progress, this).join();
     return this;
   }

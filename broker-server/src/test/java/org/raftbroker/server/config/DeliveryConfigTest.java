@@ -1,10 +1,5 @@
 package org.raftbroker.server.config;
 
-import org.raftbroker.engine.subscription.Start;
-import org.raftbroker.engine.subscription.ReceivingClient;
-import org.raftbroker.engine.subscription.EventLoop;
-import org.raftbroker.engine.subscription.CursorDelivery;
-import org.raftbroker.engine.subscription.DeliveryConfig;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
@@ -16,6 +11,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.raftbroker.engine.subscription.DeliveryConfig;
 
 final class DeliveryConfigTest {
   @TempDir private Path directory;

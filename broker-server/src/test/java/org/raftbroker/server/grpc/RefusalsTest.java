@@ -57,124 +57,96 @@ final class RefusalsTest {
   static Stream<Arguments> badInputs() {
     return Stream.of(
         // Subjects, in each request that has one.
-        invalid("Publish", publish(""),  "SUBJECT_INVALID", "subject"),
-        invalid(
-            "Publish",
-            publish("é".repeat(128)),
-            
-            "SUBJECT_INVALID",
-            "subject"),
-        invalid(
-            "Publish",
-            publish("a".repeat(1 << 20)),
-            
-            "SUBJECT_INVALID",
-            "subject"),
-        invalid("Publish", publish("a b"),  "SUBJECT_INVALID", "subject"),
-        invalid("Publish", publish("a\0b"),  "SUBJECT_INVALID", "subject"),
-        invalid("Publish", publish("a\u202eb"),  "SUBJECT_INVALID", "subject"),
-        invalid("Publish", publish("a\u200bb"),  "SUBJECT_INVALID", "subject"),
-        invalid("Publish", publish("a..b"),  "SUBJECT_INVALID", "subject"),
-        invalid("Publish", publish(".a"),  "SUBJECT_INVALID", "subject"),
-        invalid("Publish", publish("a."),  "SUBJECT_INVALID", "subject"),
-        invalid("Publish", publish("*"),  "WILDCARD_NOT_ALLOWED", "subject"),
-        invalid(
-            "Publish",
-            publish("orders.>"),
-            
-            "WILDCARD_NOT_ALLOWED",
-            "subject"),
+        invalid("Publish", publish(""), "SUBJECT_INVALID", "subject"),
+        invalid("Publish", publish("é".repeat(128)), "SUBJECT_INVALID", "subject"),
+        invalid("Publish", publish("a".repeat(1 << 20)), "SUBJECT_INVALID", "subject"),
+        invalid("Publish", publish("a b"), "SUBJECT_INVALID", "subject"),
+        invalid("Publish", publish("a\0b"), "SUBJECT_INVALID", "subject"),
+        invalid("Publish", publish("a\u202eb"), "SUBJECT_INVALID", "subject"),
+        invalid("Publish", publish("a\u200bb"), "SUBJECT_INVALID", "subject"),
+        invalid("Publish", publish("a..b"), "SUBJECT_INVALID", "subject"),
+        invalid("Publish", publish(".a"), "SUBJECT_INVALID", "subject"),
+        invalid("Publish", publish("a."), "SUBJECT_INVALID", "subject"),
+        invalid("Publish", publish("*"), "WILDCARD_NOT_ALLOWED", "subject"),
+        invalid("Publish", publish("orders.>"), "WILDCARD_NOT_ALLOWED", "subject"),
         bad("Publish", publish("$sys.x"), Code.PERMISSION_DENIED, "SUBJECT_RESERVED", null),
-        invalid("Fetch", fetch(">", 1),  "WILDCARD_NOT_ALLOWED", "subject"),
-        invalid("Fetch", fetch("", 1),  "SUBJECT_INVALID", "subject"),
-        invalid("Broadcast", publish("a b"),  "SUBJECT_INVALID", "subject"),
-        invalid("IncIdx", incIdx("", 1),  "SUBJECT_INVALID", "subject"),
-        invalid("Subscribe", subscribe("a*"),  "SUBJECT_INVALID", "subject"), invalid("Subscribe", subscribe("a.>.b"),  "SUBJECT_INVALID", "subject"),
+        invalid("Fetch", fetch(">", 1), "WILDCARD_NOT_ALLOWED", "subject"),
+        invalid("Fetch", fetch("", 1), "SUBJECT_INVALID", "subject"),
+        invalid("Broadcast", publish("a b"), "SUBJECT_INVALID", "subject"),
+        invalid("IncIdx", incIdx("", 1), "SUBJECT_INVALID", "subject"),
+        invalid("Subscribe", subscribe("a*"), "SUBJECT_INVALID", "subject"),
+        invalid("Subscribe", subscribe("a.>.b"), "SUBJECT_INVALID", "subject"),
         invalid(
             "Subscribe",
             subscribe("a.*").toBuilder().setFromId(1).build(),
-            
             "START_INVALID",
             "from_id"),
         invalid(
             "Subscribe",
             subscribe("a.*").toBuilder().setFromPosition(ByteString.copyFromUtf8("?")).build(),
-            
             "START_INVALID",
             "from_position"),
         invalid(
             "Subscribe",
             subscribe("a").toBuilder().setFromPosition(ByteString.EMPTY).build(),
-            
             "START_INVALID",
             "from_position"),
         invalid(
             "Publish",
             publish("a").toBuilder().setExpectedLastId(-1).build(),
-            
             "ID_INVALID",
             "expected_last_id"),
         invalid(
             "Publish",
             publish("a").toBuilder().setDeliverAfterMillis(-1).build(),
-            
             "DELAY_INVALID",
             "deliver_after_millis"),
         invalid(
             "Publish",
             publish("a").toBuilder().setDeliverAfterMillis(Long.MAX_VALUE).build(),
-            
             "DELAY_INVALID",
             "deliver_after_millis"),
         invalid(
             "Publish",
             publish("a").toBuilder().setDeliverAfterMillis(1_000).setExpirationSeconds(1).build(),
-            
             "DELAY_INVALID",
             "deliver_after_millis"),
         invalid(
             "Broadcast",
             publish("a").toBuilder().setExpectedLastId(0).build(),
-            
             "MALFORMED_REQUEST",
             ""),
         bad("Subscribe", subscribe("$x"), Code.PERMISSION_DENIED, "SUBJECT_RESERVED", null),
-        invalid("SubscribeBatches", subscribe(""),  "SUBJECT_INVALID", "subject"),
+        invalid("SubscribeBatches", subscribe(""), "SUBJECT_INVALID", "subject"),
         // Other fields of a message.
         invalid(
             "Publish",
             publish("a").toBuilder().setExpirationSeconds(-1).build(),
-            
             "EXPIRATION_INVALID",
             "expirationSeconds"),
         invalid(
             "Publish",
             publish("a").toBuilder().setExpirationSeconds(Integer.MIN_VALUE).build(),
-            
             "EXPIRATION_INVALID",
             "expirationSeconds"),
         invalid(
             "Publish",
             publish("a").toBuilder().putHeaders("", "v").build(),
-            
             "HEADERS_INVALID",
             "headers"),
         invalid(
             "Publish",
             publish("a").toBuilder().putHeaders("k".repeat(129), "v").build(),
-            
             "HEADERS_INVALID",
             "headers"),
         invalid(
             "Publish",
             publish("a").toBuilder().putHeaders("k", "v".repeat(16 * 1024)).build(),
-            
             "HEADERS_INVALID",
             "headers"),
         invalid(
             "Publish",
             publish("a").toBuilder().setIdempotencyKey("é".repeat(65)).build(),
-            
             "IDEMPOTENCY_KEY_INVALID",
             "idempotency_key"),
         bad(
@@ -192,34 +164,28 @@ final class RefusalsTest {
             "BODY_TOO_LARGE",
             null),
         // IDs, counts and start positions.
-        invalid("Fetch", fetch("a", 0),  "ID_INVALID", "id"),
-        invalid("Fetch", fetch("a", -1),  "ID_INVALID", "id"),
-        invalid("Fetch", fetch("a", Long.MIN_VALUE),  "ID_INVALID", "id"),
+        invalid("Fetch", fetch("a", 0), "ID_INVALID", "id"),
+        invalid("Fetch", fetch("a", -1), "ID_INVALID", "id"),
+        invalid("Fetch", fetch("a", Long.MIN_VALUE), "ID_INVALID", "id"),
         bad("Fetch", fetch("a", 1), Code.NOT_FOUND, "ID_NOT_PUBLISHED", null),
         bad("Fetch", fetch("a", Long.MAX_VALUE), Code.NOT_FOUND, "ID_NOT_PUBLISHED", null),
-        invalid("IncIdx", incIdx("a", -1),  "COUNT_INVALID", "count"),
-        invalid("IncIdx", incIdx("a", 1_000_001),  "COUNT_INVALID", "count"),
+        invalid("IncIdx", incIdx("a", -1), "COUNT_INVALID", "count"),
+        invalid("IncIdx", incIdx("a", 1_000_001), "COUNT_INVALID", "count"),
         invalid(
             "Subscribe",
             subscribe("a").toBuilder().setFromId(0).build(),
-            
             "START_INVALID",
             "from_id"),
         invalid(
             "SubscribeBatches",
             subscribe("a").toBuilder().setFromTimeMillis(-1).build(),
-            
             "START_INVALID",
             "from_time_millis"),
         // Whole batches.
         invalid(
-            "PublishBatch",
-            PublishBatchRequest.getDefaultInstance(),
-            
-            "BATCH_INVALID",
-            "messages"),
-        invalid("PublishBatch", batch(10_001, 0),  "BATCH_INVALID", "messages"),
-        invalid("PublishBatch", batch(3, 2 << 20),  "BATCH_INVALID", "messages"));
+            "PublishBatch", PublishBatchRequest.getDefaultInstance(), "BATCH_INVALID", "messages"),
+        invalid("PublishBatch", batch(10_001, 0), "BATCH_INVALID", "messages"),
+        invalid("PublishBatch", batch(3, 2 << 20), "BATCH_INVALID", "messages"));
   }
 
   @ParameterizedTest(name = "{index} {0} {3}")
@@ -376,9 +342,11 @@ final class RefusalsTest {
     }
   }
 
-  private static Arguments invalid(String method, Message request, String reason, String field) { return bad(method, request, Code.INVALID_ARGUMENT, reason, field); }
+  private static Arguments invalid(String method, Message request, String reason, String field) {
+    return bad(method, request, Code.INVALID_ARGUMENT, reason, field);
+  }
 
-private static Arguments bad(
+  private static Arguments bad(
       String method, Message request, Code code, String reason, @Nullable String field) {
     return Arguments.of(method, request.toByteArray(), code, reason, field);
   }

@@ -1,10 +1,5 @@
 package org.raftbroker.server.peer;
 
-import org.raftbroker.engine.subscription.Start;
-import org.raftbroker.engine.subscription.ReceivingClient;
-import org.raftbroker.engine.subscription.EventLoop;
-import org.raftbroker.engine.subscription.CursorDelivery;
-import org.raftbroker.engine.subscription.DeliveryConfig;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
@@ -26,6 +21,9 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.raftbroker.engine.TestShard;
+import org.raftbroker.engine.subscription.EventLoop;
+import org.raftbroker.engine.subscription.ReceivingClient;
+import org.raftbroker.engine.subscription.Start;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Reason;

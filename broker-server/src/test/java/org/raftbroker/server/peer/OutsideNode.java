@@ -1,16 +1,13 @@
 package org.raftbroker.server.peer;
 
-import org.raftbroker.engine.subscription.Start;
-import org.raftbroker.engine.subscription.ReceivingClient;
-import org.raftbroker.engine.subscription.EventLoop;
-import org.raftbroker.engine.subscription.CursorDelivery;
-import org.raftbroker.engine.subscription.DeliveryConfig;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
 import org.raftbroker.engine.TestShard;
+import org.raftbroker.engine.subscription.CursorDelivery;
+import org.raftbroker.engine.subscription.DeliveryConfig;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ReplicaDirectory;

@@ -13,7 +13,7 @@ import java.util.stream.Collectors;
  * machine has other work; durability and timeouts are Cassandra's defaults.
  */
 final class CassandraFiles {
-private static final int HEAP_MEBIBYTES = 512;
+  private static final int HEAP_MEBIBYTES = 512;
 
   private static final String MAIN = "org.apache.cassandra.service.CassandraDaemon";
 
@@ -107,7 +107,7 @@ private static final int HEAP_MEBIBYTES = 512;
     all.add("-Dcassandra.skip_wait_for_gossip_to_settle=0");
     all.add("-Dcassandra.ring_delay_ms=1");
     all.add("-Dcassandra.superuser_setup_delay_ms=0");
-    
+
     EXPORTS.forEach(name -> all.add("--add-exports=" + name + "=ALL-UNNAMED"));
     OPENS.forEach(name -> all.add("--add-opens=" + name + "=ALL-UNNAMED"));
     all.add("-cp");

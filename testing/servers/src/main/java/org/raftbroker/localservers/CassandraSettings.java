@@ -10,32 +10,21 @@ import java.nio.file.Path;
  *     clients may use mutual TLS with the same certificate
  * @param cqlPort port for clients
  * @param storagePort port for the other nodes of a {@link CassandraRing}
- 
  * @param passwords whether clients must log in. The user {@code cassandra} with the password {@code
  *     cassandra} exists a few seconds after the start
  */
-public record CassandraSettings(
-    Path directory,
-    int cqlPort,
-    int storagePort,
-    
-    boolean passwords) {
-  
+public record CassandraSettings(Path directory, int cqlPort, int storagePort, boolean passwords) {
 
   public CassandraSettings {
     directory = directory.toAbsolutePath().normalize();
-    
   }
-
-  
 
   /** Returns settings with free ports and without passwords. */
   public static CassandraSettings onFreePorts(Path directory) {
-    return new CassandraSettings(
-        directory, PortBlock.onePort(), PortBlock.onePort(),  false);
+    return new CassandraSettings(directory, PortBlock.onePort(), PortBlock.onePort(), false);
   }
 
   public CassandraSettings withPasswords() {
-    return new CassandraSettings(directory, cqlPort, storagePort,  true);
+    return new CassandraSettings(directory, cqlPort, storagePort, true);
   }
 }

@@ -2,7 +2,6 @@ package org.raftbroker.localservers;
 
 import java.io.DataInputStream;
 import java.io.IOException;
-import java.io.PrintStream;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -232,5 +231,4 @@ public final class LocalCassandra implements AutoCloseable {
     }
     return libraries;
   }
-
-  }
+}

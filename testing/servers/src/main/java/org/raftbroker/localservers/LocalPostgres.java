@@ -403,5 +403,4 @@ public final class LocalPostgres implements AutoCloseable {
       return "nothing (" + e.getMessage() + ")";
     }
   }
-
-  }
+}

@@ -1,15 +1,10 @@
 package org.raftbroker.localservers;
 
-import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
-import java.io.OutputStream;
-import java.io.PrintStream;
 import java.net.InetAddress;
 import java.net.ServerSocket;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
@@ -42,5 +37,4 @@ final class LocalCassandraTest {
         .hasMessageContaining("exited with code")
         .hasMessageContaining("the end of " + directory.resolve("cassandra.log"));
   }
-
-  }
+}

@@ -27,8 +27,6 @@ class CommandsTest {
     Runner.commandLine().parseArgs("--seed", String.valueOf(Integer.MAX_VALUE));
   }
 
-  
-
   private static void assertRejected(CommandLine line, String reason, String... arguments) {
     StringWriter errors = new StringWriter();
 

@@ -44,7 +44,7 @@ public record Authentication(
   private static final int MAX_ADDRESS_LENGTH = 45;
 
   /** Returns the current caller. Valid only while a handler is starting its call. */
-public   static Caller caller() {
+  public static Caller caller() {
     return Objects.requireNonNull(CALLER.get(), "the service has no authentication interceptor");
   }
 

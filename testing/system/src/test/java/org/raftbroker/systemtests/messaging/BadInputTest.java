@@ -2,42 +2,20 @@ package org.raftbroker.systemtests.messaging;
 
 import static io.grpc.Status.Code.ALREADY_EXISTS;
 import static io.grpc.Status.Code.INVALID_ARGUMENT;
-import static io.grpc.Status.Code.NOT_FOUND;
-import static io.grpc.Status.Code.PERMISSION_DENIED;
 import static io.grpc.Status.Code.RESOURCE_EXHAUSTED;
-import static io.grpc.Status.Code.UNIMPLEMENTED;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import io.grpc.CallOptions;
-import io.grpc.MethodDescriptor;
 import io.grpc.Status;
-import io.grpc.stub.ClientCalls;
-import java.io.ByteArrayInputStream;
-import java.io.IOException;
-import java.io.InputStream;
-import java.io.UncheckedIOException;
 import java.time.Duration;
-import java.util.Iterator;
-import java.util.Map;
-import java.util.function.Function;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.Arguments;
-import org.junit.jupiter.params.provider.MethodSource;
-import org.raftbroker.proto.BrokerGrpc;
-import org.raftbroker.proto.BrokerGrpc.BrokerBlockingStub;
 import org.raftbroker.proto.FetchRequest;
-import org.raftbroker.proto.IncIdxRequest;
 import org.raftbroker.proto.PublishBatchRequest;
 import org.raftbroker.proto.PublishBatchResponse;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.PublishResult;
-import org.raftbroker.proto.SubscribeRequest;
 import org.raftbroker.systemtests.cluster.LocalCluster;
-import org.raftbroker.systemtests.cluster.NodeClient;
 import org.raftbroker.systemtests.support.Refusal;
 import org.raftbroker.systemtests.support.SharedCluster;
 
@@ -47,8 +25,6 @@ import org.raftbroker.systemtests.support.SharedCluster;
 class BadInputTest {
   private static final Duration DEADLINE = Duration.ofSeconds(10);
   private static final int MIB = 1 << 20;
-
-  
 
   @Test
   void rejectsRequestAboveTheTransportLimit(LocalCluster cluster) {
@@ -108,13 +84,10 @@ class BadInputTest {
     assertThat(refusal.reason()).isEqualTo("SUBJECT_INVALID");
   }
 
-  
-
   private static PublishRequest.Builder message() {
     return PublishRequest.newBuilder()
         .setSubject("bad-input")
-        .setBody(ByteString.copyFromUtf8("body"))
-        ;
+        .setBody(ByteString.copyFromUtf8("body"));
   }
 
   private static ByteString zeros(int size) {
@@ -124,5 +97,4 @@ class BadInputTest {
   private static FetchRequest fetch(String subject, long id) {
     return FetchRequest.newBuilder().setSubject(subject).setId(id).build();
   }
-
-  }
+}

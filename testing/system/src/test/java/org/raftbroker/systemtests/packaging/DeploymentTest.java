@@ -1,5 +1,6 @@
 package org.raftbroker.systemtests.packaging;
 
+import org.raftbroker.systemtests.support.Program;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Tag;

@@ -22,10 +22,10 @@ import org.raftbroker.systemtests.monitoring.Yaml;
 
 /** A headless Chromium, controlled with Selenium. Not thread-safe. */
 public final class Browser implements AutoCloseable {
-  public  static final String TAB = Keys.TAB.toString();
-  public  static final String ENTER = Keys.ENTER.toString();
-  public  static final String ESCAPE = Keys.ESCAPE.toString();
-  public  static final String LEFT = Keys.LEFT.toString();
+  public static final String TAB = Keys.TAB.toString();
+  public static final String ENTER = Keys.ENTER.toString();
+  public static final String ESCAPE = Keys.ESCAPE.toString();
+  public static final String LEFT = Keys.LEFT.toString();
 
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
@@ -38,12 +38,12 @@ public final class Browser implements AutoCloseable {
   }
 
   /** Skips the test, with a message, if Chromium is not installed. */
-  public  static void requireOrSkip() {
+  public static void requireOrSkip() {
     Program.requireOrSkip("apt-get install chromium chromium-driver", "chromium", "chromedriver");
   }
 
   /** Starts Chromium with additional arguments, and stores its profile in {@code directory}. */
-  public  static Browser start(Path directory, Path log, String... arguments) {
+  public static Browser start(Path directory, Path log, String... arguments) {
     ChromeOptions options = new ChromeOptions();
     options.addArguments(
         "--headless",
@@ -74,69 +74,69 @@ public final class Browser implements AutoCloseable {
     }
   }
 
-  public  void open(String url) {
+  public void open(String url) {
     driver.get(url);
   }
 
   /** Runs the body of a function in the page; its {@code arguments} are strings. */
-  public  Yaml script(String body, String... arguments) {
+  public Yaml script(String body, String... arguments) {
     return new Yaml(driver.executeScript(body, (Object[]) arguments));
   }
 
   /** Runs the body of a function that returns a list of strings. */
-  public  List<String> texts(String body, String... arguments) {
+  public List<String> texts(String body, String... arguments) {
     return script(body, arguments).items().stream().map(Yaml::text).toList();
   }
 
   /** Returns the visible text of the first matching element, or "" if no element matches. */
-  public  String text(String selector) {
+  public String text(String selector) {
     return script("return document.querySelector(arguments[0])?.innerText ?? ''", selector).text();
   }
 
-  public  void click(String selector) {
+  public void click(String selector) {
     driver.findElement(By.cssSelector(selector)).click();
   }
 
   /** Waits for a {@code confirm()} dialog and accepts it. */
-  public  void confirm() {
+  public void confirm() {
     Awaitility.await()
         .atMost(TIMEOUT)
         .ignoreException(NoAlertPresentException.class)
         .untilAsserted(() -> driver.switchTo().alert().accept());
   }
 
-  public  void type(String selector, String text) {
+  public void type(String selector, String text) {
     driver.findElement(By.cssSelector(selector)).sendKeys(text);
   }
 
   /** Sends keys to the focused element. */
-  public  void press(String keys) {
+  public void press(String keys) {
     new Actions(driver).sendKeys(keys).perform();
   }
 
   /** Sets the screen size in CSS pixels. */
-  public  void screen(int width, int height, boolean phone) {
+  public void screen(int width, int height, boolean phone) {
     driver.executeCdpCommand(
         "Emulation.setDeviceMetricsOverride",
         Map.of("width", width, "height", height, "deviceScaleFactor", 1, "mobile", phone));
   }
 
   /** Sets the preferred color scheme: {@code light} or {@code dark}. */
-  public  void scheme(String name) {
+  public void scheme(String name) {
     driver.executeCdpCommand(
         "Emulation.setEmulatedMedia",
         Map.of("features", List.of(Map.of("name", "prefers-color-scheme", "value", name))));
   }
 
   /** Returns the browser's log messages since the last call. */
-  public  List<String> complaints() {
+  public List<String> complaints() {
     return driver.manage().logs().get(LogType.BROWSER).getAll().stream()
         .filter(entry -> !entry.getMessage().startsWith("chrome://")) // the initial tab
         .map(entry -> entry.getLevel() + ": " + entry.getMessage())
         .toList();
   }
 
-  public  void screenshot(Path file) {
+  public void screenshot(Path file) {
     write(file, driver.getScreenshotAs(OutputType.BYTES));
   }
 

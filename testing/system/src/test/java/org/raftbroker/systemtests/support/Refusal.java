@@ -2,7 +2,6 @@ package org.raftbroker.systemtests.support;
 
 import com.google.protobuf.Any;
 import com.google.protobuf.InvalidProtocolBufferException;
-import com.google.rpc.BadRequest;
 import com.google.rpc.ErrorInfo;
 import com.google.rpc.RetryInfo;
 import io.grpc.Status;
@@ -15,11 +14,9 @@ import org.jspecify.annotations.Nullable;
  * The error of a failed call, as a client sees it.
  *
  * @param reason of the {@code google.rpc.ErrorInfo}; empty if there is none
- 
  * @param hasRetryInfo whether {@code google.rpc.RetryInfo} is among the details
  */
-public record Refusal(
-    Status.Code code, String reason, String message,  boolean hasRetryInfo) {
+public record Refusal(Status.Code code, String reason, String message, boolean hasRetryInfo) {
 
   /** Makes a call that must fail, and returns its error. */
   public static Refusal of(Supplier<?> call) {
@@ -39,11 +36,11 @@ public record Refusal(
    */
   public static Refusal of(com.google.rpc.@Nullable Status details, Status plain) {
     String reason = "";
-    
+
     boolean hasRetryInfo = false;
     if (details != null) {
       for (Any detail : details.getDetailsList()) {
-        
+
         hasRetryInfo |= detail.is(RetryInfo.class);
         if (detail.is(ErrorInfo.class)) {
           reason = reason(detail);
@@ -51,11 +48,7 @@ public record Refusal(
       }
     }
     return new Refusal(
-        plain.getCode(),
-        reason,
-        String.valueOf(plain.getDescription()),
-        
-        hasRetryInfo);
+        plain.getCode(), reason, String.valueOf(plain.getDescription()), hasRetryInfo);
   }
 
   private static String reason(Any detail) {
