@@ -129,7 +129,7 @@ final class ArchitectureRulesTest {
   @TempDir static Path temp;
 
   @TestFactory
-  Stream<DynamicTest> refuses() {
+  Stream<DynamicTest> rejects() {
     return WRONG_BY_RULE.entrySet().stream()
         .map(
             entry ->

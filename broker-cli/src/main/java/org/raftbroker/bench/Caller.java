@@ -8,7 +8,7 @@ import java.util.concurrent.locks.LockSupport;
 
 /** Issues calls on schedule, with a limit on the number of calls in flight. */
 final class Caller {
-  private final Pace pace;
+  private final Pacer pace;
   private final int window;
   private final long calls;
   private final Call call;
@@ -23,7 +23,7 @@ final class Caller {
   }
 
   /** Makes {@code calls} calls, numbered from 0, with at most {@code window} in flight. */
-  Caller(Pace pace, int window, long calls, Call call) {
+  Caller(Pacer pace, int window, long calls, Call call) {
     this.pace = pace;
     this.window = window;
     this.calls = calls;

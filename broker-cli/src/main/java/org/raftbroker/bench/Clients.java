@@ -25,7 +25,7 @@ final class Clients implements AutoCloseable {
 
   /** Connects to every server. Fails if one does not respond within the timeout. */
   static Clients open(BenchSettings settings) {
-    settings.servers().forEach(server -> requireAnswer(server, settings));
+    settings.servers().forEach(server -> requireResponse(server, settings));
     Clients clients = new Clients();
     for (int i = 0; i < settings.clientsPerNode(); i++) {
       for (int first = 0; first < settings.servers().size(); first++) {
@@ -51,7 +51,9 @@ final class Clients implements AutoCloseable {
   /** Returns the code under which a failed call is counted. */
   static Status.Code code(@Nullable Throwable failure) {
     Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
-    return cause instanceof BrokerClientException refusal ? refusal.code() : Status.Code.UNKNOWN;
+    return cause instanceof BrokerClientException rejection
+        ? rejection.code()
+        : Status.Code.UNKNOWN;
   }
 
   private static BrokerClient.Builder client(List<String> servers, BenchSettings settings) {
@@ -60,7 +62,7 @@ final class Clients implements AutoCloseable {
         .timeout(settings.timeout());
   }
 
-  private static void requireAnswer(String server, BenchSettings settings) {
+  private static void requireResponse(String server, BenchSettings settings) {
     BrokerClient.Builder withoutRetries =
         client(List.of(server), settings)
             .attemptTimeout(settings.timeout())
@@ -68,7 +70,7 @@ final class Clients implements AutoCloseable {
     try (BrokerClient client = withoutRetries.build()) {
       client.fetch("bench", 1).join();
     } catch (CompletionException e) {
-      if (e.getCause() instanceof BrokerClientException answer && !answer.isOutage()) {
+      if (e.getCause() instanceof BrokerClientException response && !response.isOutage()) {
         return; // the server responded, with NOT_FOUND
       }
       throw new BenchException(

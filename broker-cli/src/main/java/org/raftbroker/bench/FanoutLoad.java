@@ -63,7 +63,7 @@ final class FanoutLoad implements Load {
       int number = i;
       callers.add(
           new Caller(
-              Pace.of(settings.ratePerSecond() / publisherCount, startNanos),
+              Pacer.of(settings.ratePerSecond() / publisherCount, startNanos),
               Math.toIntExact(PublishLoad.share(outstanding, publisherCount, i)),
               Long.MAX_VALUE,
               (caller, message, intended) ->

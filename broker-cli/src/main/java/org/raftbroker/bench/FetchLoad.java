@@ -31,7 +31,7 @@ final class FetchLoad implements Load {
       Random random = new Random(ID_SEED + i);
       callers.add(
           new Caller(
-              Pace.of(settings.ratePerSecond() / used, startNanos),
+              Pacer.of(settings.ratePerSecond() / used, startNanos),
               Math.toIntExact(PublishLoad.share(outstanding, used, i)),
               Long.MAX_VALUE,
               (caller, number, intended) -> {
@@ -41,7 +41,8 @@ final class FetchLoad implements Load {
                     client
                         .fetch(subjects.name(subject), id)
                         .whenComplete(
-                            (message, failure) -> answered(caller, id, intended, message, failure));
+                            (message, failure) ->
+                                responded(caller, id, intended, message, failure));
               }));
     }
   }
@@ -56,7 +57,7 @@ final class FetchLoad implements Load {
     Caller.stop(callers, timeout, "fetch responses");
   }
 
-  private void answered(
+  private void responded(
       Caller caller,
       long id,
       long intendedNanos,

@@ -26,7 +26,7 @@ final class PublishLoad implements Load {
   private final ByteString noise;
 
   /** A publish method of the client. */
-  interface Way {
+  interface Mode {
     CompletableFuture<Long> publish(String subject, ByteString body) throws InterruptedException;
   }
 
@@ -53,13 +53,13 @@ final class PublishLoad implements Load {
     double ratePerSecond = limit == Long.MAX_VALUE ? settings.ratePerSecond() : 0;
     long startNanos = System.nanoTime();
     for (int i = 0; i < used; i++) {
-      Way way = way(clients.all().get(i).broker(), mode);
+      Mode way = way(clients.all().get(i).broker(), mode);
       // Each client starts at a different subject; otherwise all clients would hit the same subject
       // at the same time.
       int first = i;
       callers.add(
           new Caller(
-              Pace.of(ratePerSecond / used, startNanos),
+              Pacer.of(ratePerSecond / used, startNanos),
               Math.toIntExact(share(outstanding, used, i)),
               limit == Long.MAX_VALUE ? limit : share(limit, used, i),
               (caller, number, intended) ->
@@ -93,7 +93,7 @@ final class PublishLoad implements Load {
         callers.stream().map(Caller::finished).toList(), atMost, "messages to be published");
   }
 
-  private static Way way(BrokerClient client, PublishMode mode) {
+  private static Mode way(BrokerClient client, PublishMode mode) {
     if (mode == PublishMode.UNARY) {
       return client::publish;
     }
@@ -106,14 +106,14 @@ final class PublishLoad implements Load {
     return noise.substring(from, from + bodyBytes);
   }
 
-  private void publish(Caller caller, Way way, int subject, ByteString body, long intendedNanos)
+  private void publish(Caller caller, Mode way, int subject, ByteString body, long intendedNanos)
       throws InterruptedException {
     var unused =
         way.publish(subjects.name(subject), body)
-            .whenComplete((id, failure) -> answered(caller, subject, intendedNanos, id, failure));
+            .whenComplete((id, failure) -> responded(caller, subject, intendedNanos, id, failure));
   }
 
-  private void answered(
+  private void responded(
       Caller caller,
       int subject,
       long intendedNanos,

@@ -32,7 +32,7 @@ final class SubscribeMethods {
 
   private static MethodDescriptor<SubscribeRequest, List<Delivered>> reading(
       MethodDescriptor<SubscribeRequest, ?> method, Parser parser) {
-    return method.toBuilder(method.getRequestMarshaller(), new Answer(parser)).build();
+    return method.toBuilder(method.getRequestMarshaller(), new Response(parser)).build();
   }
 
   private static List<Delivered> batch(CodedInputStream in) throws IOException {
@@ -76,9 +76,9 @@ final class SubscribeMethods {
     return new Delivered(id, previousId, bodyBytes, stamp, publisher);
   }
 
-  private record Answer(Parser parser) implements MethodDescriptor.Marshaller<List<Delivered>> {
+  private record Response(Parser parser) implements MethodDescriptor.Marshaller<List<Delivered>> {
     @Override
-    public InputStream stream(List<Delivered> answer) {
+    public InputStream stream(List<Delivered> response) {
       throw new UnsupportedOperationException("a client does not serialize responses");
     }
 

@@ -148,7 +148,7 @@ public final class Brokerctl extends CommandContext {
     terminal.flush();
     Optional<IOException> loss = terminal.out().loss();
     loss.ifPresent(e -> terminal.note("error: OUTPUT the output is incomplete: " + e.getMessage()));
-    return loss.isPresent() && exitCode == ExitCode.OK ? ExitCode.REFUSED : exitCode;
+    return loss.isPresent() && exitCode == ExitCode.OK ? ExitCode.REJECTED : exitCode;
   }
 
   /**
@@ -249,11 +249,11 @@ public final class Brokerctl extends CommandContext {
           "error: "
               + (io instanceof BackupException ? "BACKUP " : "IO ")
               + BackupException.text(io));
-      return ExitCode.REFUSED;
+      return ExitCode.REJECTED;
     }
     if (e instanceof BenchException) {
       terminal.note("error: BENCH " + e.getMessage());
-      return ExitCode.REFUSED;
+      return ExitCode.REJECTED;
     }
     throw e;
   }

@@ -41,8 +41,8 @@ class SubscribeMethodsTest {
   }
 
   private static List<Delivered> parse(
-      MethodDescriptor<?, List<Delivered>> method, Message answer) {
-    return method.parseResponse(new ByteArrayInputStream(answer.toByteArray()));
+      MethodDescriptor<?, List<Delivered>> method, Message response) {
+    return method.parseResponse(new ByteArrayInputStream(response.toByteArray()));
   }
 
   private static MessageResponse message(long id, int bodyBytes) {

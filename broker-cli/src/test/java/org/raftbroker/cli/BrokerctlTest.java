@@ -101,7 +101,7 @@ class BrokerctlTest {
 
     int exitCode = Ctl.run(InputStream.nullInputStream(), full, err, false, args);
 
-    assertThat(exitCode).isEqualTo(ExitCode.REFUSED);
+    assertThat(exitCode).isEqualTo(ExitCode.REJECTED);
     assertThat(err.toString(UTF_8)).contains("OUTPUT", "No space left on device");
   }
 
@@ -145,7 +145,7 @@ class BrokerctlTest {
   void printsErrorOnOneLineWithCodeAndReason() {
     Ctl run = ctl("publish", "bad subject", "x");
 
-    assertThat(run.exitCode()).isEqualTo(ExitCode.REFUSED);
+    assertThat(run.exitCode()).isEqualTo(ExitCode.REJECTED);
     assertThat(run.out()).isEmpty();
     assertThat(run.err())
         .isEqualTo("error: INVALID_ARGUMENT SUBJECT_INVALID subject \"bad subject\" is invalid\n");
@@ -499,7 +499,7 @@ class BrokerctlTest {
   void subscribeToAnInvalidSubjectIsRejected() {
     Ctl run = ctl("subscribe", "bad subject");
 
-    assertThat(run.exitCode()).isEqualTo(ExitCode.REFUSED);
+    assertThat(run.exitCode()).isEqualTo(ExitCode.REJECTED);
     assertThat(run.err()).contains("error: INVALID_ARGUMENT SUBJECT_INVALID");
   }
 

@@ -73,14 +73,14 @@ public final class MemoryBroker implements AutoCloseable {
 
   private final String address;
   private final List<StreamObserver<?>> openStreams = new CopyOnWriteArrayList<>();
-  private final AtomicInteger refusals = new AtomicInteger();
+  private final AtomicInteger rejections = new AtomicInteger();
   private final AtomicInteger calls = new AtomicInteger();
-  private final AtomicInteger answersUntilBreak = new AtomicInteger(Integer.MAX_VALUE);
+  private final AtomicInteger responsesUntilBreak = new AtomicInteger(Integer.MAX_VALUE);
   private volatile NodeDescription description = NodeDescription.getDefaultInstance();
   private volatile String transferredTo = "";
   private volatile @Nullable MemoryCluster cluster;
   private volatile String id = "";
-  private volatile @Nullable Runnable untilAnswerIsLost;
+  private volatile @Nullable Runnable untilResponseIsLost;
 
   public MemoryBroker(MemoryStore store) throws IOException {
     this(store, InsecureServerCredentials.create());
@@ -92,7 +92,7 @@ public final class MemoryBroker implements AutoCloseable {
         NettyServerBuilder.forAddress(
                 new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), credentials)
             .directExecutor()
-            .intercept(new HeadersAtOnce())
+            .intercept(new EagerHeaders())
             .addService(new BrokerService())
             .addService(new AdminService())
             .build()
@@ -115,15 +115,15 @@ public final class MemoryBroker implements AutoCloseable {
 
   /** Rejects the next unary calls with NO_QUORUM. */
   public void rejectNext(int count) {
-    refusals.set(count);
+    rejections.set(count);
   }
 
   /**
    * Breaks the publish stream after this many acknowledged messages. The next message is stored,
    * but not acknowledged.
    */
-  void breakPublishStreamAfter(int answers) {
-    answersUntilBreak.set(answers);
+  void breakPublishStreamAfter(int responses) {
+    responsesUntilBreak.set(responses);
   }
 
   public void describedAs(NodeDescription node) {
@@ -141,7 +141,7 @@ public final class MemoryBroker implements AutoCloseable {
    * meanwhile}.
    */
   public void loseNextChange(Runnable meanwhile) {
-    untilAnswerIsLost = meanwhile;
+    untilResponseIsLost = meanwhile;
   }
 
   public String transferredTo() {
@@ -156,7 +156,7 @@ public final class MemoryBroker implements AutoCloseable {
       ended.forEach(
           stream ->
               stream.onError(
-                  new Refusal(Status.Code.UNAVAILABLE, "SHUTTING_DOWN", "the node stops")
+                  new Rejection(Status.Code.UNAVAILABLE, "SHUTTING_DOWN", "the node stops")
                       .asException()));
     }
   }
@@ -174,15 +174,15 @@ public final class MemoryBroker implements AutoCloseable {
     }
   }
 
-  private <T> void answer(StreamObserver<T> response, Supplier<T> result) {
+  private <T> void reply(StreamObserver<T> response, Supplier<T> result) {
     calls.incrementAndGet();
     try {
-      if (refusals.getAndUpdate(left -> Math.max(0, left - 1)) > 0) {
-        throw new Refusal(Status.Code.UNAVAILABLE, "NO_QUORUM", "shard 0 has no majority");
+      if (rejections.getAndUpdate(left -> Math.max(0, left - 1)) > 0) {
+        throw new Rejection(Status.Code.UNAVAILABLE, "NO_QUORUM", "shard 0 has no majority");
       }
       response.onNext(result.get());
       response.onCompleted();
-    } catch (Refusal e) {
+    } catch (Rejection e) {
       response.onError(e.asException());
     }
   }
@@ -190,7 +190,7 @@ public final class MemoryBroker implements AutoCloseable {
   private PublishResult result(PublishRequest request) {
     try {
       return PublishResult.newBuilder().setId(store.publish(request)).build();
-    } catch (Refusal e) {
+    } catch (Rejection e) {
       return PublishResult.newBuilder().setError(e.status()).build();
     }
   }
@@ -226,7 +226,7 @@ public final class MemoryBroker implements AutoCloseable {
                       .build());
             }
           });
-    } catch (Refusal e) {
+    } catch (Rejection e) {
       openStreams.remove(response);
       response.onError(e.asException());
     }
@@ -235,13 +235,13 @@ public final class MemoryBroker implements AutoCloseable {
   private final class BrokerService extends BrokerGrpc.BrokerImplBase {
     @Override
     public void publish(PublishRequest request, StreamObserver<PublishResponse> response) {
-      answer(response, () -> PublishResponse.newBuilder().setId(store.publish(request)).build());
+      reply(response, () -> PublishResponse.newBuilder().setId(store.publish(request)).build());
     }
 
     @Override
     public void publishBatch(
         PublishBatchRequest request, StreamObserver<PublishBatchResponse> response) {
-      answer(
+      reply(
           response,
           () ->
               PublishBatchResponse.newBuilder()
@@ -287,12 +287,12 @@ public final class MemoryBroker implements AutoCloseable {
 
     @Override
     public void fetch(FetchRequest request, StreamObserver<MessageResponse> response) {
-      answer(response, () -> store.fetch(request.getSubject(), request.getId()));
+      reply(response, () -> store.fetch(request.getSubject(), request.getId()));
     }
 
     @Override
     public void broadcast(PublishRequest request, StreamObserver<BroadcastResponse> response) {
-      answer(
+      reply(
           response,
           () ->
               BroadcastResponse.newBuilder()
@@ -303,7 +303,7 @@ public final class MemoryBroker implements AutoCloseable {
 
     @Override
     public void incIdx(IncIdxRequest request, StreamObserver<IncIdxResponse> response) {
-      answer(
+      reply(
           response,
           () ->
               IncIdxResponse.newBuilder()
@@ -329,9 +329,9 @@ public final class MemoryBroker implements AutoCloseable {
       List<PublishResult> results = new ArrayList<>();
       for (PublishRequest message : frame.getMessagesList()) {
         PublishResult result = result(message);
-        if (answersUntilBreak.getAndDecrement() <= 0) {
+        if (responsesUntilBreak.getAndDecrement() <= 0) {
           // Stored, but its publisher gets no response: idempotency keys exist for this case.
-          answersUntilBreak.set(Integer.MAX_VALUE);
+          responsesUntilBreak.set(Integer.MAX_VALUE);
           ended = true;
           break;
         }
@@ -361,7 +361,7 @@ public final class MemoryBroker implements AutoCloseable {
     public void describeNode(
         DescribeNodeRequest request, StreamObserver<NodeDescription> response) {
       MemoryCluster joined = cluster;
-      answer(response, () -> joined == null ? description : joined.describeNode(id));
+      reply(response, () -> joined == null ? description : joined.describeNode(id));
     }
 
     @Override
@@ -372,7 +372,7 @@ public final class MemoryBroker implements AutoCloseable {
         super.describeCluster(request, response);
         return;
       }
-      answer(response, () -> joined.describe(id));
+      reply(response, () -> joined.describe(id));
     }
 
     @Override
@@ -383,22 +383,22 @@ public final class MemoryBroker implements AutoCloseable {
         super.changeCluster(request, response);
         return;
       }
-      Runnable meanwhile = untilAnswerIsLost;
+      Runnable meanwhile = untilResponseIsLost;
       if (meanwhile != null) {
-        untilAnswerIsLost = null;
+        untilResponseIsLost = null;
         joined.change(id, request);
         meanwhile.run();
         response.onError(Status.UNAVAILABLE.withDescription("gone").asRuntimeException());
         return;
       }
-      answer(response, () -> joined.change(id, request));
+      reply(response, () -> joined.change(id, request));
     }
 
     @Override
     public void transferLeadership(
         TransferLeadershipRequest request, StreamObserver<TransferLeadershipResponse> response) {
       transferredTo = request.getToMemberId();
-      answer(
+      reply(
           response,
           () ->
               TransferLeadershipResponse.newBuilder().setLeaderId(request.getToMemberId()).build());
@@ -407,25 +407,25 @@ public final class MemoryBroker implements AutoCloseable {
     @Override
     public void createSubject(
         CreateSubjectRequest request, StreamObserver<SubjectDescription> response) {
-      answer(response, () -> store.subjects().create(request));
+      reply(response, () -> store.subjects().create(request));
     }
 
     @Override
     public void listSubjects(
         ListSubjectsRequest request, StreamObserver<ListSubjectsResponse> response) {
-      answer(response, () -> store.subjects().list(request));
+      reply(response, () -> store.subjects().list(request));
     }
 
     @Override
     public void describeSubject(
         DescribeSubjectRequest request, StreamObserver<SubjectDescription> response) {
-      answer(response, () -> store.subjects().describe(request.getSubject()));
+      reply(response, () -> store.subjects().describe(request.getSubject()));
     }
 
     @Override
     public void listPositions(
         ListPositionsRequest request, StreamObserver<ListPositionsResponse> response) {
-      answer(response, () -> ListPositionsResponse.newBuilder().addAllPositions(positions).build());
+      reply(response, () -> ListPositionsResponse.newBuilder().addAllPositions(positions).build());
     }
 
     @Override
@@ -434,38 +434,38 @@ public final class MemoryBroker implements AutoCloseable {
       if (!request.getDryRun()) {
         policies.add(request.getPolicy());
       }
-      answer(response, () -> dryRun);
+      reply(response, () -> dryRun);
     }
 
     @Override
     public void listRetention(
         ListRetentionRequest request, StreamObserver<ListRetentionResponse> response) {
-      answer(response, () -> ListRetentionResponse.newBuilder().addAllPolicies(policies).build());
+      reply(response, () -> ListRetentionResponse.newBuilder().addAllPolicies(policies).build());
     }
 
     @Override
     public void deleteRetention(
         DeleteRetentionRequest request, StreamObserver<DeleteRetentionResponse> response) {
       policies.removeIf(policy -> policy.getSubjects().equals(request.getSubjects()));
-      answer(response, DeleteRetentionResponse::getDefaultInstance);
+      reply(response, DeleteRetentionResponse::getDefaultInstance);
     }
 
     @Override
     public void updateSubject(
         UpdateSubjectRequest request, StreamObserver<SubjectDescription> response) {
-      answer(response, () -> store.subjects().update(request));
+      reply(response, () -> store.subjects().update(request));
     }
 
     @Override
     public void purgeSubject(
         PurgeSubjectRequest request, StreamObserver<PurgeSubjectResponse> response) {
-      answer(response, () -> store.subjects().purge(request));
+      reply(response, () -> store.subjects().purge(request));
     }
 
     @Override
     public void deleteSubject(
         DeleteSubjectRequest request, StreamObserver<DeleteSubjectResponse> response) {
-      answer(response, () -> store.subjects().delete(request.getSubject()));
+      reply(response, () -> store.subjects().delete(request.getSubject()));
     }
   }
 }

@@ -217,7 +217,7 @@ public final class MemoryCluster {
 
   private void become(String id, State state) {
     if (!stateById.containsKey(id)) {
-      throw new Refusal(
+      throw new Rejection(
           Status.Code.NOT_FOUND,
           "MEMBER_UNKNOWN",
           "\"" + id + "\" is not a member of this cluster; its members are " + stateById.keySet());
@@ -227,12 +227,12 @@ public final class MemoryCluster {
 
   private void move(MoveReplica move) {
     if (move.getShard() >= placements.size()) {
-      throw new Refusal(
+      throw new Rejection(
           Status.Code.INVALID_ARGUMENT, "SHARD_INVALID", "shard is " + move.getShard());
     }
     List<String> placement = placements.get(move.getShard());
     if (!placement.contains(move.getFromMemberId()) || placement.contains(move.getToMemberId())) {
-      throw new Refusal(
+      throw new Rejection(
           Status.Code.FAILED_PRECONDITION,
           "MOVE_REFUSED",
           "shard " + move.getShard() + " is on " + placement);

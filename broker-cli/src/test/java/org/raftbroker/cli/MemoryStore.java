@@ -8,7 +8,7 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 import java.util.function.Consumer;
-import org.raftbroker.cli.messages.Chain;
+import org.raftbroker.cli.messages.ChecksumChain;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.admin.SubjectSettings;
@@ -51,7 +51,7 @@ public final class MemoryStore {
     }
     long id = ++log.head;
     log.known = true;
-    log.checksum = Chain.checksum(log.checksum, id, request.getBody());
+    log.checksum = ChecksumChain.checksum(log.checksum, id, request.getBody());
     MessageResponse message =
         MessageResponse.newBuilder()
             .setSubject(request.getSubject())
@@ -81,14 +81,15 @@ public final class MemoryStore {
       return message;
     }
     if (id < log.firstId) {
-      throw new Refusal(Status.Code.NOT_FOUND, "MESSAGE_REMOVED", "message " + id + " was removed");
+      throw new Rejection(
+          Status.Code.NOT_FOUND, "MESSAGE_REMOVED", "message " + id + " was removed");
     }
     if (log.expired.contains(id)) {
-      throw new Refusal(Status.Code.NOT_FOUND, "MESSAGE_EXPIRED", "message " + id + " expired");
+      throw new Rejection(Status.Code.NOT_FOUND, "MESSAGE_EXPIRED", "message " + id + " expired");
     }
     throw id <= log.head
-        ? new Refusal(Status.Code.NOT_FOUND, "ID_RESERVED", "id " + id + " has no message")
-        : new Refusal(
+        ? new Rejection(Status.Code.NOT_FOUND, "ID_RESERVED", "id " + id + " has no message")
+        : new Rejection(
             Status.Code.NOT_FOUND,
             "ID_NOT_PUBLISHED",
             "id " + id + " of \"" + subject + "\" has not been published, the head is " + log.head);
@@ -173,7 +174,7 @@ public final class MemoryStore {
 
   private static void check(String subject) {
     if (subject.isEmpty() || subject.contains(" ")) {
-      throw new Refusal(
+      throw new Rejection(
           Status.Code.INVALID_ARGUMENT,
           "SUBJECT_INVALID",
           "subject \"" + subject + "\" is invalid");

@@ -39,7 +39,7 @@ public final class MemorySubjects {
     synchronized (store) {
       Log log = store.log(request.getSubject());
       if (log.known) {
-        throw new Refusal(
+        throw new Rejection(
             Status.Code.ALREADY_EXISTS,
             "SUBJECT_EXISTS",
             "subject \"" + request.getSubject() + "\" exists");
@@ -58,7 +58,7 @@ public final class MemorySubjects {
     synchronized (store) {
       int size = request.getPageSize() == 0 ? 100 : request.getPageSize();
       if (size < 1 || size > 1000) {
-        throw new Refusal(Status.Code.INVALID_ARGUMENT, "PAGE_INVALID", "page of " + size);
+        throw new Rejection(Status.Code.INVALID_ARGUMENT, "PAGE_INVALID", "page of " + size);
       }
       List<String> names =
           store.namesAfter(request.getPageToken()).stream()
@@ -140,7 +140,7 @@ public final class MemorySubjects {
   private Log known(String subject) {
     Log log = store.log(subject);
     if (!log.known) {
-      throw new Refusal(
+      throw new Rejection(
           Status.Code.NOT_FOUND, "SUBJECT_NOT_FOUND", "subject \"" + subject + "\" is not known");
     }
     return log;

@@ -19,8 +19,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.engine.policy.Policy;
 import org.raftbroker.engine.queue.GroupDefinition;
-import org.raftbroker.engine.queue.Groups;
-import org.raftbroker.engine.queue.Leaders;
+import org.raftbroker.engine.queue.GroupService;
+import org.raftbroker.engine.queue.LeaderRouter;
 import org.raftbroker.engine.queue.dispatch.Dispatchers;
 import org.raftbroker.engine.quota.Quotas;
 import org.raftbroker.engine.retention.RetentionPolicies;
@@ -53,27 +53,27 @@ import org.raftbroker.retention.RetentionPolicy;
  */
 @Tag("integration")
 final class TenantIsolationTest {
-  private static final Duration BOUND = Duration.ofSeconds(60);
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
   private static final Share ACME = new Share(List.of(SubjectPattern.of("acme.>")));
   private static final Share OTHER = new Share(List.of(SubjectPattern.of("other.>")));
 
   private final TestShard leader;
   private final Dispatchers dispatchers;
   private final Sweepers sweepers;
-  private final Groups groups;
+  private final GroupService groups;
   private final RetentionPolicies policies;
-  private final AtomicInteger mostUpdatesPerEntry = new AtomicInteger();
+  private final AtomicInteger maxUpdatesPerEntry = new AtomicInteger();
 
   TenantIsolationTest(@TempDir Path directory) {
     leader = new TestShard(directory);
     dispatchers = new Dispatchers(leader.shards, leader, leader.timer, 1 << 20);
     sweepers = new Sweepers(leader.shards, leader, leader.timer);
-    Leaders leaders = new Leaders("n1", leader.shards, dispatchers, leader, leader.timer);
-    groups = new Groups(leaders, leader);
+    LeaderRouter leaders = new LeaderRouter("n1", leader.shards, dispatchers, leader, leader.timer);
+    groups = new GroupService(leaders, leader);
     policies = new RetentionPolicies("n1", leader.shards, leaders::ask, leader.timer);
     leader.listen(
         changes ->
-            mostUpdatesPerEntry.accumulateAndGet(changes.groups().pending().size(), Math::max));
+            maxUpdatesPerEntry.accumulateAndGet(changes.groups().pending().size(), Math::max));
     leader.shard.submit(new RaiseLevel(FeatureLevel.ISOLATION)).join();
   }
 
@@ -111,8 +111,8 @@ final class TenantIsolationTest {
     leader.moveClock(Duration.ofSeconds(2));
     sweepers.start();
 
-    await().atMost(BOUND).until(() -> backlog() == 0);
-    assertThat(mostUpdatesPerEntry).hasValueBetween(1, 4_500);
+    await().atMost(TIMEOUT).until(() -> backlog() == 0);
+    assertThat(maxUpdatesPerEntry).hasValueBetween(1, 4_500);
   }
 
   @Test
@@ -120,13 +120,13 @@ final class TenantIsolationTest {
     createGroups(100);
     leader.publish(IntStream.range(0, 200).mapToObj(i -> "acme." + i));
     leader.shard.propose(new SplitShard(HashRange.ALL, Map.of())).join();
-    mostUpdatesPerEntry.set(0);
+    maxUpdatesPerEntry.set(0);
 
     for (int step = 0; step < 20; step++) {
       leader.shard.propose(new PruneSubjects()).join();
     }
 
-    assertThat(mostUpdatesPerEntry).hasValueBetween(1, 2_200);
+    assertThat(maxUpdatesPerEntry).hasValueBetween(1, 2_200);
     assertThat(backlog()).isEqualTo(leader.shard.reader().subjects("", "", 200).size());
   }
 
@@ -144,7 +144,7 @@ final class TenantIsolationTest {
     assertThat(created).filteredOn(CompletableFuture::join).hasSize(84);
     assertThatThrownBy(create("more", fair, ACME)::join).hasMessageContaining("share");
     assertThat(create("other", GroupSettings.newBuilder().addSubjects("other.>").build(), OTHER))
-        .succeedsWithin(BOUND);
+        .succeedsWithin(TIMEOUT);
   }
 
   /** Regression test: one tenant could use up the cluster's retention policy limit. */
@@ -154,8 +154,8 @@ final class TenantIsolationTest {
 
     assertThatThrownBy(policies.set(forgetting("acme.more"), ACME)::join)
         .hasMessageContaining("share");
-    assertThat(policies.set(forgetting("acme.0"), ACME)).as("an update").succeedsWithin(BOUND);
-    assertThat(policies.set(forgetting("other.>"), OTHER)).succeedsWithin(BOUND);
+    assertThat(policies.set(forgetting("acme.0"), ACME)).as("an update").succeedsWithin(TIMEOUT);
+    assertThat(policies.set(forgetting("other.>"), OTHER)).succeedsWithin(TIMEOUT);
   }
 
   /**
@@ -171,7 +171,7 @@ final class TenantIsolationTest {
     leader.moveClock(Duration.ofSeconds(2));
 
     sweepers.start();
-    await().atMost(BOUND).until(() -> leader.shard.reader().subject(own) == null);
+    await().atMost(TIMEOUT).until(() -> leader.shard.reader().subject(own) == null);
 
     assertThat(leader.shard.reserve(new Subject("t.other.jobs.a"), 1).join()).isOne();
     assertThat(leader.shard.reserve(own, 1).join()).isEqualTo(1_001);

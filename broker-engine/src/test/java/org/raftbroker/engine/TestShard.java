@@ -159,7 +159,7 @@ public final class TestShard
     stores = new RocksStores(StoreConfig.DEFAULT, 1, journalBytes, Long.MAX_VALUE);
     store = stores.open(directory);
     var shared =
-        new ReplicatedShard.Shared(
+        new ReplicatedShard.Context(
             cluster.selfId,
             GroupCommitConfig.DEFAULT,
             cluster.peers,

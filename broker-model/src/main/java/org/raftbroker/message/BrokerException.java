@@ -37,7 +37,7 @@ public final class BrokerException extends RuntimeException {
   /** Returns the reason for a future's failure, or null if the failure is not a broker error. */
   public static @Nullable Reason reasonOf(Throwable failure) {
     Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
-    return cause instanceof BrokerException refusal ? refusal.reason : null;
+    return cause instanceof BrokerException rejection ? rejection.reason : null;
   }
 
   /**
@@ -62,8 +62,8 @@ public final class BrokerException extends RuntimeException {
         failure instanceof CompletionException && failure.getCause() != null
             ? failure.getCause()
             : failure;
-    return cause instanceof BrokerException refusal
-        ? refusal
+    return cause instanceof BrokerException rejection
+        ? rejection
         : new BrokerException(otherwise, cause.getMessage() + "; retry later");
   }
 
@@ -94,8 +94,8 @@ public final class BrokerException extends RuntimeException {
   private static final class Wrapped extends CompletionException {
     private static final long serialVersionUID = 1L;
 
-    Wrapped(BrokerException refusal) {
-      super(refusal.getMessage(), refusal);
+    Wrapped(BrokerException rejection) {
+      super(rejection.getMessage(), rejection);
     }
 
     @Override

@@ -38,7 +38,7 @@ public final class Authorities {
   /** Returns a client context that trusts only these CAs and presents the given certificate. */
   public SSLContext context(Pem certificate, Pem key) throws IOException {
     X509Certificate[] chain = certificate.certificates();
-    OwnCertificate own = new OwnCertificate();
+    ReloadingKeyManager own = new ReloadingKeyManager();
     own.replace(key.keyOf(chain[0]), chain);
     return context(new KeyManager[] {own}, trust);
   }

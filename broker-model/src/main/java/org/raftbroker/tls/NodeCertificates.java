@@ -26,7 +26,7 @@ public final class NodeCertificates {
   private final String prefix;
   private final Path directory;
   private final @Nullable Path clientAuthorities;
-  private final OwnCertificate own = new OwnCertificate();
+  private final ReloadingKeyManager own = new ReloadingKeyManager();
   private volatile Loaded loaded;
 
   private record Texts(Pem chain, Pem key, Pem nodes, @Nullable Pem clients) {}

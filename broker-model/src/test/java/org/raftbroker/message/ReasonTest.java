@@ -15,8 +15,8 @@ class ReasonTest {
 
   @Test
   void unknownReasonIsTreatedAsOutage() {
-    PeerRefusal refusal = PeerRefusal.newBuilder().setReason("NOT_INVENTED_YET").build();
+    PeerRefusal rejection = PeerRefusal.newBuilder().setReason("NOT_INVENTED_YET").build();
 
-    assertThat(BrokerException.of(refusal).reason().isOutage()).isTrue();
+    assertThat(BrokerException.of(rejection).reason().isOutage()).isTrue();
   }
 }

@@ -38,31 +38,31 @@ final class SubjectTest {
     assertThat(new Subject("x".repeat(255)).utf8()).hasSize(255);
     assertThat(new Subject("€".repeat(85)).utf8()).hasSize(255);
 
-    assertThat(refusal("x".repeat(256)).getMessage())
+    assertThat(rejection("x".repeat(256)).getMessage())
         .contains("exceeds 255 bytes")
         .contains("shorten it");
-    assertThat(refusal("€".repeat(86)).reason()).isEqualTo(Reason.SUBJECT_INVALID);
-    assertThat(refusal("€".repeat(85) + "x").reason()).isEqualTo(Reason.SUBJECT_INVALID);
+    assertThat(rejection("€".repeat(86)).reason()).isEqualTo(Reason.SUBJECT_INVALID);
+    assertThat(rejection("€".repeat(85) + "x").reason()).isEqualTo(Reason.SUBJECT_INVALID);
   }
 
   @Test
   void errorMessageTruncatesLongNames() {
-    assertThat(refusal("x".repeat(1 << 20)).getMessage()).hasSizeLessThan(200);
-    assertThat(refusal("a.".repeat(1_000_000) + "a").getMessage()).hasSizeLessThan(200);
+    assertThat(rejection("x".repeat(1 << 20)).getMessage()).hasSizeLessThan(200);
+    assertThat(rejection("a.".repeat(1_000_000) + "a").getMessage()).hasSizeLessThan(200);
   }
 
   @Test
   void emptySubjectErrorDescribesValidFormat() {
-    assertThat(refusal("").reason()).isEqualTo(Reason.SUBJECT_INVALID);
-    assertThat(refusal("").getMessage()).contains("empty").contains("orders.created");
+    assertThat(rejection("").reason()).isEqualTo(Reason.SUBJECT_INVALID);
+    assertThat(rejection("").getMessage()).contains("empty").contains("orders.created");
   }
 
   @Test
   void emptyTokenErrorReportsItsPosition() {
-    assertThat(refusal("a..b").getMessage()).contains("\"a..b\"").contains("at character 3;");
-    assertThat(refusal(".a").getMessage()).contains("empty token at character 1;");
-    assertThat(refusal("a.").getMessage()).contains("empty token at character 3;");
-    assertThat(refusal(".").getMessage()).contains("empty token at character 1;");
+    assertThat(rejection("a..b").getMessage()).contains("\"a..b\"").contains("at character 3;");
+    assertThat(rejection(".a").getMessage()).contains("empty token at character 1;");
+    assertThat(rejection("a.").getMessage()).contains("empty token at character 3;");
+    assertThat(rejection(".").getMessage()).contains("empty token at character 1;");
   }
 
   @ParameterizedTest
@@ -93,11 +93,11 @@ final class SubjectTest {
         "'; DROP TABLE subjects;--",
       })
   void rejectsInvisibleAndWhitespaceCharactersWithoutEchoingThem(String name) {
-    BrokerException refusal = refusal(name);
+    BrokerException rejection = rejection(name);
 
-    assertThat(refusal.reason()).isEqualTo(Reason.SUBJECT_INVALID);
-    assertThat(refusal.getMessage()).containsPattern("U\\+[0-9A-F]{4,6} at character [0-9]+;");
-    assertThat(String.valueOf(refusal.getMessage()).codePoints())
+    assertThat(rejection.reason()).isEqualTo(Reason.SUBJECT_INVALID);
+    assertThat(rejection.getMessage()).containsPattern("U\\+[0-9A-F]{4,6} at character [0-9]+;");
+    assertThat(String.valueOf(rejection.getMessage()).codePoints())
         .allMatch(c -> c == ' ' || !Character.isWhitespace(c))
         .noneMatch(Character::isISOControl)
         .noneMatch(c -> Character.getType(c) == Character.FORMAT)
@@ -107,8 +107,8 @@ final class SubjectTest {
   @ParameterizedTest
   @ValueSource(strings = {"*", ">", "orders.>", "orders.*.x", "a*b"})
   void rejectsWildcards(String name) {
-    assertThat(refusal(name).reason()).isEqualTo(Reason.WILDCARD_NOT_ALLOWED);
-    assertThat(refusal(name).getMessage())
+    assertThat(rejection(name).reason()).isEqualTo(Reason.WILDCARD_NOT_ALLOWED);
+    assertThat(rejection(name).getMessage())
         .contains("wildcard")
         .contains("specify a single subject");
   }
@@ -116,11 +116,11 @@ final class SubjectTest {
   @ParameterizedTest
   @ValueSource(strings = {"$", "$sys.x", "$SYS", "${jndi:ldap://localhost/x}"})
   void leadingDollarIsReserved(String name) {
-    assertThat(refusal(name).reason()).isEqualTo(Reason.SUBJECT_RESERVED);
-    assertThat(refusal(name).getMessage()).contains("choose another name");
+    assertThat(rejection(name).reason()).isEqualTo(Reason.SUBJECT_RESERVED);
+    assertThat(rejection(name).getMessage()).contains("choose another name");
   }
 
-  private static BrokerException refusal(String name) {
+  private static BrokerException rejection(String name) {
     return catchThrowableOfType(BrokerException.class, () -> new Subject(name));
   }
 }

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 
 final class SystemSchedulerTest {
-  private static final Duration BOUND = Duration.ofSeconds(30);
+  private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
   @AutoClose private final Scheduler scheduler = SystemScheduler.create("test", 1);
 
@@ -28,13 +28,13 @@ final class SystemSchedulerTest {
           throw new IllegalStateException("thrown by the test");
         });
 
-    assertThat(runs.await(BOUND.toSeconds(), TimeUnit.SECONDS)).isTrue();
+    assertThat(runs.await(TIMEOUT.toSeconds(), TimeUnit.SECONDS)).isTrue();
   }
 
   @Test
   void lateFutureTimesOut() {
     assertThat(scheduler.within(Duration.ofMillis(1), new CompletableFuture<>()))
-        .failsWithin(BOUND)
+        .failsWithin(TIMEOUT)
         .withThrowableThat()
         .withCauseInstanceOf(TimeoutException.class);
   }
@@ -56,7 +56,7 @@ final class SystemSchedulerTest {
       CompletableFuture<Void> dropped =
           scheduler.after(Duration.ZERO).thenRunAsync(() -> {}, scheduler);
 
-      assertThat(fork.after(Duration.ofMillis(10))).succeedsWithin(BOUND);
+      assertThat(fork.after(Duration.ofMillis(10))).succeedsWithin(TIMEOUT);
       assertThat(dropped).isNotDone();
     }
   }

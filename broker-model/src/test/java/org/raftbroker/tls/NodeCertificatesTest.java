@@ -43,7 +43,7 @@ final class NodeCertificatesTest {
 
     assertThatThrownBy(files::reload)
         .hasMessageEndingWith("tls.key contains a key that does not match the certificate");
-    var own = (OwnCertificate) files.own();
+    var own = (ReloadingKeyManager) files.own();
     assertThat(
             own.getCertificateChain(own.getServerAliases("EC", new java.security.Principal[0])[0]))
         .contains(first.getCertificate());

@@ -26,10 +26,10 @@ import org.raftbroker.storage.ShardReader;
 final class ArchiveReads {
   private final LocalReplica replica;
   private final ShardReader reader;
-  private final ReplicatedShard.Shared shared;
+  private final ReplicatedShard.Context shared;
   private final AtomicReference<@Nullable LostRange> lastLoss = new AtomicReference<>();
 
-  ArchiveReads(LocalReplica replica, ShardReader reader, ReplicatedShard.Shared shared) {
+  ArchiveReads(LocalReplica replica, ShardReader reader, ReplicatedShard.Context shared) {
     this.replica = replica;
     this.reader = reader;
     this.shared = shared;
@@ -48,7 +48,7 @@ final class ArchiveReads {
     if (query.expected().isEmpty() || query.fromId() > id) {
       return completedFuture(null);
     }
-    return SharedArchive.refusing(
+    return SharedArchive.rejecting(
             archive(subject)
                 .message(subject, id)
                 .exceptionallyCompose(
@@ -72,7 +72,7 @@ final class ArchiveReads {
     if (query.expected().isEmpty()) {
       return completedFuture(new MessageRange(List.of(), query.toId()));
     }
-    return SharedArchive.refusing(
+    return SharedArchive.rejecting(
             archive(subject)
                 .read(subject, query.fromId(), query.toId(), maxBytes)
                 .exceptionallyCompose(failure -> withoutDamaged(query, maxBytes, failure)))
@@ -138,7 +138,7 @@ final class ArchiveReads {
    * have been. Returns an ID above {@code evictedId} if there is none.
    */
   CompletableFuture<Long> firstIdAtOrAfter(Subject subject, long evictedId, long timeMillis) {
-    return SharedArchive.refusing(
+    return SharedArchive.rejecting(
             archive(subject)
                 .firstIdAtOrAfter(subject, reader.firstId(subject), evictedId, timeMillis))
         .thenCompose(id -> nextMessageId(subject, id, evictedId));

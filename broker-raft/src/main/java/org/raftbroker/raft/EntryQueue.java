@@ -51,7 +51,7 @@ final class EntryQueue {
 
   private final int shard;
   private final ReplicatedLog log;
-  private final ReplicatedShard.Shared shared;
+  private final ReplicatedShard.Context shared;
   private final int maxEntryBytes;
   private final ApplyCost cost;
 
@@ -61,7 +61,7 @@ final class EntryQueue {
   private int inFlight;
   private boolean pausesHighFanOut;
 
-  EntryQueue(int shard, ReplicatedLog log, ReplicatedShard.Shared shared, ApplyCost cost) {
+  EntryQueue(int shard, ReplicatedLog log, ReplicatedShard.Context shared, ApplyCost cost) {
     this.cost = cost;
     this.shard = shard;
     this.log = log;

@@ -61,7 +61,7 @@ final class GroupCommit {
   private static final Duration TICK = Duration.ofMillis(50);
 
   private final int shard;
-  private final ReplicatedShard.Shared shared;
+  private final ReplicatedShard.Context shared;
   private final GroupCommitConfig config;
   private final Scheduler timer;
   private final LeaderSearch leaders;
@@ -70,7 +70,7 @@ final class GroupCommit {
 
   private final Supplier<Tenants> tenants;
   private final RequestQueue queue;
-  private final Deque<InFlightBatch> flights = new ArrayDeque<>();
+  private final Deque<InFlightBatch> inFlightBatches = new ArrayDeque<>();
   private final Linger linger;
 
   private long origin;
@@ -96,7 +96,7 @@ final class GroupCommit {
    */
   GroupCommit(
       int shard,
-      ReplicatedShard.Shared shared,
+      ReplicatedShard.Context shared,
       LeaderSearch leaders,
       EntryQueue entries,
       ApplyCost cost,
@@ -152,9 +152,9 @@ final class GroupCommit {
     Tenants current = tenants.get();
     synchronized (this) {
       queue.use(current);
-      BrokerException refusal = refusal(parts.get(0), bytes);
-      if (refusal != null) {
-        return CompletableFuture.failedFuture(refusal);
+      BrokerException rejection = rejection(parts.get(0), bytes);
+      if (rejection != null) {
+        return CompletableFuture.failedFuture(rejection);
       }
       enqueue(passOn(parts, false), false);
       attempts = sendReady();
@@ -170,13 +170,13 @@ final class GroupCommit {
 
   private long inFlightBytes() {
     long bytes = 0;
-    for (InFlightBatch flight : flights) {
-      bytes += flight.batch.selection.bytes;
+    for (InFlightBatch inFlight : inFlightBatches) {
+      bytes += inFlight.batch.selection.bytes;
     }
     return bytes;
   }
 
-  private @Nullable BrokerException refusal(Request first, long bytes) {
+  private @Nullable BrokerException rejection(Request first, long bytes) {
     if (closed) {
       return new BrokerException(
           Reason.SHUTTING_DOWN, "this node is shutting down; retry on another node");
@@ -186,7 +186,10 @@ final class GroupCommit {
     boolean isNearLimit = pendingBytes > 0 && 2 * pendingBytes + bytes > limit;
     if (isNearLimit
         && !queue.admits(
-            first, bytes, flights.stream().map(flight -> flight.batch.selection).toList(), limit)) {
+            first,
+            bytes,
+            inFlightBatches.stream().map(inFlight -> inFlight.batch.selection).toList(),
+            limit)) {
       return new BrokerException(
           Reason.TOO_MANY_PENDING,
           String.format(
@@ -196,7 +199,7 @@ final class GroupCommit {
               pendingBytes, limit));
     }
     if (queue.isEmpty()
-        && flights.isEmpty()
+        && inFlightBatches.isEmpty()
         && leaders.leaderlessMillis() > shared.leaderlessTimeoutMillis()) {
       return leaderless();
     }
@@ -240,7 +243,9 @@ final class GroupCommit {
    * possible.
    */
   private boolean isPastSplits() {
-    if (awaitsParent || awaitsChild || (releasedChildren < children.size() && !flights.isEmpty())) {
+    if (awaitsParent
+        || awaitsChild
+        || (releasedChildren < children.size() && !inFlightBatches.isEmpty())) {
       return false;
     }
     if (releasedChildren < children.size()) {
@@ -283,8 +288,8 @@ final class GroupCommit {
    * preserve order. Returns the implied shard count, or 0 if this node already knows about the
    * split.
    */
-  private int takeBack(InFlightBatch refused) {
-    requeue(refused);
+  private int takeBack(InFlightBatch denied) {
+    requeue(denied);
     awaitsChild = releasedChildren == children.size();
     return awaitsChild ? range.child().number() + 1 : 0;
   }
@@ -293,7 +298,7 @@ final class GroupCommit {
   private void requeue(InFlightBatch rejected) {
     InFlightBatch last;
     do {
-      last = flights.removeLast();
+      last = inFlightBatches.removeLast();
       enqueue(last.batch.selection.requests, true);
     } while (last != rejected);
     origin = newOrigin();
@@ -305,23 +310,23 @@ final class GroupCommit {
   private List<Attempt> sendReady() {
     if (!isPastSplits()
         || queue.isEmpty()
-        || (flights.isEmpty() && linger.shouldLinger(queue.messages(), queue.bytes()))) {
+        || (inFlightBatches.isEmpty() && linger.shouldLinger(queue.messages(), queue.bytes()))) {
       return List.of();
     }
     long now = timer.nanoTime();
-    if (flights.isEmpty() && now - lastSentNanos > ORIGIN_IDLE_NANOS) {
+    if (inFlightBatches.isEmpty() && now - lastSentNanos > ORIGIN_IDLE_NANOS) {
       origin = newOrigin();
       nextSequence = 1;
     }
     lastSentNanos = now;
     List<Attempt> attempts = new ArrayList<>(1);
-    while (!queue.isEmpty() && (flights.isEmpty() || mayFillAnotherFlight())) {
-      InFlightBatch flight = new InFlightBatch(takeBatch(), now);
-      flights.add(flight);
-      if (flights.size() > 1 && !flights.peek().underWay) {
+    while (!queue.isEmpty() && (inFlightBatches.isEmpty() || mayFillAnotherBatch())) {
+      InFlightBatch inFlight = new InFlightBatch(takeBatch(), now);
+      inFlightBatches.add(inFlight);
+      if (inFlightBatches.size() > 1 && !inFlightBatches.peek().inProgress) {
         break; // earlier batches await a retry, which will also send this batch
       }
-      attempt(flight, attempts);
+      attempt(inFlight, attempts);
     }
     return attempts;
   }
@@ -331,10 +336,10 @@ final class GroupCommit {
    * large messages can far exceed the batch size, and the leader holds all nodes' submissions in
    * memory.
    */
-  private boolean mayFillAnotherFlight() {
+  private boolean mayFillAnotherBatch() {
     return queue.bytes() >= config.maxBatchBytes()
-        && !flights.getLast().batch.selection.isCostly
-        && flights.size() < MAX_FULL_IN_FLIGHT
+        && !inFlightBatches.getLast().batch.selection.isCostly
+        && inFlightBatches.size() < MAX_FULL_IN_FLIGHT
         && inFlightBytes() < (long) MAX_FULL_IN_FLIGHT * config.maxBatchBytes();
   }
 
@@ -366,25 +371,26 @@ final class GroupCommit {
   }
 
   /** Sends a batch if the leader is known; otherwise schedules a retry. */
-  private void attempt(InFlightBatch flight, List<Attempt> attempts) {
-    flight.underWay = false;
-    flight.oldestAtAttempt = flight == flights.peek();
+  private void attempt(InFlightBatch inFlight, List<Attempt> attempts) {
+    inFlight.inProgress = false;
+    inFlight.oldestAtAttempt = inFlight == inFlightBatches.peek();
     if (leaders.leads()) {
-      flight.underWay = true;
-      flight.sentTo = shared.selfId();
-      attempts.add(new Attempt(flight, ++flight.attempts, entries.add(flight.batch.submission)));
+      inFlight.inProgress = true;
+      inFlight.sentTo = shared.selfId();
+      attempts.add(
+          new Attempt(inFlight, ++inFlight.attempts, entries.add(inFlight.batch.submission)));
       return;
     }
     String leader = leaders.leaderId();
     if (leader != null && !leader.equals(shared.selfId())) {
-      flight.underWay = true;
-      flight.sentTo = leader;
+      inFlight.inProgress = true;
+      inFlight.sentTo = leader;
       attempts.add(
           new Attempt(
-              flight,
-              ++flight.attempts,
+              inFlight,
+              ++inFlight.attempts,
               leaders
-                  .forward(leader, List.of(flight.batch.submission))
+                  .forward(leader, List.of(inFlight.batch.submission))
                   .thenApply(outcomes -> outcomes.get(0))));
       return;
     }
@@ -399,52 +405,55 @@ final class GroupCommit {
   // -- outcomes
 
   private void finish(Attempt attempt, @Nullable Outcome outcome, @Nullable Throwable failure) {
-    InFlightBatch flight = attempt.flight;
+    InFlightBatch inFlight = attempt.inFlight;
     List<InFlightBatch> done = List.of();
     List<Attempt> attempts = List.of();
     BrokerException lost = null;
     int shards = 0;
     synchronized (this) {
       boolean isApplied = outcome != null && outcome.isApplied();
-      flight.rejections += outcome != null && !isApplied ? 1 : 0;
-      if (!flights.contains(flight) || (!isApplied && attempt.number < flight.attempts)) {
+      inFlight.rejections += outcome != null && !isApplied ? 1 : 0;
+      if (!inFlightBatches.contains(inFlight)
+          || (!isApplied && attempt.number < inFlight.attempts)) {
         return; // already completed, abandoned, or resent to the next leader
       }
-      flight.underWay = false;
+      inFlight.inProgress = false;
       if (isApplied) {
-        flights.remove(flight);
-        linger.answered(
-            flight.batch.submission.command().messageCount(), queue.messages(), flight.startNanos);
-        flight.outcome = outcome;
-        done = List.of(flight);
+        inFlightBatches.remove(inFlight);
+        linger.responded(
+            inFlight.batch.submission.command().messageCount(),
+            queue.messages(),
+            inFlight.startNanos);
+        inFlight.outcome = outcome;
+        done = List.of(inFlight);
         retryMillis = FIRST_RETRY_MILLIS;
         attempts = sendReady();
       } else if (outcome != null && outcome.equals(Outcome.MOVED)) {
         if (releasedChildren < children.size()
-            || flight.batch.submission.command().isWithin(range)) {
-          shards = takeBack(flight);
+            || inFlight.batch.submission.command().isWithin(range)) {
+          shards = takeBack(inFlight);
         } else { // a caller bug, which must not be mistaken for another split
           lost =
               new BrokerException(
                   Reason.SHARD_INVALID,
                   "shard " + shard + " received a subject that belongs to another shard");
-          done = giveUpFlights();
+          done = abandonBatches();
         }
         attempts = sendReady();
-      } else if (outcome != null && flight.oldestAtAttempt) {
+      } else if (outcome != null && inFlight.oldestAtAttempt) {
         // No earlier submission is missing. Either this submission is too costly for one entry, or
         // the shard dropped the origin because its clock jumped.
-        if (flight.attempts > flight.rejections) {
+        if (inFlight.attempts > inFlight.rejections) {
           lost =
               new BrokerException(
                   Reason.TIMED_OUT,
                   "shard "
                       + shard
                       + " can no longer determine whether the request was applied; retry");
-          done = giveUpFlights();
+          done = abandonBatches();
         } else {
-          requeue(flight);
-          queue.shrinkBatches(flight.batch.selection.requests);
+          requeue(inFlight);
+          queue.shrinkBatches(inFlight.batch.selection.requests);
         }
         attempts = sendReady();
       } else {
@@ -458,7 +467,7 @@ final class GroupCommit {
       shared.observer().onRetry(shard, String.valueOf(failure.getMessage()));
     }
     for (InFlightBatch one : done) {
-      one.batch.answer(one.outcome, lost);
+      one.batch.reply(one.outcome, lost);
     }
     attempts.forEach(this::follow);
   }
@@ -475,9 +484,9 @@ final class GroupCommit {
     List<Attempt> attempts = new ArrayList<>();
     synchronized (this) {
       retrying = false;
-      for (InFlightBatch flight : flights) {
-        if (!flight.underWay) {
-          attempt(flight, attempts);
+      for (InFlightBatch inFlight : inFlightBatches) {
+        if (!inFlight.inProgress) {
+          attempt(inFlight, attempts);
         }
       }
     }
@@ -487,7 +496,7 @@ final class GroupCommit {
   // -- timers
 
   private void tickLater() {
-    if (!ticking && (!queue.isEmpty() || !flights.isEmpty())) {
+    if (!ticking && (!queue.isEmpty() || !inFlightBatches.isEmpty())) {
       ticking = true;
       timer.schedule(TICK, this::tick);
     }
@@ -495,7 +504,7 @@ final class GroupCommit {
 
   private void tick() {
     List<InFlightBatch> givenUp = List.of();
-    List<Request> refused = new ArrayList<>();
+    List<Request> denied = new ArrayList<>();
     List<Attempt> attempts = List.of();
     BrokerException reason;
     synchronized (this) {
@@ -506,29 +515,29 @@ final class GroupCommit {
       // A request that has waited a long time in its tenant's lane must not fail the rest of its
       // batch.
       Predicate<Request> isOverdue = request -> leaderless || request.deadlineNanos() - now <= 0;
-      flights.forEach(
-          one -> one.batch.selection.requests.stream().filter(isOverdue).forEach(refused::add));
-      InFlightBatch oldest = flights.peek();
+      inFlightBatches.forEach(
+          one -> one.batch.selection.requests.stream().filter(isOverdue).forEach(denied::add));
+      InFlightBatch oldest = inFlightBatches.peek();
       if (oldest != null
           && (leaderless || now - oldest.startNanos >= config.commitTimeout().toNanos())) {
-        givenUp = giveUpFlights();
+        givenUp = abandonBatches();
       }
-      refused.addAll(queue.removeWhile(isOverdue));
+      denied.addAll(queue.removeWhile(isOverdue));
       followNewLeader();
       attempts = sendReady();
       tickLater();
     }
-    givenUp.forEach(flight -> flight.batch.answer(null, reason));
-    refused.forEach(request -> request.outcome().completeExceptionally(reason));
+    givenUp.forEach(inFlight -> inFlight.batch.reply(null, reason));
+    denied.forEach(request -> request.outcome().completeExceptionally(reason));
     attempts.forEach(this::follow);
   }
 
   /** Stops waiting for a deposed leader, which may never respond. */
   private void followNewLeader() {
-    String leader = flights.isEmpty() ? null : leaders.leaderHint();
-    for (InFlightBatch flight : flights) {
-      if (flight.underWay && leader != null && !leader.equals(flight.sentTo)) {
-        flight.underWay = false;
+    String leader = inFlightBatches.isEmpty() ? null : leaders.leaderHint();
+    for (InFlightBatch inFlight : inFlightBatches) {
+      if (inFlight.inProgress && leader != null && !leader.equals(inFlight.sentTo)) {
+        inFlight.inProgress = false;
         retryLater();
       }
     }
@@ -543,9 +552,9 @@ final class GroupCommit {
             shard, config.commitTimeout().toMillis()));
   }
 
-  private List<InFlightBatch> giveUpFlights() {
-    List<InFlightBatch> givenUp = List.copyOf(flights);
-    flights.clear();
+  private List<InFlightBatch> abandonBatches() {
+    List<InFlightBatch> givenUp = List.copyOf(inFlightBatches);
+    inFlightBatches.clear();
 
     origin = newOrigin();
     nextSequence = 1;
@@ -562,8 +571,8 @@ final class GroupCommit {
     synchronized (this) {
       closed = true;
       queue.forEach(request -> left.add(request.outcome()));
-      flights.forEach(
-          flight -> flight.batch.selection.requests.forEach(r -> left.add(r.outcome())));
+      inFlightBatches.forEach(
+          inFlight -> inFlight.batch.selection.requests.forEach(r -> left.add(r.outcome())));
     }
     return CompletableFuture.allOf(left.toArray(CompletableFuture[]::new))
         .handle((done, failure) -> null);
@@ -571,7 +580,7 @@ final class GroupCommit {
 
   /** Requests that share a submission. */
   private record Batch(Submission submission, RequestQueue.Selection selection) {
-    void answer(@Nullable Outcome outcome, @Nullable BrokerException failure) {
+    void reply(@Nullable Outcome outcome, @Nullable BrokerException failure) {
       int from = 0;
       for (Request request : selection.requests) {
         if (outcome == null) {
@@ -588,7 +597,7 @@ final class GroupCommit {
   /** An in-flight batch. Mutable fields are guarded by the group commit lock. */
   private static final class InFlightBatch {
     final Batch batch;
-    boolean underWay;
+    boolean inProgress;
     boolean oldestAtAttempt;
     int attempts;
     int rejections; // attempts that are known to have changed nothing
@@ -603,5 +612,5 @@ final class GroupCommit {
     }
   }
 
-  private record Attempt(InFlightBatch flight, int number, CompletableFuture<Outcome> outcome) {}
+  private record Attempt(InFlightBatch inFlight, int number, CompletableFuture<Outcome> outcome) {}
 }

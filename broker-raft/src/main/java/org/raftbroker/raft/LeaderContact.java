@@ -15,10 +15,10 @@ final class LeaderContact {
   // All guarded by "this".
   private boolean isProbing;
   private long probedNanos;
-  private boolean isAnswered = true;
+  private boolean hasResponse = true;
   private long silentSinceNanos;
 
-  private volatile @Nullable BrokerException refusal;
+  private volatile @Nullable BrokerException rejection;
 
   LeaderContact(LongSupplier nanoClock) {
     this.nanoClock = nanoClock;
@@ -33,33 +33,36 @@ final class LeaderContact {
     }
     isProbing = true;
     probedNanos = now;
-    if (isAnswered) {
-      isAnswered = false;
+    if (hasResponse) {
+      hasResponse = false;
       silentSinceNanos = now;
     }
     return true;
   }
 
   /**
-   * Ends the probe. {@code refusal} is the error returned by the leader, or null if there was none.
+   * Ends the probe. {@code rejection} is the error returned by the leader, or null if there was
+   * none.
    */
-  synchronized void endProbe(@Nullable BrokerException refusal) {
+  synchronized void endProbe(@Nullable BrokerException rejection) {
     isProbing = false;
-    this.refusal = refusal;
+    this.rejection = rejection;
   }
 
   /** Records that the leader has responded, or that the leader has changed. */
   synchronized void reset() {
-    isAnswered = true;
+    hasResponse = true;
   }
 
   /** Returns how long probes have had no response. */
   synchronized long silentMillis() {
-    return isAnswered ? 0 : TimeUnit.NANOSECONDS.toMillis(nanoClock.getAsLong() - silentSinceNanos);
+    return hasResponse
+        ? 0
+        : TimeUnit.NANOSECONDS.toMillis(nanoClock.getAsLong() - silentSinceNanos);
   }
 
   /** Returns the error from the leader's last probe response, or null if there was none. */
-  @Nullable BrokerException refusal() {
-    return refusal;
+  @Nullable BrokerException rejection() {
+    return rejection;
   }
 }

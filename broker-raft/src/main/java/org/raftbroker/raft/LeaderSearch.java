@@ -34,7 +34,7 @@ final class LeaderSearch {
   private final int shard;
   private final ReplicatedLog own;
   private final BooleanSupplier serves;
-  private final ReplicatedShard.Shared shared;
+  private final ReplicatedShard.Context shared;
   private final LongSupplier nanoClock;
   final LeaderContact contact;
 
@@ -59,7 +59,7 @@ final class LeaderSearch {
       int shard,
       ReplicatedLog own,
       BooleanSupplier serves,
-      ReplicatedShard.Shared shared,
+      ReplicatedShard.Context shared,
       LongSupplier nanoClock) {
     this.shard = shard;
     this.own = own;
@@ -77,7 +77,7 @@ final class LeaderSearch {
 
   /** Returns the member to ask next: the leader, or else a member that may know it. */
   @Nullable String leaderId() {
-    return relies() ? own.leaderId() : whomToAsk(others());
+    return relies() ? own.leaderId() : nextCandidate(others());
   }
 
   /**
@@ -112,7 +112,7 @@ final class LeaderSearch {
     return serves.getAsBoolean() || others().isEmpty();
   }
 
-  private synchronized @Nullable String whomToAsk(List<String> others) {
+  private synchronized @Nullable String nextCandidate(List<String> others) {
     if (leader != null) {
       return leader;
     }

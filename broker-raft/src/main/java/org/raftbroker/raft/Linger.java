@@ -58,7 +58,7 @@ final class Linger {
    * Records the completion of a round that was sent at {@code sentNanos}, and the number of queued
    * messages.
    */
-  void answered(int messages, int waitingMessages, long sentNanos) {
+  void responded(int messages, int waitingMessages, long sentNanos) {
     long now = timer.nanoTime();
     expectedMessages =
         mayBeWaitingCallers(messages, waitingMessages) ? messages + waitingMessages : 0;

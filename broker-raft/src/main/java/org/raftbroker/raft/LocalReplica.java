@@ -40,13 +40,13 @@ final class LocalReplica implements ShardQueries {
   private final ShardReader reader;
   private final ReadBarriers barriers;
   final ArchiveReads archive;
-  private final ReplicatedShard.Shared shared;
+  private final ReplicatedShard.Context shared;
 
   LocalReplica(
       int number,
       ReplicatedLog log,
       ShardReader reader,
-      ReplicatedShard.Shared shared,
+      ReplicatedShard.Context shared,
       Supplier<Tenants> tenants) {
     this.tenants = tenants;
     this.diskReads = new FairLimiter(shared.diskReads(), CONCURRENT_READS, MAX_WAITING_READS);
@@ -107,8 +107,8 @@ final class LocalReplica implements ShardQueries {
       }
     } catch (StoreException e) {
       return CompletableFuture.failedFuture(stopped(e));
-    } catch (BrokerException refusal) {
-      return CompletableFuture.failedFuture(refusal);
+    } catch (BrokerException rejection) {
+      return CompletableFuture.failedFuture(rejection);
     }
     return inMemory == null || inMemory.equals(ShardReader.NOT_IN_MEMORY)
         ? fromDisk(subject, () -> findOnDisk(subject, id))
@@ -354,8 +354,8 @@ final class LocalReplica implements ShardQueries {
       return CompletableFuture.completedFuture(read.get());
     } catch (StoreException e) {
       return CompletableFuture.failedFuture(stopped(e));
-    } catch (BrokerException refusal) {
-      return CompletableFuture.failedFuture(refusal);
+    } catch (BrokerException rejection) {
+      return CompletableFuture.failedFuture(rejection);
     }
   }
 

@@ -21,12 +21,12 @@ final class OtherReplicas {
   static final Duration PAUSE = Duration.ofMillis(50);
 
   private final int shard;
-  private final ReplicatedShard.Shared shared;
+  private final ReplicatedShard.Context shared;
 
   // The member that responded most recently. Only a hint, so races are harmless.
   private volatile @Nullable String preferred;
 
-  OtherReplicas(int shard, ReplicatedShard.Shared shared) {
+  OtherReplicas(int shard, ReplicatedShard.Context shared) {
     this.shard = shard;
     this.shared = shared;
   }
@@ -72,14 +72,14 @@ final class OtherReplicas {
     CompletableFuture<T> askNext() {
       if (left.isEmpty()) {
         return shared.timer().nanoTime() - deadlineNanos > 0
-            ? CompletableFuture.failedFuture(noAnswer())
+            ? CompletableFuture.failedFuture(noResponse())
             : shared.timer().after(PAUSE).thenCompose(over -> startOver());
       }
       String member = left.get(0);
       left = left.subList(1, left.size());
       return ask(member)
           .whenComplete(
-              (answer, failure) -> {
+              (response, failure) -> {
                 if (failure == null) {
                   preferred = member;
                 } else if (member.equals(preferred)) {
@@ -99,8 +99,8 @@ final class OtherReplicas {
 
     private CompletableFuture<T> resume(Throwable failure) {
       Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
-      if (cause instanceof BrokerException refusal && !isOfTheReplica(refusal.reason())) {
-        return CompletableFuture.failedFuture(refusal);
+      if (cause instanceof BrokerException rejection && !isReplicaError(rejection.reason())) {
+        return CompletableFuture.failedFuture(rejection);
       }
       lastFailure = cause;
       return askNext();
@@ -111,7 +111,7 @@ final class OtherReplicas {
       return askNext();
     }
 
-    private BrokerException noAnswer() {
+    private BrokerException noResponse() {
       Throwable last = lastFailure;
       return new BrokerException(
           Reason.NO_QUORUM,
@@ -126,7 +126,7 @@ final class OtherReplicas {
   }
 
   /** Returns whether the error is specific to the replica, so that another replica may succeed. */
-  private static boolean isOfTheReplica(Reason reason) {
+  private static boolean isReplicaError(Reason reason) {
     return reason.isOutage() || reason == Reason.SHUTTING_DOWN;
   }
 }

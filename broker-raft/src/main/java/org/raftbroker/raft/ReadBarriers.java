@@ -16,7 +16,7 @@ final class ReadBarriers {
 
   // Guarded by "this".
   private final Linger linger;
-  private boolean underWay;
+  private boolean inProgress;
   private CompletableFuture<Void> next = new CompletableFuture<>();
   private int waiting;
 
@@ -39,11 +39,11 @@ final class ReadBarriers {
   private void beginIfDue() {
     Round round;
     synchronized (this) {
-      if (underWay || waiting == 0 || linger.shouldLinger(waiting, 0)) {
+      if (inProgress || waiting == 0 || linger.shouldLinger(waiting, 0)) {
         return;
       }
       round = new Round(next, waiting, timer.nanoTime());
-      underWay = true;
+      inProgress = true;
       next = new CompletableFuture<>();
       waiting = 0;
     }
@@ -52,8 +52,8 @@ final class ReadBarriers {
 
   private void finish(Round round, @Nullable Throwable failure) {
     synchronized (this) {
-      underWay = false;
-      linger.answered(round.callers, waiting, round.startNanos);
+      inProgress = false;
+      linger.responded(round.callers, waiting, round.startNanos);
     }
     if (failure == null) {
       round.passed.complete(null);

@@ -78,12 +78,12 @@ record ReadIndex(String selfId, ReplicatedLog own, Function<String, ShardQueries
 
     CompletableFuture<Long> elected() {
       if (!index.isDone()) {
-        askTheOthers();
+        pollOtherVoters();
       }
       return index;
     }
 
-    private void askTheOthers() {
+    private void pollOtherVoters() {
       Set<String> asked = new HashSet<>(leader.voters());
       asked.addAll(leader.formerVoters());
       synchronized (this) {
@@ -91,11 +91,11 @@ record ReadIndex(String selfId, ReplicatedLog own, Function<String, ShardQueries
         open = asked.size();
       }
       for (String member : asked) {
-        var unused = ask(member).whenComplete((raftState, failure) -> answered(member, raftState));
+        var unused = ask(member).whenComplete((raftState, failure) -> responded(member, raftState));
       }
     }
 
-    private synchronized void answered(String member, @Nullable RaftState raftState) {
+    private synchronized void responded(String member, @Nullable RaftState raftState) {
       with(member, raftState);
       if (--open == 0 && !index.isDone()) {
         index.completeExceptionally(

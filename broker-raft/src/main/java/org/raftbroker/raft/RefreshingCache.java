@@ -18,53 +18,53 @@ final class RefreshingCache<K, V> {
   private static final long FRESH_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   private final Scheduler time;
-  private final int maxAnswers;
+  private final int maxResponses;
   private final V unknown;
   private final Function<K, CompletableFuture<V>> ask;
 
   // Guarded by "this".
-  private final Map<K, Answer> answerByKey = new LinkedHashMap<>(16, 0.75f, true);
+  private final Map<K, Response> responseByKey = new LinkedHashMap<>(16, 0.75f, true);
 
   RefreshingCache(
-      Scheduler time, int maxAnswers, V unknown, Function<K, CompletableFuture<V>> ask) {
+      Scheduler time, int maxResponses, V unknown, Function<K, CompletableFuture<V>> ask) {
     this.time = time;
-    this.maxAnswers = maxAnswers;
+    this.maxResponses = maxResponses;
     this.unknown = unknown;
     this.ask = ask;
   }
 
   V get(K key) {
-    Answer answer;
+    Response response;
     synchronized (this) {
-      answer = answerByKey.get(key);
-      if (answer == null) {
-        answer = new Answer(unknown);
-        answerByKey.put(key, answer);
-        if (answerByKey.size() > maxAnswers) {
-          answerByKey.remove(answerByKey.keySet().iterator().next());
+      response = responseByKey.get(key);
+      if (response == null) {
+        response = new Response(unknown);
+        responseByKey.put(key, response);
+        if (responseByKey.size() > maxResponses) {
+          responseByKey.remove(responseByKey.keySet().iterator().next());
         }
       }
     }
-    if (answer.isToBeAsked()) {
-      Answer asked = answer;
-      var unused = ask.apply(key).whenComplete(asked::answered);
+    if (response.needsRefresh()) {
+      Response asked = response;
+      var unused = ask.apply(key).whenComplete(asked::responded);
     }
-    return answer.value;
+    return response.value;
   }
 
-  private final class Answer {
+  private final class Response {
     volatile V value;
 
     // Guarded by "this".
     private boolean asking;
-    private long answeredNanos = time.nanoTime() - FRESH_NANOS;
+    private long responseNanos = time.nanoTime() - FRESH_NANOS;
 
-    Answer(V value) {
+    Response(V value) {
       this.value = value;
     }
 
-    synchronized boolean isToBeAsked() {
-      if (asking || time.nanoTime() - answeredNanos < FRESH_NANOS) {
+    synchronized boolean needsRefresh() {
+      if (asking || time.nanoTime() - responseNanos < FRESH_NANOS) {
         return false;
       }
       asking = true;
@@ -72,11 +72,11 @@ final class RefreshingCache<K, V> {
     }
 
     /** Records a response or a failure. In both cases, the next refresh is delayed. */
-    synchronized void answered(@Nullable V answer, @Nullable Throwable failure) {
+    synchronized void responded(@Nullable V response, @Nullable Throwable failure) {
       asking = false;
-      answeredNanos = time.nanoTime();
-      if (answer != null) {
-        value = answer;
+      responseNanos = time.nanoTime();
+      if (response != null) {
+        value = response;
       }
     }
   }

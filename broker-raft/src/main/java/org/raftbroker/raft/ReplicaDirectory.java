@@ -21,7 +21,7 @@ public interface ReplicaDirectory {
    * Returns an error if commands of the given feature level cannot be written now, or null
    * otherwise.
    */
-  default @Nullable BrokerException refusal(int level) {
+  default @Nullable BrokerException rejection(int level) {
     return null;
   }
 

@@ -60,7 +60,7 @@ public final class ReplicatedShard implements Shard {
   private static final long IDLE_PROBE_MILLIS = 900;
 
   private final int number;
-  private final Shared shared;
+  private final Context shared;
   private final ReplicatedLog log;
   private final LeaderSearch leaders;
   private final ShardReader reader;
@@ -118,7 +118,7 @@ public final class ReplicatedShard implements Shard {
    *     rejected; longer than an election takes
    * @param archive null if messages stay in the store
    */
-  public record Shared(
+  public record Context(
       String selfId,
       GroupCommitConfig groupCommit,
       Peers peers,
@@ -136,7 +136,7 @@ public final class ReplicatedShard implements Shard {
   }
 
   public ReplicatedShard(
-      int number, ReplicatedLog log, ShardReader reader, Replica replica, Shared shared) {
+      int number, ReplicatedLog log, ShardReader reader, Replica replica, Context shared) {
     this.number = number;
     this.shared = shared;
     this.log = log;
@@ -196,7 +196,7 @@ public final class ReplicatedShard implements Shard {
 
   /** Returns whether commands of a feature level may be written. */
   public boolean hasLevel(int level) {
-    return shared.directory.refusal(level) == null;
+    return shared.directory.rejection(level) == null;
   }
 
   /** Returns how many subjects from the front of a non-empty list one command may change. */
@@ -233,37 +233,37 @@ public final class ReplicatedShard implements Shard {
 
   @Override
   public CompletableFuture<Outcome> publish(List<NewMessage> messages) {
-    BrokerException refusal = refusal();
-    return refusal == null
+    BrokerException rejection = rejection();
+    return rejection == null
         ? groupCommit.publish(messages)
-        : CompletableFuture.failedFuture(refusal);
+        : CompletableFuture.failedFuture(rejection);
   }
 
   @Override
   public CompletableFuture<Long> submit(SingleCommand command) {
-    BrokerException tooNew = shared.directory.refusal(command.minLevel());
+    BrokerException tooNew = shared.directory.rejection(command.minLevel());
     if (tooNew != null) {
       return CompletableFuture.failedFuture(tooNew);
     }
-    BrokerException refusal =
+    BrokerException rejection =
         command instanceof ReserveIds
-            ? refusal()
+            ? rejection()
             : command instanceof ReplaceClusterMap ? null : notOpen();
-    return refusal == null
+    return rejection == null
         ? groupCommit.submit(command).thenApply(outcome -> outcome.id(0))
-        : CompletableFuture.failedFuture(refusal);
+        : CompletableFuture.failedFuture(rejection);
   }
 
   /** Returns an error if the shard cannot assign IDs now, or null otherwise. */
-  private @Nullable BrokerException refusal() {
-    BrokerException refusal = notOpen();
-    if (refusal == null && archive != null) {
-      refusal = archive.full(range, appliedState());
+  private @Nullable BrokerException rejection() {
+    BrokerException rejection = notOpen();
+    if (rejection == null && archive != null) {
+      rejection = archive.full(range, appliedState());
     }
-    if (refusal == null && !leaders.leads()) {
+    if (rejection == null && !leaders.leads()) {
       leaders.probe(BUSY_PROBE_MILLIS);
     }
-    return refusal == null ? publishError() : refusal;
+    return rejection == null ? publishError() : rejection;
   }
 
   /**
@@ -280,7 +280,7 @@ public final class ReplicatedShard implements Shard {
   public @Nullable BrokerException publishError() {
     return leaders.leads() || leaders.leaderHint() == null
         ? ownPublishError()
-        : leaders.contact.refusal();
+        : leaders.contact.rejection();
   }
 
   private @Nullable BrokerException ownPublishError() {
@@ -312,7 +312,7 @@ public final class ReplicatedShard implements Shard {
   }
 
   /**
-   * Returns whether the leader responds to this node's probes within {@link Shared#stallMillis}.
+   * Returns whether the leader responds to this node's probes within {@link Context#stallMillis}.
    */
   public boolean reachesLeader() {
     return leaders.leads() || leaders.silentMillis() < shared.stallMillis();
@@ -376,8 +376,8 @@ public final class ReplicatedShard implements Shard {
 
   /** Returns whether the cluster is being raised to a feature level that it has not reached yet. */
   public boolean isRaisingTo(int level) {
-    BrokerException refusal = shared.directory.refusal(level);
-    return refusal != null && refusal.reason() != Reason.LEVEL_TOO_LOW;
+    BrokerException rejection = shared.directory.rejection(level);
+    return rejection != null && rejection.reason() != Reason.LEVEL_TOO_LOW;
   }
 
   private ArchiveState appliedState() {
@@ -404,7 +404,7 @@ public final class ReplicatedShard implements Shard {
     if (error != null) {
       return CompletableFuture.failedFuture(error);
     }
-    if (awaitsOpening() && !areOfTheClusterMap(submissions)) {
+    if (awaitsOpening() && !areClusterMapChanges(submissions)) {
       return CompletableFuture.failedFuture(
           new IllegalStateException("shard " + number + " is not assigning IDs yet"));
     }
@@ -428,13 +428,13 @@ public final class ReplicatedShard implements Shard {
    * Returns whether all submissions change the cluster map, which must be writable before a shard
    * is open.
    */
-  private static boolean areOfTheClusterMap(List<Submission> submissions) {
+  private static boolean areClusterMapChanges(List<Submission> submissions) {
     return submissions.stream().allMatch(s -> s.command() instanceof ReplaceClusterMap);
   }
 
   /** Proposes a command that may be applied twice; fails if this node is not the leader. */
   public CompletableFuture<Outcome> propose(Command command) {
-    BrokerException tooNew = shared.directory.refusal(command.minLevel());
+    BrokerException tooNew = shared.directory.rejection(command.minLevel());
     return tooNew != null
         ? CompletableFuture.failedFuture(tooNew)
         : entries.add(new Submission(Submission.NO_ORIGIN, 0, command));
@@ -593,17 +593,17 @@ public final class ReplicatedShard implements Shard {
   }
 
   @Override
-  public boolean servesHere() {
+  public boolean servesLocally() {
     return replica.serves();
   }
 
   @Override
-  public boolean servesElsewhere() {
+  public boolean servesRemotely() {
     return others.exist();
   }
 
   @Override
-  public boolean isStoredHere(Subject subject, long fromId) {
+  public boolean isStoredLocally(Subject subject, long fromId) {
     try {
       return replica.serves()
           && Math.max(fromId, reader.firstId(subject)) > reader.evictedId(subject);
@@ -625,19 +625,19 @@ public final class ReplicatedShard implements Shard {
   }
 
   @Override
-  public boolean isInTouch() {
+  public boolean hasLeaderContact() {
     return replica.serves() && log.leaderId() != null;
   }
 
   @Override
-  public long headHere(Subject subject) {
+  public long localHead(Subject subject) {
     try {
       return replica.serves() ? reader.head(subject) : 0;
     } catch (StoreException e) {
       if (owner(subject) == this) {
         throw e;
       }
-      return owner(subject).headHere(subject);
+      return owner(subject).localHead(subject);
     }
   }
 
@@ -652,15 +652,15 @@ public final class ReplicatedShard implements Shard {
    *
    * @throws StoreException if the replica cannot be read
    */
-  public CompletableFuture<MessageRange> readHere(Subject subject, long fromId, int maxBytes) {
+  public CompletableFuture<MessageRange> readLocal(Subject subject, long fromId, int maxBytes) {
     return local.readNow(subject, fromId, maxBytes);
   }
 
   /**
    * Finds the first ID at or after a time in the local replica's applied state; works like {@link
-   * #readHere}.
+   * #readLocal}.
    */
-  public CompletableFuture<Long> firstIdHere(Subject subject, long timeMillis) {
+  public CompletableFuture<Long> localFirstId(Subject subject, long timeMillis) {
     return timeMillis == 0
         ? CompletableFuture.completedFuture(1L)
         : local.firstIdNow(subject, timeMillis);

@@ -109,13 +109,13 @@ public interface Shard extends ShardQueries {
   int maxBodyBytes(Subject subject);
 
   /** Returns whether this node has a replica that may be read. */
-  boolean servesHere();
+  boolean servesLocally();
 
   /** Returns whether another node is known to have a replica. */
-  boolean servesElsewhere();
+  boolean servesRemotely();
 
   /** Returns whether the local store has all messages starting at an ID. May access the disk. */
-  boolean isStoredHere(Subject subject, long fromId);
+  boolean isStoredLocally(Subject subject, long fromId);
 
   /** Returns the shard leader known to this node, or null if there is none. */
   @Nullable String leaderId();
@@ -127,13 +127,13 @@ public interface Shard extends ShardQueries {
   default void verifyLeader(String memberId) {}
 
   /** Returns whether this node's replica is serving and knows a leader. */
-  boolean isInTouch();
+  boolean hasLeaderContact();
 
   /**
    * Returns the highest locally applied ID, or 0 if there is none or no local replica is serving.
    * May access the disk.
    */
-  long headHere(Subject subject);
+  long localHead(Subject subject);
 
   /** Returns the status of the local replica, which may be absent. */
   ReplicaStatus status();

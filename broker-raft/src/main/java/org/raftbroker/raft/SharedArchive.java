@@ -50,7 +50,7 @@ public record SharedArchive(Archive archive, long maxBacklogBytes) {
   }
 
   /** Translates the archive failures of a read into client-facing errors. */
-  public static <T extends @Nullable Object> CompletableFuture<T> refusing(
+  public static <T extends @Nullable Object> CompletableFuture<T> rejecting(
       CompletableFuture<T> read) {
     return read.exceptionallyCompose(
         failure -> {

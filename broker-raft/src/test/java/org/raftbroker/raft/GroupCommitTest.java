@@ -48,7 +48,7 @@ class GroupCommitTest {
   private static final Subject ORDERS = new Subject("orders");
   private static final ForwardingPeers NOBODY =
       (member, shard, submissions) -> CompletableFuture.failedFuture(new IllegalStateException());
-  private static final GroupCommitConfig PATIENT =
+  private static final GroupCommitConfig LONG_TIMEOUTS =
       new GroupCommitConfig(64 * 1024, 64, 1 << 20, Duration.ofSeconds(30));
 
   private static final ApplyCost NO_GROUPS = new ApplyCost(subject -> 0, () -> 1, () -> true);
@@ -72,8 +72,8 @@ class GroupCommitTest {
   void appliesEachMessageOnceAndInOrderDespiteFailures(long seed) throws Exception {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
         UnreliableLog log = new UnreliableLog(stores.open(directory), seed)) {
-      GroupCommit here = groupCommit("n1", log, PATIENT);
-      GroupCommit there = groupCommit("n2", log, PATIENT);
+      GroupCommit here = groupCommit("n1", log, LONG_TIMEOUTS);
+      GroupCommit there = groupCommit("n2", log, LONG_TIMEOUTS);
       List<CompletableFuture<Outcome>> fromHere = new ArrayList<>();
       List<CompletableFuture<Outcome>> fromThere = new ArrayList<>();
       for (int i = 0; i < 1_000; i++) {
@@ -94,13 +94,13 @@ class GroupCommitTest {
   void unacknowledgedPublishTimesOut() throws Exception {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
         UnreliableLog log = new UnreliableLog(stores.open(directory), 1)) {
-      log.goDeaf();
+      log.dropResponses();
       GroupCommitConfig impatient =
           new GroupCommitConfig(64 * 1024, 64, 1 << 20, Duration.ofMillis(300));
       GroupCommit commit = groupCommit("n1", log, impatient);
 
       assertRejected(commit.publish(List.of(message("a"))), Reason.TIMED_OUT);
-      log.hearAgain();
+      log.restoreResponses();
       assertThat(commit.publish(List.of(message("b"))).get(30, TimeUnit.SECONDS).size()).isOne();
     }
   }
@@ -109,8 +109,8 @@ class GroupCommitTest {
   void queuedCommandsShareEntriesAndStayOrderedWithMessages() throws Exception {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
         UnreliableLog log = new UnreliableLog(stores.open(directory), 1)) {
-      log.goDeaf();
-      GroupCommit commit = groupCommit("n1", log, PATIENT);
+      log.dropResponses();
+      GroupCommit commit = groupCommit("n1", log, LONG_TIMEOUTS);
       List<CompletableFuture<Outcome>> outcomes = new ArrayList<>();
       for (int i = 0; i < 2_000; i++) {
         outcomes.add(
@@ -118,7 +118,7 @@ class GroupCommitTest {
                 ? commit.publish(List.of(message("a")))
                 : commit.submit(new ReserveIds(ORDERS, 1)));
       }
-      log.hearAgain();
+      log.restoreResponses();
 
       for (int i = 0; i < outcomes.size(); i++) {
         assertThat(outcomes.get(i).get(30, TimeUnit.SECONDS).id(0)).isEqualTo(i + 1);
@@ -131,18 +131,18 @@ class GroupCommitTest {
   void aSubmissionThatFollowsAnOutcomeSharesTheNextEntry() throws Exception {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
         UnreliableLog log = new UnreliableLog(stores.open(directory), 1)) {
-      log.goDeaf();
+      log.dropResponses();
       EntryQueue entries =
           new EntryQueue(
               0,
               log,
-              SharedParts.of("n1", PATIENT, NOBODY, shard -> List.of(), timer, 5_000),
+              SharedParts.of("n1", LONG_TIMEOUTS, NOBODY, shard -> List.of(), timer, 5_000),
               NO_GROUPS);
       Submission any = new Submission(Submission.NO_ORIGIN, 0, new ReserveIds(ORDERS, 1));
       var unusedOwn = entries.add(any).exceptionallyCompose(deposed -> entries.add(any));
       var unusedForwarded = entries.add(any);
 
-      log.hearAgain();
+      log.restoreResponses();
 
       assertThat(log.entrySizes).containsExactly(1, 2);
     }
@@ -159,15 +159,16 @@ class GroupCommitTest {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
         UnreliableLog log = new UnreliableLog(stores.open(directory), 1)) {
       tenants = ACME;
-      log.goDeaf();
+      log.dropResponses();
       GroupCommit commit =
-          groupCommit("n1", log, PATIENT, senderKnowsGroups ? MANY_GROUPS : NO_GROUPS, MANY_GROUPS);
+          groupCommit(
+              "n1", log, LONG_TIMEOUTS, senderKnowsGroups ? MANY_GROUPS : NO_GROUPS, MANY_GROUPS);
       CompletableFuture<Outcome> costly =
           commit.publish(
               IntStream.range(0, 2_000).mapToObj(i -> message("acme." + i % 100, 0)).toList());
       CompletableFuture<Outcome> other = commit.publish(List.of(message("a")));
 
-      log.hearAgain();
+      log.restoreResponses();
 
       assertThat(other.get(30, TimeUnit.SECONDS).id(0)).isOne();
       Outcome outcome = costly.get(30, TimeUnit.SECONDS);
@@ -183,12 +184,12 @@ class GroupCommitTest {
   void costlySubmissionsOfSeveralNodesGetSeparateEntries() throws Exception {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
         UnreliableLog log = new UnreliableLog(stores.open(directory), 1)) {
-      log.goDeaf();
+      log.dropResponses();
       EntryQueue entries =
           new EntryQueue(
               0,
               log,
-              SharedParts.of("n1", PATIENT, NOBODY, shard -> List.of(), timer, 5_000),
+              SharedParts.of("n1", LONG_TIMEOUTS, NOBODY, shard -> List.of(), timer, 5_000),
               MANY_GROUPS);
       Command costly =
           new AppendBatch(IntStream.range(0, 3).mapToObj(i -> message("acme." + i, 0)).toList());
@@ -203,7 +204,7 @@ class GroupCommitTest {
               .map(entries::add)
               .toArray(CompletableFuture<?>[]::new);
 
-      log.hearAgain();
+      log.restoreResponses();
       CompletableFuture.allOf(outcomes).handle((done, lost) -> true).get(30, TimeUnit.SECONDS);
 
       assertThat(log.entrySizes).as("origin 4 overtakes origin 3").containsExactly(1, 2, 2);
@@ -215,8 +216,8 @@ class GroupCommitTest {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
         UnreliableLog log = new UnreliableLog(stores.open(directory), 1)) {
       tenants = ACME;
-      log.goDeaf();
-      GroupCommit commit = groupCommit("n1", log, PATIENT);
+      log.dropResponses();
+      GroupCommit commit = groupCommit("n1", log, LONG_TIMEOUTS);
 
       for (int i = 0; i < 200; i++) {
         var unused = commit.publish(List.of(message("acme.a", 10_000)));
@@ -236,8 +237,8 @@ class GroupCommitTest {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
         UnreliableLog log = new UnreliableLog(stores.open(directory), 1)) {
       tenants = ACME;
-      log.goDeaf();
-      GroupCommit commit = groupCommit("n1", log, PATIENT);
+      log.dropResponses();
+      GroupCommit commit = groupCommit("n1", log, LONG_TIMEOUTS);
 
       var unused = commit.publish(List.of(message("acme.a", 2 << 20)));
 
@@ -251,15 +252,15 @@ class GroupCommitTest {
   void keepsASubjectsOrderWhileItsTenantChanges() throws Exception {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
         UnreliableLog log = new UnreliableLog(stores.open(directory), 1)) {
-      log.goDeaf();
-      GroupCommit commit = groupCommit("n1", log, PATIENT);
+      log.dropResponses();
+      GroupCommit commit = groupCommit("n1", log, LONG_TIMEOUTS);
       List<CompletableFuture<Outcome>> outcomes = new ArrayList<>();
       for (int i = 0; i < 300; i++) {
         tenants = i / 50 % 2 == 0 ? Tenants.NONE : ACME;
         outcomes.add(commit.publish(List.of(message("other", 0), message("acme.a", 0))));
       }
 
-      log.hearAgain();
+      log.restoreResponses();
 
       for (int i = 0; i < 300; i++) {
         Outcome outcome = outcomes.get(i).get(30, TimeUnit.SECONDS);
@@ -272,8 +273,8 @@ class GroupCommitTest {
   void boundsPendingRequests() throws Exception {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
         UnreliableLog log = new UnreliableLog(stores.open(directory), 1)) {
-      log.goDeaf();
-      GroupCommit commit = groupCommit("n1", log, PATIENT);
+      log.dropResponses();
+      GroupCommit commit = groupCommit("n1", log, LONG_TIMEOUTS);
       NewMessage large = message("x".repeat(600_000));
       var unused = commit.publish(List.of(large));
 
@@ -285,8 +286,8 @@ class GroupCommitTest {
   void largeMessagesDoNotPileUpAtTheLeader() throws Exception {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
         UnreliableLog log = new UnreliableLog(stores.open(directory), 1)) {
-      log.goDeaf();
-      GroupCommit commit = groupCommit("n1", log, PATIENT);
+      log.dropResponses();
+      GroupCommit commit = groupCommit("n1", log, LONG_TIMEOUTS);
       for (int i = 0; i < 5; i++) {
         var unused = commit.publish(List.of(message("x".repeat(200_000))));
       }
@@ -301,7 +302,7 @@ class GroupCommitTest {
   void rejectsRequestsAfterClose() throws Exception {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
         UnreliableLog log = new UnreliableLog(stores.open(directory), 1)) {
-      GroupCommit commit = groupCommit("n1", log, PATIENT);
+      GroupCommit commit = groupCommit("n1", log, LONG_TIMEOUTS);
       CompletableFuture<Outcome> before = commit.publish(List.of(message("a")));
       commit.close().get(30, TimeUnit.SECONDS);
 
@@ -314,7 +315,7 @@ class GroupCommitTest {
   void doesNotSplitAPublishLargerThanABatch() throws Exception {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
         UnreliableLog log = new UnreliableLog(stores.open(directory), 7)) {
-      GroupCommit commit = groupCommit("n1", log, PATIENT);
+      GroupCommit commit = groupCommit("n1", log, LONG_TIMEOUTS);
       List<NewMessage> messages = new ArrayList<>();
       for (int i = 0; i < 500; i++) {
         messages.add(message("m" + i));
@@ -339,7 +340,7 @@ class GroupCommitTest {
       GroupCommitConfig config,
       ApplyCost atSender,
       ApplyCost atLeader) {
-    ReplicatedShard.Shared shared =
+    ReplicatedShard.Context shared =
         SharedParts.of(self, config, NOBODY, shard -> List.of(), timer, 5_000);
     return new GroupCommit(
         0,
@@ -402,11 +403,11 @@ class GroupCommitTest {
 
     @Override
     public synchronized CompletableFuture<List<Outcome>> append(List<Submission> submissions) {
-      CompletableFuture<List<Outcome>> answer = new CompletableFuture<>();
+      CompletableFuture<List<Outcome>> response = new CompletableFuture<>();
       entrySizes.add(submissions.size());
       if (deaf) {
-        unheard.add(answer);
-        return answer;
+        unheard.add(response);
+        return response;
       }
       int fate = random.nextInt(10);
       List<Outcome> outcomes = fate == 0 ? List.of() : apply(submissions);
@@ -417,9 +418,9 @@ class GroupCommitTest {
       Runnable tell =
           () -> {
             if (told) {
-              answer.complete(outcomes);
+              response.complete(outcomes);
             } else {
-              answer.completeExceptionally(new CompletionException("leader lost", null));
+              response.completeExceptionally(new CompletionException("leader lost", null));
             }
           };
       if (random.nextInt(4) == 0) {
@@ -427,11 +428,11 @@ class GroupCommitTest {
       } else {
         var unused = timer.schedule(tell, random.nextInt(3_000), TimeUnit.MICROSECONDS);
       }
-      return answer;
+      return response;
     }
 
     /** Behaves like a leader without followers: no entry is committed. */
-    synchronized void goDeaf() {
+    synchronized void dropResponses() {
       deaf = true;
     }
 
@@ -440,13 +441,14 @@ class GroupCommitTest {
     }
 
     /** Behaves like a leader that steps down: all proposed entries fail. */
-    void hearAgain() {
+    void restoreResponses() {
       List<CompletableFuture<List<Outcome>>> lost;
       synchronized (this) {
         deaf = false;
         lost = List.copyOf(unheard);
       }
-      lost.forEach(answer -> answer.completeExceptionally(new IllegalStateException("deposed")));
+      lost.forEach(
+          response -> response.completeExceptionally(new IllegalStateException("deposed")));
     }
 
     private List<Outcome> apply(List<Submission> submissions) {

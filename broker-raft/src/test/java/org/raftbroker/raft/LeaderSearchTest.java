@@ -23,7 +23,7 @@ import org.raftbroker.storage.Outcome;
 final class LeaderSearchTest {
   private static final int SHARD = 7;
 
-  private final Map<String, RuntimeException> refusalByMember = new HashMap<>();
+  private final Map<String, RuntimeException> rejectionByMember = new HashMap<>();
   private final List<String> asked = new ArrayList<>();
   private List<String> replicas = List.of("n1", "n2", "n3");
   private boolean serves;
@@ -55,7 +55,7 @@ final class LeaderSearchTest {
 
   @Test
   void followsLeaderHintFromNonLeader() {
-    refusalByMember.put("n1", new NotLeaderException(SHARD, "n3"));
+    rejectionByMember.put("n1", new NotLeaderException(SHARD, "n3"));
 
     send(search.leaderId());
 
@@ -78,8 +78,8 @@ final class LeaderSearchTest {
   @Test
   void ignoresStaleHintToDeadLeader() {
     send("n3");
-    refusalByMember.put("n3", gone());
-    refusalByMember.put("n1", new NotLeaderException(SHARD, "n3"));
+    rejectionByMember.put("n3", gone());
+    rejectionByMember.put("n1", new NotLeaderException(SHARD, "n3"));
 
     send(search.leaderId());
     send(search.leaderId());
@@ -90,8 +90,8 @@ final class LeaderSearchTest {
   /** This happens between two nodes after the shard has moved away from both. */
   @Test
   void breaksRedirectLoopBetweenTwoMembers() {
-    refusalByMember.put("n1", new NotLeaderException(SHARD, "n2"));
-    refusalByMember.put("n2", new NotLeaderException(SHARD, "n1"));
+    rejectionByMember.put("n1", new NotLeaderException(SHARD, "n2"));
+    rejectionByMember.put("n2", new NotLeaderException(SHARD, "n1"));
 
     send(search.leaderId());
     send(search.leaderId());
@@ -115,7 +115,7 @@ final class LeaderSearchTest {
   /** An hour-old failure must not make the next one look like an hour without a leader. */
   @Test
   void oldDenialsDoNotExtendLeaderlessTime() {
-    refusalByMember.put("n1", gone());
+    rejectionByMember.put("n1", gone());
     send("n1");
     passMillis(3_600_000);
     rejectAll();
@@ -135,7 +135,7 @@ final class LeaderSearchTest {
     assertThat(search.leaderlessMillis()).isEqualTo(1_000);
     assertThat(search.leaderlessMillis()).isEqualTo(1_000);
     assertThat(asked).containsExactly("n1", "n2", "n3");
-    refusalByMember.remove("n2");
+    rejectionByMember.remove("n2");
     passMillis(1_000);
     assertThat(search.leaderlessMillis()).isEqualTo(2_000);
     assertThat(search.leaderlessMillis()).isZero();
@@ -172,22 +172,22 @@ final class LeaderSearchTest {
   @Test
   void recordsDiskFullErrorFromReachableLeader() {
     BrokerException full = new BrokerException(Reason.DISK_FULL, "no room");
-    refusalByMember.put("n1", full);
+    rejectionByMember.put("n1", full);
 
     search.probe(100);
     passMillis(100);
 
     assertThat(search.knownLeader()).isEqualTo("n1");
     assertThat(search.silentMillis()).isZero();
-    assertThat(search.contact.refusal()).isSameAs(full);
+    assertThat(search.contact.rejection()).isSameAs(full);
 
-    refusalByMember.clear();
+    rejectionByMember.clear();
     search.probe(100);
-    assertThat(search.contact.refusal()).isNull();
+    assertThat(search.contact.rejection()).isNull();
   }
 
   @Test
-  void measuresSilenceFromFirstUnansweredProbe() {
+  void measuresSilenceFromFirstInFlightProbe() {
     serves = true;
     own.leader = "n1";
     search.probe(100);
@@ -222,7 +222,7 @@ final class LeaderSearchTest {
   }
 
   private void rejectAll() {
-    replicas.forEach(id -> refusalByMember.put(id, gone()));
+    replicas.forEach(id -> rejectionByMember.put(id, gone()));
   }
 
   private static RuntimeException gone() {
@@ -241,10 +241,10 @@ final class LeaderSearchTest {
       String member, int shard, List<Submission> submissions) {
     assertThat(shard).isEqualTo(SHARD);
     asked.add(member);
-    RuntimeException refusal = refusalByMember.get(member);
-    return refusal == null
+    RuntimeException rejection = rejectionByMember.get(member);
+    return rejection == null
         ? CompletableFuture.completedFuture(List.of())
-        : CompletableFuture.failedFuture(refusal);
+        : CompletableFuture.failedFuture(rejection);
   }
 
   private static final class OwnLog implements ReplicatedLog {

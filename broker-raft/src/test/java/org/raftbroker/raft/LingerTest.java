@@ -20,13 +20,13 @@ class LingerTest {
   @Test
   void singleCallerNeverLingers() {
     assertThat(linger.shouldLinger(1, 300)).as("the first message").isFalse();
-    linger.answered(1, 0, now - 2 * MILLIS);
+    linger.responded(1, 0, now - 2 * MILLIS);
     assertThat(linger.shouldLinger(1, 300)).isFalse();
   }
 
   @Test
   void lingersUntilAllSynchronousCallersSendAgain() throws Exception {
-    linger.answered(8, 2, now - 2 * MILLIS);
+    linger.responded(8, 2, now - 2 * MILLIS);
     assertThat(linger.shouldLinger(9, 2_700)).isTrue();
     assertThat(linger.shouldLinger(10, 3_000)).isFalse();
     assertThat(over.await(30, TimeUnit.SECONDS)).as("the timer sends what waits").isTrue();
@@ -40,7 +40,7 @@ class LingerTest {
   void asynchronousTrafficLingersOnlyInOccasionalTrials() {
     int waits = 0;
     for (int round = 0; round < 160; round++) {
-      linger.answered(6, 6, now - 2 * MILLIS);
+      linger.responded(6, 6, now - 2 * MILLIS);
       waits += linger.shouldLinger(6, 1_800) ? 1 : 0;
     }
 
@@ -49,13 +49,13 @@ class LingerTest {
 
   @Test
   void smallCoincidentalBatchDoesNotTriggerLinger() {
-    linger.answered(3, 0, now - 2 * MILLIS);
+    linger.responded(3, 0, now - 2 * MILLIS);
     assertThat(linger.shouldLinger(1, 300)).isFalse();
   }
 
   @Test
   void lingersNoLongerThanPreviousEntryTook() {
-    linger.answered(8, 2, now - 2 * MILLIS);
+    linger.responded(8, 2, now - 2 * MILLIS);
     now += 2 * MILLIS - 1;
     assertThat(linger.shouldLinger(4, 1_200)).isTrue();
     now += 1;
@@ -64,14 +64,14 @@ class LingerTest {
 
   @Test
   void capsLingerAfterASlowEntry() {
-    linger.answered(8, 2, now - 10_000 * MILLIS);
+    linger.responded(8, 2, now - 10_000 * MILLIS);
     now += 5 * MILLIS;
     assertThat(linger.shouldLinger(4, 1_200)).isFalse();
   }
 
   @Test
   void sendsLargeEntryImmediately() {
-    linger.answered(8, 2, now - 2 * MILLIS);
+    linger.responded(8, 2, now - 2 * MILLIS);
     assertThat(linger.shouldLinger(4, 16 << 10)).isFalse();
   }
 }

@@ -113,7 +113,7 @@ final class OtherReplicasTest {
 
   /** Asks the replicas, and returns the ID of the node that responded. */
   private String ask() {
-    List<String> answered = new ArrayList<>();
+    List<String> responded = new ArrayList<>();
     return replicas
         .ask(
             reads ->
@@ -121,8 +121,8 @@ final class OtherReplicasTest {
                     .readBarrier()
                     .thenApply(
                         done -> {
-                          answered.add(asked.get(asked.size() - 1));
-                          return answered.get(0);
+                          responded.add(asked.get(asked.size() - 1));
+                          return responded.get(0);
                         }))
         .join();
   }

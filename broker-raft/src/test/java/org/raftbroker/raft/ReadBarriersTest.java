@@ -14,7 +14,7 @@ import org.raftbroker.time.SystemScheduler;
 
 @Timeout(60)
 final class ReadBarriersTest {
-  private static final Duration BOUND = Duration.ofSeconds(30);
+  private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
   private final BlockingQueue<CompletableFuture<Void>> begun = new LinkedBlockingQueue<>();
 
@@ -33,8 +33,8 @@ final class ReadBarriersTest {
     assertThat(first).isCompleted();
     assertThat(second).isNotDone();
     begun.take().complete(null);
-    assertThat(second).succeedsWithin(BOUND);
-    assertThat(third).succeedsWithin(BOUND);
+    assertThat(second).succeedsWithin(TIMEOUT);
+    assertThat(third).succeedsWithin(TIMEOUT);
   }
 
   @Test
@@ -59,7 +59,7 @@ final class ReadBarriersTest {
     assertThat(first).isCompletedExceptionally();
     assertThat(second).isNotDone();
     begun.take().complete(null);
-    assertThat(second).succeedsWithin(BOUND);
+    assertThat(second).succeedsWithin(TIMEOUT);
   }
 
   private CompletableFuture<Void> begin() {

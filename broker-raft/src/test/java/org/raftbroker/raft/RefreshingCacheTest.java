@@ -11,47 +11,47 @@ import org.raftbroker.time.SystemScheduler;
 final class RefreshingCacheTest {
   private final List<String> asked = new ArrayList<>();
   private final List<CompletableFuture<Integer>> pending = new ArrayList<>();
-  private final RefreshingCache<String, Integer> answers =
+  private final RefreshingCache<String, Integer> responses =
       new RefreshingCache<>(SystemScheduler.create("timer", 1), 2, -1, this::ask);
 
   @Test
   void returnsPlaceholderAndSendsOneRequestUntilFirstResponse() {
-    assertThat(answers.get("a")).isEqualTo(-1);
-    assertThat(answers.get("a")).isEqualTo(-1);
+    assertThat(responses.get("a")).isEqualTo(-1);
+    assertThat(responses.get("a")).isEqualTo(-1);
     assertThat(asked).containsExactly("a");
 
     pending.get(0).complete(5);
 
-    assertThat(answers.get("a")).isEqualTo(5);
+    assertThat(responses.get("a")).isEqualTo(5);
     assertThat(asked).containsExactly("a");
   }
 
   @Test
   void failedRefreshKeepsCachedValueAndBacksOff() {
-    assertThat(answers.get("a")).isEqualTo(-1);
+    assertThat(responses.get("a")).isEqualTo(-1);
     pending.get(0).completeExceptionally(new IllegalStateException("nobody answers"));
 
-    assertThat(answers.get("a")).isEqualTo(-1);
+    assertThat(responses.get("a")).isEqualTo(-1);
     assertThat(asked).containsExactly("a");
   }
 
   @Test
   void evictsLeastRecentlyUsedEntry() {
-    answers.get("a");
-    answers.get("b");
+    responses.get("a");
+    responses.get("b");
     pending.forEach(query -> query.complete(1));
-    assertThat(answers.get("a")).isEqualTo(1);
+    assertThat(responses.get("a")).isEqualTo(1);
 
-    answers.get("c");
+    responses.get("c");
 
-    assertThat(answers.get("a")).isEqualTo(1);
-    assertThat(answers.get("b")).isEqualTo(-1);
+    assertThat(responses.get("a")).isEqualTo(1);
+    assertThat(responses.get("b")).isEqualTo(-1);
   }
 
   private CompletableFuture<Integer> ask(String key) {
     asked.add(key);
-    CompletableFuture<Integer> answer = new CompletableFuture<>();
-    pending.add(answer);
-    return answer;
+    CompletableFuture<Integer> response = new CompletableFuture<>();
+    pending.add(response);
+    return response;
   }
 }

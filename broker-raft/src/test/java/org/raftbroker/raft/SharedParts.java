@@ -16,14 +16,14 @@ final class SharedParts {
 
   private SharedParts() {}
 
-  static ReplicatedShard.Shared of(
+  static ReplicatedShard.Context of(
       String selfId,
       GroupCommitConfig config,
       Peers peers,
       ReplicaDirectory directory,
       ScheduledExecutorService timer,
       long timeoutMillis) {
-    return new ReplicatedShard.Shared(
+    return new ReplicatedShard.Context(
         selfId,
         config,
         peers,

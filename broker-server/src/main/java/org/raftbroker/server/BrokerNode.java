@@ -17,14 +17,14 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.config.Address;
-import org.raftbroker.engine.queue.Groups;
-import org.raftbroker.engine.queue.Leaders;
+import org.raftbroker.engine.queue.GroupService;
+import org.raftbroker.engine.queue.LeaderRouter;
 import org.raftbroker.engine.queue.dispatch.Dispatchers;
 import org.raftbroker.engine.retention.RetentionPolicies;
 import org.raftbroker.engine.retention.Sweepers;
 import org.raftbroker.engine.subscription.CursorDelivery;
-import org.raftbroker.engine.subscription.pattern.Matches;
 import org.raftbroker.engine.subscription.pattern.PatternDelivery;
+import org.raftbroker.engine.subscription.pattern.PatternReader;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Reason;
@@ -112,10 +112,10 @@ public final class BrokerNode {
   private final RatisNode ratis;
   private final PeerFeeds feeds;
   private final CursorDelivery delivery;
-  private final Matches matches;
+  private final PatternReader matches;
   private final PatternDelivery patterns;
   private final Dispatchers dispatchers;
-  private final Groups groups;
+  private final GroupService groups;
   private final RetentionPolicies retention;
   private final Sweepers sweepers;
   private final ApplyListener applied;
@@ -129,7 +129,7 @@ public final class BrokerNode {
   private final Scheduler scheduler = SystemScheduler.create("timer", 1);
 
   /** Has one thread per periodic check, because checks may block on disks and other nodes. */
-  private final Scheduler upkeep = scheduler.fork("upkeep", 11);
+  private final Scheduler maintenance = scheduler.fork("maintenance", 11);
 
   private final Int32Limit int32Limit = new Int32Limit();
   private final CatchUp catchUp;
@@ -218,14 +218,15 @@ public final class BrokerNode {
     delivery =
         new CursorDelivery(ratis.shards(), feeds, config.delivery(), clock, scheduler, metrics);
     ratis.shards().afterSplits(delivery::onSplit);
-    matches = new Matches(ratis.shards(), scheduler);
+    matches = new PatternReader(ratis.shards(), scheduler);
     patterns =
         new PatternDelivery(
             ratis.shards(), matches, new PeerMatches(directory, peers), clock, scheduler, metrics);
     long groupHeapBytes = Runtime.getRuntime().maxMemory() / 8;
     dispatchers = new Dispatchers(ratis.shards(), clock, scheduler, groupHeapBytes);
-    Leaders leaders = new Leaders(self.id(), ratis.shards(), dispatchers, peers, scheduler);
-    groups = new Groups(leaders, clock);
+    LeaderRouter leaders =
+        new LeaderRouter(self.id(), ratis.shards(), dispatchers, peers, scheduler);
+    groups = new GroupService(leaders, clock);
     retention = new RetentionPolicies(self.id(), ratis.shards(), leaders::ask, scheduler);
     sweepers = new Sweepers(ratis.shards(), clock, scheduler);
     applied = ApplyListener.all(delivery, dispatchers, matches, sweepers, int32Limit);
@@ -240,7 +241,7 @@ public final class BrokerNode {
             membership,
             sharedStorage,
             new Restore(recovery, data, stores),
-            upkeep,
+            maintenance,
             clock,
             applied);
     security =
@@ -341,7 +342,7 @@ public final class BrokerNode {
   }
 
   private void watch(String port, ConnectionLimit connections) {
-    metrics.watchConnections(port, connections::connections, connections::refused);
+    metrics.watchConnections(port, connections::connections, connections::rejected);
   }
 
   /** Returns the other members, without initial members that have been removed. */
@@ -399,7 +400,7 @@ public final class BrokerNode {
    */
   public void start() throws IOException {
     http.start();
-    clock.start(upkeep);
+    clock.start(maintenance);
     ratis.start(applied);
     if (sharedStorage != null) {
       sharedStorage.start(ratis, controlPlane.editor(), clock::millis, metrics);
@@ -412,10 +413,10 @@ public final class BrokerNode {
     grpc.start();
     // Waits a few seconds for other nodes that are also starting. Leader elections proceed in the
     // meantime.
-    membership.start(upkeep);
-    controlPlane.start(upkeep);
-    security.start(upkeep);
-    upkeep.repeat("readiness", Duration.ZERO, READINESS_PERIOD, this::checkReadiness);
+    membership.start(maintenance);
+    controlPlane.start(maintenance);
+    security.start(maintenance);
+    maintenance.repeat("readiness", Duration.ZERO, READINESS_PERIOD, this::checkReadiness);
     scheduler.every(READINESS_PERIOD, READINESS_PERIOD, scheduler.tasks()::logProblems);
     started = true;
     log.atInfo()
@@ -437,7 +438,7 @@ public final class BrokerNode {
     catchUp.check();
     Readiness now = readiness();
     if (now.reasons().contains(WarmUp.REASON)) {
-      warmUp.begin(upkeep);
+      warmUp.begin(maintenance);
     }
     wasReady = now.ready();
     grpc.serving(now.ready());
@@ -467,7 +468,7 @@ public final class BrokerNode {
     // persistent failures.
     BackgroundTask startup = new BackgroundTasks(System::nanoTime).register("startup");
     Scheduler.Timer steps =
-        upkeep.every(
+        maintenance.every(
             Duration.ZERO,
             HURRIED_PERIOD,
             () -> {
@@ -598,7 +599,7 @@ public final class BrokerNode {
     long deadline = System.nanoTime() + config.shutdown().timeout().toNanos();
     stopping = true;
     scheduler.tasks().close();
-    upkeep.close();
+    maintenance.close();
     grpc.serving(false);
 
     if (sharedStorage != null) {

@@ -94,7 +94,7 @@ final class ControlPlane {
     follower =
         new MapWatcher(
             map,
-            () -> keeper.isInTouch() ? keeper.reader().clusterMap() : VersionedMap.NONE,
+            () -> keeper.hasLeaderContact() ? keeper.reader().clusterMap() : VersionedMap.NONE,
             peers::peers,
             (peer, after) -> peers.awaitMap(peer, after).thenApply(this::unlessForeign));
     placement =
@@ -126,13 +126,13 @@ final class ControlPlane {
             clusterMember(self)
                 .withProgram(version, FeatureLevel.supported())
                 .withArchive(sharedStorage != null),
-            () -> bootstrapAnswer(self),
+            () -> bootstrapResponse(self),
             discovery,
             editor);
     ForceNewCluster force = new ForceNewCluster(config);
     service =
         new ClusterService(
-            () -> bootstrapAnswer(self),
+            () -> bootstrapResponse(self),
             map,
             membership::reportContact,
             clock::reading,
@@ -151,7 +151,7 @@ final class ControlPlane {
    */
   private boolean isOpening() {
     return ratis.shards().all().stream()
-        .anyMatch(shard -> shard.servesHere() && shard.awaitsOpening());
+        .anyMatch(shard -> shard.servesLocally() && shard.awaitsOpening());
   }
 
   /** Returns the map that a new cluster starts with. */
@@ -193,7 +193,7 @@ final class ControlPlane {
     }
   }
 
-  private BootstrapResponse bootstrapAnswer(Member self) {
+  private BootstrapResponse bootstrapResponse(Member self) {
     ClusterConfig cluster = config.cluster();
     boolean isUndecided = ratis.isUndecided();
     return BootstrapResponse.newBuilder()
@@ -211,11 +211,11 @@ final class ControlPlane {
   }
 
   /** Ignores the map of another cluster, which a node with an empty disk may pass on. */
-  private MapVersion unlessForeign(MapVersion answer) {
+  private MapVersion unlessForeign(MapVersion response) {
     String own = ratis.clusterId();
-    String other = answer.getMap().getClusterId();
+    String other = response.getMap().getClusterId();
     return own.isEmpty() || other.isEmpty() || own.equals(other)
-        ? answer
+        ? response
         : MapVersion.getDefaultInstance();
   }
 
@@ -300,19 +300,19 @@ final class ControlPlane {
     return upgrade.problem();
   }
 
-  void start(Scheduler upkeep) {
+  void start(Scheduler maintenance) {
     if (config.restore().hasSource() && !ratis.isUndecided() && ratis.restorePoint().isEmpty()) {
       log.atWarn()
           .log(
               "the restore settings have no effect, because this disk already belongs to a"
                   + " cluster");
     }
-    follower.start(upkeep);
-    discovery.start(upkeep);
-    join.start(upkeep);
-    placement.start(upkeep);
-    upgrade.start(upkeep);
-    splits.start(upkeep);
+    follower.start(maintenance);
+    discovery.start(maintenance);
+    join.start(maintenance);
+    placement.start(maintenance);
+    upgrade.start(maintenance);
+    splits.start(maintenance);
   }
 
   /** Immediately runs the next iteration of the tasks scheduled by {@link #start}. May block. */

@@ -131,11 +131,11 @@ public final class Main implements Callable<Integer> {
   }
 
   static CommandLine commandLine() {
-    return new CommandLine(new Main()).setParameterExceptionHandler((e, args) -> refused(e));
+    return new CommandLine(new Main()).setParameterExceptionHandler((e, args) -> rejected(e));
   }
 
   /** Reports unknown options first, because they are often misspellings of required options. */
-  private static int refused(ParameterException problem) {
+  private static int rejected(ParameterException problem) {
     CommandLine command = problem.getCommandLine();
     List<String> unknown = command.getUnmatchedArguments();
     ParameterException shown =

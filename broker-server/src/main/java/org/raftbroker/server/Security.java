@@ -7,7 +7,7 @@ import java.util.Map;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.engine.queue.Groups;
+import org.raftbroker.engine.queue.GroupService;
 import org.raftbroker.engine.quota.Quotas;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.server.access.Access;
@@ -42,14 +42,14 @@ final class Security {
 
   private final @Nullable NodeCertificates certificates;
   private final Shards shards;
-  private final Groups groups;
+  private final GroupService groups;
 
   Security(
       SecurityConfig config,
       NodeCredentials own,
       MapEditor editor,
       Shards shards,
-      Groups groups,
+      GroupService groups,
       InstantSource clock) {
     this.certificates = own.certificates();
     this.shards = shards;
@@ -60,12 +60,12 @@ final class Security {
     this.quotas = new Quotas(policy::get, System::nanoTime);
   }
 
-  void start(Scheduler upkeep) {
-    BackgroundTask usage = upkeep.tasks().register("tenant-usage").withTimeout(COUNT_TIMEOUT);
-    upkeep.every(Duration.ZERO, PERIOD, () -> usage.run(this::count));
+  void start(Scheduler maintenance) {
+    BackgroundTask usage = maintenance.tasks().register("tenant-usage").withTimeout(COUNT_TIMEOUT);
+    maintenance.every(Duration.ZERO, PERIOD, () -> usage.run(this::count));
     NodeCertificates files = certificates;
     if (files != null) {
-      upkeep.repeat(
+      maintenance.repeat(
           "stream-credentials",
           Duration.ZERO,
           PERIOD,
@@ -73,7 +73,7 @@ final class Security {
             policy.confirm();
             access.checkStreams();
           });
-      upkeep.repeat("certificate-reload", Duration.ZERO, PERIOD, () -> reload(files));
+      maintenance.repeat("certificate-reload", Duration.ZERO, PERIOD, () -> reload(files));
     }
   }
 

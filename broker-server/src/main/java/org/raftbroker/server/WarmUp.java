@@ -67,14 +67,14 @@ final class WarmUp {
   private void run(Scheduler clock) {
     long beganNanos = clock.nanoTime();
     ManagedChannel channel = ownPort.get();
-    int answered = 0;
+    int responded = 0;
     try {
       for (int round = 0; round < ROUNDS; round++) {
         try {
-          for (Future<?> answer : send(channel, new Subject("warm-up." + round))) {
-            answer.get(beganNanos + limit.toNanos() - clock.nanoTime(), TimeUnit.NANOSECONDS);
+          for (Future<?> response : send(channel, new Subject("warm-up." + round))) {
+            response.get(beganNanos + limit.toNanos() - clock.nanoTime(), TimeUnit.NANOSECONDS);
           }
-          answered++;
+          responded++;
         } catch (ExecutionException e) {
           // Can be caused by full disks, for example. Other shards may still respond.
           log.atDebug().setCause(e).log("warm-up round failed");
@@ -88,7 +88,7 @@ final class WarmUp {
     } finally {
       channel.shutdownNow();
       log.atInfo()
-          .addKeyValue("rounds", answered + "/" + ROUNDS)
+          .addKeyValue("rounds", responded + "/" + ROUNDS)
           .addKeyValue("millis", TimeUnit.NANOSECONDS.toMillis(clock.nanoTime() - beganNanos))
           .log("warm-up ended");
       isOver = true;
@@ -98,11 +98,11 @@ final class WarmUp {
   /** Each round has its own subject, so the rounds spread over the shards. */
   private List<Future<?>> send(ManagedChannel channel, Subject subject) {
     long neverReached = Long.MAX_VALUE - 1;
-    NewMessage refused =
+    NewMessage rejected =
         new NewMessage(subject, ByteString.EMPTY, 0, Map.of(), null, neverReached, 0);
     HealthGrpc.HealthFutureStub health = HealthGrpc.newFutureStub(channel);
     return List.of(
-        shards.of(subject).publish(List.of(refused)),
+        shards.of(subject).publish(List.of(rejected)),
         health.check(HealthCheckRequest.getDefaultInstance()),
         health.check(HealthCheckRequest.getDefaultInstance()));
   }

@@ -79,7 +79,7 @@ public final class Outcome {
   }
 
   /** Returns whether a message was rejected, because of its key or its expected head. */
-  public boolean isRefused(int position) {
+  public boolean isDenied(int position) {
     return ids[position] < 0 || isKeyReused(position);
   }
 

@@ -258,25 +258,25 @@ public final class BackupCommand {
         Verifier verifier = new Verifier(repository);
         Set<Instant> withoutManifest = repository.timesWithoutManifest();
         times.addAll(withoutManifest);
-        boolean isWhole = true;
+        boolean isComplete = true;
         for (Instant time : times) {
           List<String> damage = verifier.damage(time);
           // Without a lease, the backup may have been pruned meanwhile.
           if (damage.isEmpty()
               || withoutManifest.contains(time)
               || repository.times().contains(time)) {
-            isWhole &= damage.isEmpty();
+            isComplete &= damage.isEmpty();
             printVerified(time, damage);
           }
         }
-        if (!isWhole && isWritable) {
+        if (!isComplete && isWritable) {
           verifier.markDamagedParts();
           parent.terminal.note("create a backup now; it will not share the corrupt files");
-        } else if (!isWhole) {
+        } else if (!isComplete) {
           parent.terminal.note(
               "delete the altered files, because later backups would share them; then create a backup");
         }
-        return isWhole ? ExitCode.OK : ExitCode.REFUSED;
+        return isComplete ? ExitCode.OK : ExitCode.REJECTED;
       } finally {
         repository.leases().release();
       }

@@ -106,15 +106,15 @@ record BackupNodes(Servers servers, String cluster, int shards, List<Node> nodes
   }
 
   /** A response, and the node that sent it. */
-  record Answer<A>(Node node, A value) {}
+  record Response<A>(Node node, A value) {}
 
   /** Tries a shard's replicas in turn, as long as another replica might succeed. */
-  <Q, A> Answer<A> ask(int shard, String preferredId, MethodDescriptor<Q, A> method, Q request)
+  <Q, A> Response<A> ask(int shard, String preferredId, MethodDescriptor<Q, A> method, Q request)
       throws InterruptedException {
     List<Failure> failures = new ArrayList<>();
     for (Node node : of(shard, preferredId)) {
       try {
-        return new Answer<>(node, call(node.address, method, request));
+        return new Response<>(node, call(node.address, method, request));
       } catch (Failure e) {
         if (e.exitCode() != ExitCode.UNAVAILABLE && e.exitCode() != ExitCode.NOT_FOUND) {
           throw e;

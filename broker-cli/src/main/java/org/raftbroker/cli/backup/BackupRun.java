@@ -17,7 +17,7 @@ import org.raftbroker.backup.Backup;
 import org.raftbroker.backup.BackupException;
 import org.raftbroker.backup.Repository;
 import org.raftbroker.backup.Repository.Part;
-import org.raftbroker.cli.backup.BackupNodes.Answer;
+import org.raftbroker.cli.backup.BackupNodes.Response;
 import org.raftbroker.cli.common.Failure;
 import org.raftbroker.cli.common.ProgressBar;
 import org.raftbroker.cli.common.Terminal;
@@ -40,7 +40,7 @@ final class BackupRun {
   private final Repository repository;
   private final long bytesPerSecond;
   private final Terminal terminal;
-  private final List<Answer<Checkpoint>> checkpoints = new ArrayList<>();
+  private final List<Response<Checkpoint>> checkpoints = new ArrayList<>();
 
   /**
    * A finished backup.
@@ -50,7 +50,7 @@ final class BackupRun {
    */
   record Result(Instant time, long bytes, long sentBytes, LogCopy log) {}
 
-  private record Missing(Answer<Checkpoint> from, String file, Part part) {}
+  private record Missing(Response<Checkpoint> from, String file, Part part) {}
 
   BackupRun(BackupNodes nodes, Repository repository, long bytesPerSecond, Terminal terminal) {
     this.nodes = nodes;
@@ -110,7 +110,7 @@ final class BackupRun {
   private Result write(Instant time, Manifest manifest, boolean follow)
       throws IOException, InterruptedException {
     Set<String> stored = repository.begin(time, manifest);
-    List<Checkpoint> taken = checkpoints.stream().map(Answer::value).toList();
+    List<Checkpoint> taken = checkpoints.stream().map(Response::value).toList();
     LogCopy log = new LogCopy(nodes, repository, time, taken, this::warn);
     try {
       log.reachBackup();
@@ -163,7 +163,7 @@ final class BackupRun {
           previous != null && shard < previous.getShardsCount()
               ? previous.getShards(shard).getMemberId()
               : "";
-      Answer<Checkpoint> checkpoint =
+      Response<Checkpoint> checkpoint =
           nodes.ask(
               shard,
               sameMember,
@@ -250,7 +250,7 @@ final class BackupRun {
   }
 
   private void deleteCheckpoints() throws InterruptedException {
-    for (Answer<Checkpoint> checkpoint : checkpoints) {
+    for (Response<Checkpoint> checkpoint : checkpoints) {
       try {
         var unused =
             nodes.call(

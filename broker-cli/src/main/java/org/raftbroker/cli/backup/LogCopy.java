@@ -184,8 +184,8 @@ final class LogCopy implements AutoCloseable {
             .setShards(before.shards)
             .setAfterIndex(before.lastIndex)
             .build();
-    var answer = nodes.ask(shard, before.lastNode, AdminGrpc.getReadLogMethod(), request);
-    ReadLogResponse page = answer.value();
+    var response = nodes.ask(shard, before.lastNode, AdminGrpc.getReadLogMethod(), request);
+    ReadLogResponse page = response.value();
     for (CommittedEntry entry : page.getEntriesList()) {
       unstored
           .addEntriesBuilder()
@@ -200,7 +200,7 @@ final class LogCopy implements AutoCloseable {
             Math.max(before.shards, page.getNewShard() + 1),
             page.getLastIndex(),
             Math.max(before.untilMillis, page.getCompleteUntilMillis()),
-            answer.node().id());
+            response.node().id());
     byShard.put(shard, after);
     if (page.getNewShard() != 0) {
       byShard.put(page.getNewShard(), after);

@@ -121,6 +121,6 @@ public final class BenchCommand {
 
   private int show(BenchResult result) {
     parent.terminal.out().print(parent.json() ? result.json() + "\n" : result.text());
-    return result.verified() ? ExitCode.OK : ExitCode.REFUSED;
+    return result.verified() ? ExitCode.OK : ExitCode.REJECTED;
   }
 }

@@ -62,7 +62,7 @@ public final class ClusterCommand implements Callable<Integer> {
     } else {
       ClusterReport.text(view, problems).forEach(parent.terminal::line);
     }
-    return check && !problems.isEmpty() ? ExitCode.REFUSED : ExitCode.OK;
+    return check && !problems.isEmpty() ? ExitCode.REJECTED : ExitCode.OK;
   }
 
   @Command(

@@ -143,11 +143,11 @@ final class ClusterProblems {
 
   private static void ofMajority(ShardReplicas shard, List<String> problems) {
     List<String> wanted = shard.wanted();
-    long answering = wanted.stream().filter(shard.answering()::contains).count();
-    if (!wanted.isEmpty() && answering <= wanted.size() / 2) {
+    long responding = wanted.stream().filter(shard.responding()::contains).count();
+    if (!wanted.isEmpty() && responding <= wanted.size() / 2) {
       problems.add(
           "shard %s: only %s of its %s can be reached: no quorum"
-              .formatted(shard.number(), answering, Quantity.count(wanted.size(), "replica")));
+              .formatted(shard.number(), responding, Quantity.count(wanted.size(), "replica")));
     }
   }
 

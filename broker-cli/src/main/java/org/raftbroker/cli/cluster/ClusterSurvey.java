@@ -125,8 +125,8 @@ public final class ClusterSurvey {
   }
 
   private static BrokerClientException requireRejection(Member member, ExecutionException e) {
-    if (e.getCause() instanceof StatusRuntimeException refused) {
-      return BrokerClientException.of(refused, member.getGrpcAddress());
+    if (e.getCause() instanceof StatusRuntimeException rejected) {
+      return BrokerClientException.of(rejected, member.getGrpcAddress());
     }
     throw new IllegalStateException("querying member " + member.getId() + " failed", e);
   }

@@ -55,12 +55,12 @@ public record ClusterView(
     Map<Integer, List<String>> wantedByShard = wantedByShard();
     SortedMap<Integer, List<Placed>> replicasByShard = new TreeMap<>();
     wantedByShard.keySet().forEach(shard -> replicasByShard.put(shard, new ArrayList<>()));
-    Set<String> answering = new HashSet<>();
+    Set<String> responding = new HashSet<>();
     for (MemberView view : members) {
       if (view.description == null) {
         continue;
       }
-      answering.add(view.member.getId());
+      responding.add(view.member.getId());
       for (Replica replica : view.description.getReplicasList()) {
         replicasByShard
             .computeIfAbsent(replica.getShard(), shard -> new ArrayList<>())
@@ -72,7 +72,7 @@ public record ClusterView(
         (shard, replicas) ->
             shards.add(
                 new ShardReplicas(
-                    shard, wantedByShard.getOrDefault(shard, List.of()), replicas, answering)));
+                    shard, wantedByShard.getOrDefault(shard, List.of()), replicas, responding)));
     return shards;
   }
 

@@ -85,6 +85,6 @@ interface MoveGoal {
   }
 
   private static Failure changed(String how) {
-    return new Failure("FAILED_PRECONDITION", "MOVE_CHANGED", how, ExitCode.REFUSED);
+    return new Failure("FAILED_PRECONDITION", "MOVE_CHANGED", how, ExitCode.REJECTED);
   }
 }

@@ -16,10 +16,10 @@ import org.raftbroker.proto.admin.Replica;
  *
  * @param wanted IDs of the members that should have a replica; empty if unknown
  * @param replicas all described replicas, in the order of members
- * @param answering IDs of the members that responded
+ * @param responding IDs of the members that responded
  */
 record ShardReplicas(
-    int number, List<String> wanted, List<Placed> replicas, Set<String> answering) {
+    int number, List<String> wanted, List<Placed> replicas, Set<String> responding) {
   private static final Set<Replica.Role> VOTING =
       Set.of(Replica.Role.LEADER, Replica.Role.FOLLOWER, Replica.Role.CANDIDATE);
 
@@ -40,7 +40,7 @@ record ShardReplicas(
   ShardReplicas {
     wanted = List.copyOf(wanted);
     replicas = List.copyOf(replicas);
-    answering = Set.copyOf(answering);
+    responding = Set.copyOf(responding);
   }
 
   Optional<Placed> at(String memberId) {
@@ -73,7 +73,7 @@ record ShardReplicas(
       Placed placed = at(id).orElse(null);
       if (placed == null) {
         // If a member does not respond, its replicas are unknown.
-        if (answering.contains(id)) {
+        if (responding.contains(id)) {
           arriving.add(new Arrival(id, null));
         }
       } else if (placed.replica().getRole() == Replica.Role.LEARNER) {

@@ -35,14 +35,14 @@ record SplitPlan(int shards) implements MoveGoal {
           ExitCode.UNAVAILABLE);
     }
     if (map.getTargetShards() == 0) {
-      throw refused("the nodes run a version that cannot split; upgrade them to 1.1 or later");
+      throw rejected("the nodes run a version that cannot split; upgrade them to 1.1 or later");
     }
     boolean isSplitting = !progress(view).isEmpty();
     int shards = wanted != null ? wanted : map.getTargetShards() * (isSplitting ? 1 : 2);
     if (shards == 2 * map.getTargetShards()) {
       List<String> obstacles = obstacles(view);
       if (!obstacles.isEmpty()) {
-        throw refused("the shards cannot be split now: " + String.join("; ", obstacles));
+        throw rejected("the shards cannot be split now: " + String.join("; ", obstacles));
       }
     }
     return new SplitPlan(shards);
@@ -103,8 +103,8 @@ record SplitPlan(int shards) implements MoveGoal {
     return map == null ? "" : new SplitPlan(map.getTargetShards()).splitting(view, map);
   }
 
-  private static Failure refused(String why) {
-    return new Failure("FAILED_PRECONDITION", "SPLIT_REFUSED", why, ExitCode.REFUSED);
+  private static Failure rejected(String why) {
+    return new Failure("FAILED_PRECONDITION", "SPLIT_REFUSED", why, ExitCode.REJECTED);
   }
 
   @Override

@@ -53,7 +53,7 @@ public final class StorageCommand {
     } else {
       report.text().forEach(parent.terminal::line);
     }
-    return report.passed() ? ExitCode.OK : ExitCode.REFUSED;
+    return report.passed() ? ExitCode.OK : ExitCode.REJECTED;
   }
 
   @Command(

@@ -62,11 +62,11 @@ public final class Failure extends RuntimeException {
 
   /** Converts the failure of a call, or of one message of a stream. */
   public static Failure of(BrokerClientException e) {
-    boolean saidByServer = !e.reason().isEmpty();
+    boolean serverMessage = !e.reason().isEmpty();
     return new Failure(
         e.code().name(),
-        saidByServer ? e.reason() : localReason(e),
-        saidByServer ? said(e) : localMessage(e),
+        serverMessage ? e.reason() : localReason(e),
+        serverMessage ? output(e) : localMessage(e),
         exit(e),
         e);
   }
@@ -98,11 +98,11 @@ public final class Failure extends RuntimeException {
         + (hint.isEmpty() ? "" : " (" + hint + ")");
   }
 
-  private static String said(BrokerClientException e) {
-    String said = e.description().isEmpty() ? "no description" : e.description();
+  private static String output(BrokerClientException e) {
+    String output = e.description().isEmpty() ? "no description" : e.description();
     return e.retryAfter()
-        .map(delay -> said + "; retry after " + delay.toMillis() / 1e3 + " s")
-        .orElse(said);
+        .map(delay -> output + "; retry after " + delay.toMillis() / 1e3 + " s")
+        .orElse(output);
   }
 
   private static String localReason(BrokerClientException e) {
@@ -123,7 +123,7 @@ public final class Failure extends RuntimeException {
       case "TLS" -> "cannot establish a TLS connection to " + e.node() + ": " + deepest(e);
       case "CONNECTION_LOST" -> "the connection to " + e.node() + " was lost: " + deepest(e);
       case "TIMEOUT" -> "request to " + e.node() + " timed out";
-      default -> e.node() + " said: " + said(e);
+      default -> e.node() + " said: " + output(e);
     };
   }
 
@@ -150,6 +150,6 @@ public final class Failure extends RuntimeException {
     if (e.isOutage()) {
       return ExitCode.UNAVAILABLE;
     }
-    return e.code() == Status.Code.NOT_FOUND ? ExitCode.NOT_FOUND : ExitCode.REFUSED;
+    return e.code() == Status.Code.NOT_FOUND ? ExitCode.NOT_FOUND : ExitCode.REJECTED;
   }
 }

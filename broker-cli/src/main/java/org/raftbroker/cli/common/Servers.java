@@ -71,7 +71,7 @@ public final class Servers implements AutoCloseable {
 
   /** Sends a query, trying each server once. */
   public <Q, A> A ask(MethodDescriptor<Q, A> method, Q question) throws InterruptedException {
-    return answer(client.call(method, question, RetryPolicy.ALWAYS));
+    return response(client.call(method, question, RetryPolicy.ALWAYS));
   }
 
   /** Returns the pages of a list, which are fetched lazily. */
@@ -99,11 +99,11 @@ public final class Servers implements AutoCloseable {
   public <Q, A> A change(MethodDescriptor<Q, A> method, Q change, RetryPolicy retryPolicy)
       throws InterruptedException {
     BrokerClient suited = retryPolicy == RetryPolicy.ALWAYS ? retrying() : client;
-    return answer(suited.call(method, change, retryPolicy));
+    return response(suited.call(method, change, retryPolicy));
   }
 
   /** Waits for a response; a failed call becomes a {@link Failure}. */
-  public static <A> A answer(CompletableFuture<A> call) throws InterruptedException {
+  public static <A> A response(CompletableFuture<A> call) throws InterruptedException {
     try {
       return call.get();
     } catch (ExecutionException e) {

@@ -182,7 +182,7 @@ public final class DevCommand {
       if (running.isEmpty()) {
         return ExitCode.UNAVAILABLE;
       }
-      return running.equals(cluster.nodes()) ? ExitCode.OK : ExitCode.REFUSED;
+      return running.equals(cluster.nodes()) ? ExitCode.OK : ExitCode.REJECTED;
     } catch (IOException e) {
       throw failure(e);
     }

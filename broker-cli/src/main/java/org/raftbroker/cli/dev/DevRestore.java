@@ -52,7 +52,7 @@ record DevRestore(int shards, String section, Duration time) {
               .formatted(from.replace("'", "''"), point.until()),
           Duration.ofHours(6));
     } catch (IOException e) {
-      throw new Failure("BACKUP", "", BackupException.text(e), ExitCode.REFUSED);
+      throw new Failure("BACKUP", "", BackupException.text(e), ExitCode.REJECTED);
     }
   }
 

@@ -21,7 +21,7 @@ import org.raftbroker.cli.common.Failure;
 /** Three nodes on this machine, with all their files in one directory. Not thread-safe. */
 final class LocalCluster {
   // These timeouts allow for a slow machine; other machines need a tenth of the time.
-  private static final Duration START_BOUND = Duration.ofMinutes(2);
+  private static final Duration START_TIMEOUT = Duration.ofMinutes(2);
   private static final Duration STOP_BOUND = Duration.ofSeconds(45);
 
   /** The ports of a killed node may stay in use for a moment. */
@@ -106,7 +106,7 @@ final class LocalCluster {
       throws IOException, InterruptedException {
     try (FileChannel config = FileChannel.open(nodes.get(0).config(), StandardOpenOption.WRITE)) {
       var unused = config.lock(); // concurrent commands would start each node twice
-      return startMissing(launcher, options, START_BOUND.plus(extraTime));
+      return startMissing(launcher, options, START_TIMEOUT.plus(extraTime));
     }
   }
 
@@ -214,6 +214,6 @@ final class LocalCluster {
   }
 
   static Failure failure(String message) {
-    return new Failure("DEV", "", message, ExitCode.REFUSED);
+    return new Failure("DEV", "", message, ExitCode.REJECTED);
   }
 }

@@ -63,7 +63,7 @@ public final class ConsumeCommand implements Callable<Integer>, WorkerListener {
   private final AtomicLong printed = new AtomicLong();
   private volatile long busyAtNanos;
   private volatile String lastNote = "";
-  private volatile boolean refused;
+  private volatile boolean rejected;
 
   @Override
   public Integer call() throws InterruptedException {
@@ -78,7 +78,7 @@ public final class ConsumeCommand implements Callable<Integer>, WorkerListener {
       started.complete(worker);
       worker.await();
     }
-    return refused ? ExitCode.REFUSED : ExitCode.OK;
+    return rejected ? ExitCode.REJECTED : ExitCode.OK;
   }
 
   private void print(Delivery delivery) throws Exception {
@@ -105,8 +105,8 @@ public final class ConsumeCommand implements Callable<Integer>, WorkerListener {
 
   @Override
   public void settled(
-      Settlement settlement, @Nullable BrokerClientException refusal, boolean repeated) {
-    if (refusal == null || settlement.getAction() != Settlement.Action.ACK) {
+      Settlement settlement, @Nullable BrokerClientException rejection, boolean repeated) {
+    if (rejection == null || settlement.getAction() != Settlement.Action.ACK) {
       return;
     }
     String message =
@@ -116,8 +116,8 @@ public final class ConsumeCommand implements Callable<Integer>, WorkerListener {
       // Not a failure: the first acknowledgement may have taken effect.
       parent.terminal.note("the connection was lost; " + message);
     } else {
-      refused = true;
-      parent.terminal.note(Failure.of(refusal).line() + "; " + message);
+      rejected = true;
+      parent.terminal.note(Failure.of(rejection).line() + "; " + message);
     }
   }
 

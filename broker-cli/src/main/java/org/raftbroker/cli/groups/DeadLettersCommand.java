@@ -112,7 +112,7 @@ public final class DeadLettersCommand {
       @Option(names = "--raw", description = "Write only the raw body, without a trailing newline.")
           boolean raw)
       throws InterruptedException {
-    DeadLetter letter = Servers.answer(groups().readDeadLetter(group.name, subject, id));
+    DeadLetter letter = Servers.response(groups().readDeadLetter(group.name, subject, id));
     if (parent.json()) {
       parent.terminal.line(Json.line(letter));
     } else {
@@ -133,7 +133,8 @@ public final class DeadLettersCommand {
         letters(selection),
         letter -> {
           long newId =
-              Servers.answer(groups().resendDeadLetter(selection.group, letter.subject, letter.id));
+              Servers.response(
+                  groups().resendDeadLetter(selection.group, letter.subject, letter.id));
           parent.print(
               "resent " + letter + " as id " + newId,
               Json.object("subject", letter.subject, "id", letter.id, "newId", newId));
@@ -156,7 +157,7 @@ public final class DeadLettersCommand {
         selection,
         letters,
         letter -> {
-          Servers.answer(groups().dropDeadLetter(selection.group, letter.subject, letter.id));
+          Servers.response(groups().dropDeadLetter(selection.group, letter.subject, letter.id));
           parent.print(
               "dropped " + letter, Json.object("subject", letter.subject, "id", letter.id));
         });

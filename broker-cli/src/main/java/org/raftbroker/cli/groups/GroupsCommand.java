@@ -197,7 +197,7 @@ public final class GroupsCommand {
   void delete(@Mixin Named group, @Mixin Confirmation confirmation)
       throws InterruptedException, IOException {
     if (confirmation.needed(parent.terminal)) {
-      long letters = Servers.answer(groups().describe(group.name)).getDeadLetters();
+      long letters = Servers.response(groups().describe(group.name)).getDeadLetters();
       confirmation.ask(
           parent.terminal,
           "group",
@@ -205,7 +205,7 @@ public final class GroupsCommand {
           "this permanently removes %s, its record of settled messages and its %s"
               .formatted(group.name, Quantity.count(letters, "dead letter")));
     }
-    Servers.answer(groups().delete(group.name));
+    Servers.response(groups().delete(group.name));
     parent.print("deleted " + group.name, Json.object("name", group.name));
   }
 
@@ -218,7 +218,7 @@ public final class GroupsCommand {
   }
 
   private void print(CompletableFuture<GroupDescription> call) throws InterruptedException {
-    GroupDescription group = Servers.answer(call);
+    GroupDescription group = Servers.response(call);
     parent.print(GroupReport.text(group), group);
   }
 }

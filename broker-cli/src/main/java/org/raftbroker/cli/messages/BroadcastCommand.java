@@ -43,10 +43,10 @@ public final class BroadcastCommand implements Callable<Integer> {
             .setBody(ByteString.copyFromUtf8(body))
             .putAllHeaders(headers)
             .build();
-    BroadcastResponse answer = Servers.answer(parent.servers().client().broadcast(request));
-    int reached = answer.getReached();
-    int unreachable = answer.getUnreachableNodes();
-    parent.print(Integer.toString(reached), answer);
+    BroadcastResponse response = Servers.response(parent.servers().client().broadcast(request));
+    int reached = response.getReached();
+    int unreachable = response.getUnreachableNodes();
+    parent.print(Integer.toString(reached), response);
     if (unreachable > 0 && !parent.json()) {
       parent.terminal.note(
           "warning: %s nodes did not respond; their subscribers may have missed the message"

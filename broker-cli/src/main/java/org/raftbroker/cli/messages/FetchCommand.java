@@ -25,7 +25,7 @@ public final class FetchCommand implements Callable<Integer> {
 
   @Override
   public Integer call() throws InterruptedException {
-    parent.print(Servers.answer(parent.servers().client().fetch(subject, id)), raw, false, false);
+    parent.print(Servers.response(parent.servers().client().fetch(subject, id)), raw, false, false);
     return ExitCode.OK;
   }
 }

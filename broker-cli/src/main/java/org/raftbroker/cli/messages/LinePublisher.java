@@ -29,7 +29,7 @@ final class LinePublisher {
   private final Deque<Line> unprinted = new ArrayDeque<>();
   private long lastSent;
   private long published;
-  private boolean refused;
+  private boolean rejected;
   private @Nullable Failure outage;
   private long firstUnknown;
 
@@ -50,12 +50,12 @@ final class LinePublisher {
       sent(new Line(number, publisher.publish(request(number, body))));
     }
     publisher.flush();
-    printAnswered();
+    printCompleted();
     Failure lost = lost();
     if (lost != null) {
       throw lost;
     }
-    return refused ? ExitCode.REFUSED : ExitCode.OK;
+    return rejected ? ExitCode.REJECTED : ExitCode.OK;
   }
 
   private PublishRequest request(long number, ByteString body) {
@@ -68,14 +68,14 @@ final class LinePublisher {
       unprinted.add(line);
       lastSent = line.number;
     }
-    var unused = line.id.whenComplete((id, failure) -> printAnswered());
+    var unused = line.id.whenComplete((id, failure) -> printCompleted());
   }
 
   private synchronized boolean isOver() {
     return outage != null;
   }
 
-  private synchronized void printAnswered() {
+  private synchronized void printCompleted() {
     while (!unprinted.isEmpty() && unprinted.peek().id.isDone()) {
       Line line = unprinted.remove();
       try {
@@ -104,7 +104,7 @@ final class LinePublisher {
       }
       return;
     }
-    refused = true;
+    rejected = true;
     brokerctl.terminal.note(failure.line() + " in line " + number);
   }
 

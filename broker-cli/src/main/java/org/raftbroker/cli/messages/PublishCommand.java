@@ -107,7 +107,7 @@ public final class PublishCommand implements Callable<Integer> {
             .setBody(file == null ? ByteString.copyFromUtf8(String.valueOf(body)) : read(file))
             .setIdempotencyKey(key == null ? "" : key)
             .build();
-    long id = Servers.answer(parent.servers().publishing().publish(request));
+    long id = Servers.response(parent.servers().publishing().publish(request));
     parent.print(Long.toString(id), Json.object("subject", subject, "id", id));
     return ExitCode.OK;
   }

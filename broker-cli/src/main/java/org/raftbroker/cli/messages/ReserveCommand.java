@@ -34,7 +34,7 @@ public final class ReserveCommand implements Callable<Integer> {
     if (count < 1) {
       throw Failure.usage("--count is " + count + "; the minimum is 1");
     }
-    long last = Servers.answer(parent.servers().client().reserve(subject, count));
+    long last = Servers.response(parent.servers().client().reserve(subject, count));
     parent.print(
         Long.toString(last),
         Json.object("subject", subject, "firstId", last - count + 1, "newIdx", last));

@@ -43,24 +43,24 @@ public final class VerifyCommand implements Callable<Integer> {
   String subject;
 
   /** The result at one server; {@code problem} is null if the subject is complete and unaltered. */
-  private record Verdict(String server, Chain chain, @Nullable String problem) {}
+  private record Verdict(String server, ChecksumChain chain, @Nullable String problem) {}
 
   @Override
   public Integer call() throws InterruptedException {
-    boolean good = true;
+    boolean valid = true;
     Servers servers = parent.servers();
     Verdict reference = null;
     for (String server : servers.addresses()) {
       Verdict verdict = compare(reference, read(servers, server));
       print(verdict);
-      good &= verdict.problem == null;
+      valid &= verdict.problem == null;
       reference = reference == null ? verdict : reference;
     }
-    return good ? ExitCode.OK : ExitCode.REFUSED;
+    return valid ? ExitCode.OK : ExitCode.REJECTED;
   }
 
   private Verdict read(Servers servers, String server) throws InterruptedException {
-    Chain chain = new Chain();
+    ChecksumChain chain = new ChecksumChain();
     SubscribeRequest request =
         SubscribeRequest.newBuilder()
             .setSubject(subject)

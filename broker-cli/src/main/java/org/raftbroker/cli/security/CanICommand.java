@@ -42,7 +42,7 @@ public final class CanICommand implements Callable<Integer> {
 
   @Override
   public Integer call() throws InterruptedException {
-    CheckAccessResponse answer =
+    CheckAccessResponse response =
         parent
             .servers()
             .ask(
@@ -52,11 +52,11 @@ public final class CanICommand implements Callable<Integer> {
                     .setSubjects(subjects)
                     .setPrincipal(principal)
                     .build());
-    if (!answer.getAllowed()) {
+    if (!response.getAllowed()) {
       parent.terminal.note(
-          "checked the permissions of " + String.join(", ", answer.getPrincipalsList()));
+          "checked the permissions of " + String.join(", ", response.getPrincipalsList()));
     }
-    parent.print(answer.getAllowed() ? "yes" : "no", answer);
-    return answer.getAllowed() ? ExitCode.OK : ExitCode.REFUSED;
+    parent.print(response.getAllowed() ? "yes" : "no", response);
+    return response.getAllowed() ? ExitCode.OK : ExitCode.REJECTED;
   }
 }

@@ -122,8 +122,10 @@ public final class CertsCommand implements Runnable {
                   + " running cluster, use its directory instead")
               .formatted(directory.resolve("authorities")));
     }
-    Authority ofNodes = Authority.open(directory.resolve("authorities"), "nodes");
-    Authority ofClients = Authority.open(directory.resolve("authorities"), "clients");
+    CertificateAuthority ofNodes =
+        CertificateAuthority.open(directory.resolve("authorities"), "nodes");
+    CertificateAuthority ofClients =
+        CertificateAuthority.open(directory.resolve("authorities"), "clients");
     ofNodes.copyTo(directory.resolve("ca.crt"));
     for (String node : nodes) {
       writeServer("nodes/" + node, ofNodes, ofClients);
@@ -146,7 +148,8 @@ public final class CertsCommand implements Runnable {
     }
   }
 
-  private void writeServer(String nameAndHosts, Authority ofNodes, Authority ofClients)
+  private void writeServer(
+      String nameAndHosts, CertificateAuthority ofNodes, CertificateAuthority ofClients)
       throws IOException, GeneralSecurityException {
     List<String> parts = List.of((nameAndHosts + ",localhost,127.0.0.1,::1").split("[=,]", -1));
     List<GeneralName> names = new ArrayList<>();

@@ -55,7 +55,7 @@ public final class SubjectsCommand {
       @Parameters(paramLabel = "SUBJECT", description = "The subject to create.") String subject,
       @Mixin SubjectOptions options)
       throws InterruptedException {
-    print(Servers.answer(subjects().create(subject, options.settings())));
+    print(Servers.response(subjects().create(subject, options.settings())));
   }
 
   @Command(
@@ -71,7 +71,7 @@ public final class SubjectsCommand {
     if (settings.equals(SubjectSettings.getDefaultInstance())) {
       throw Failure.usage("nothing to change; specify at least one setting, such as --max-age 30d");
     }
-    print(Servers.answer(parent.servers().retrying().subjects().update(subject, settings)));
+    print(Servers.response(parent.servers().retrying().subjects().update(subject, settings)));
   }
 
   @Command(
@@ -107,7 +107,7 @@ public final class SubjectsCommand {
   }
 
   private SubjectDescription description(String subject) throws InterruptedException {
-    return Servers.answer(subjects().describe(subject));
+    return Servers.response(subjects().describe(subject));
   }
 
   private Subjects subjects() {
@@ -194,7 +194,7 @@ public final class SubjectsCommand {
       confirm(confirmation, subject, removed);
     }
     long firstId =
-        Servers.answer(
+        Servers.response(
             upToId == null
                 ? subjects().purge(subject, 0)
                 : parent.servers().retrying().subjects().purge(subject, upToId));
@@ -223,7 +223,7 @@ public final class SubjectsCommand {
       if (confirmation.needed(parent.terminal)) {
         confirm(confirmation, subject, subject + ", its messages and its settings");
       }
-      printDeleted(subject, Servers.answer(subjects().delete(subject)));
+      printDeleted(subject, Servers.response(subjects().delete(subject)));
     } else if (subject == null && prefix != null) {
       deleteAll(prefix, confirmation);
     } else {
@@ -267,7 +267,7 @@ public final class SubjectsCommand {
     Failure failed = null;
     for (int i = 0; i < calls.size(); i++) {
       try {
-        printDeleted(subjects.get(i), Servers.answer(calls.get(i)));
+        printDeleted(subjects.get(i), Servers.response(calls.get(i)));
       } catch (Failure e) {
         if (e.exitCode() != ExitCode.NOT_FOUND) { // NOT_FOUND: another client deleted it
           failed = e;

@@ -162,7 +162,7 @@ class BenchCommandTest {
               "--duration",
               "1s");
 
-      assertThat(run.exitCode()).isEqualTo(ExitCode.REFUSED);
+      assertThat(run.exitCode()).isEqualTo(ExitCode.REJECTED);
       assertThat(run.out()).contains("VIOLATED").contains("IDs duplicated");
     }
   }
@@ -206,7 +206,7 @@ class BenchCommandTest {
 
     Ctl run = bench("publish");
 
-    assertThat(run.exitCode()).isEqualTo(ExitCode.REFUSED);
+    assertThat(run.exitCode()).isEqualTo(ExitCode.REJECTED);
     assertThat(run.err()).contains("cannot measure " + other.address());
   }
 

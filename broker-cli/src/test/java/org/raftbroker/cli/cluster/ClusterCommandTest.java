@@ -156,7 +156,7 @@ class ClusterCommandTest {
 
     Ctl run = ctl("cluster", "--check");
 
-    assertThat(run.exitCode()).isEqualTo(ExitCode.REFUSED);
+    assertThat(run.exitCode()).isEqualTo(ExitCode.REJECTED);
     assertThat(run.out())
         .contains("problems:\n  member n3 is down: cannot connect to " + nodes.get(2).address())
         .doesNotContain("no quorum");

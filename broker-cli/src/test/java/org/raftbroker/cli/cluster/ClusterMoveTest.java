@@ -137,7 +137,7 @@ class ClusterMoveTest {
           .isEqualTo("n1 is active: it can host replicas\n");
 
       Ctl ended = run.await();
-      assertThat(ended.exitCode()).isEqualTo(ExitCode.REFUSED);
+      assertThat(ended.exitCode()).isEqualTo(ExitCode.REJECTED);
       assertThat(ended.err())
           .contains(
               "MOVE_CHANGED another command has reactivated \"n1\" (see 'brokerctl cluster')");
@@ -170,10 +170,10 @@ class ClusterMoveTest {
           .isEqualTo("n1 is no longer a member; its process can be stopped now\n");
     }
 
-    Ctl refused = Ctl.atTerminal("n3\n", nodes.asking("n2", "cluster", "remove", "n2"));
+    Ctl rejected = Ctl.atTerminal("n3\n", nodes.asking("n2", "cluster", "remove", "n2"));
 
-    assertThat(refused.exitCode()).isEqualTo(ExitCode.USAGE);
-    assertThat(refused.err())
+    assertThat(rejected.exitCode()).isEqualTo(ExitCode.USAGE);
+    assertThat(rejected.err())
         .startsWith(
             "this removes n2 from the cluster and moves 2 replicas off it; replicas will be on n3,"
                 + " n4, n5\ntype the member's name to confirm: ")
@@ -280,13 +280,13 @@ class ClusterMoveTest {
 
   @Test
   void rejectedMovePrintsTheServerError() {
-    Ctl refused = ctl("cluster", "move", "0", "--from", "n4", "--to", "n5");
+    Ctl rejected = ctl("cluster", "move", "0", "--from", "n4", "--to", "n5");
     Ctl unknown = ctl("cluster", "move", "7", "--from", "n1", "--to", "n5");
 
-    assertThat(refused.exitCode()).isEqualTo(ExitCode.REFUSED);
-    assertThat(refused.err())
+    assertThat(rejected.exitCode()).isEqualTo(ExitCode.REJECTED);
+    assertThat(rejected.err())
         .isEqualTo("error: FAILED_PRECONDITION MOVE_REFUSED shard 0 is on [n1, n2, n3]\n");
-    assertThat(unknown.exitCode()).isEqualTo(ExitCode.REFUSED);
+    assertThat(unknown.exitCode()).isEqualTo(ExitCode.REJECTED);
     assertThat(unknown.err()).startsWith("error: INVALID_ARGUMENT SHARD_INVALID ");
   }
 
@@ -298,7 +298,7 @@ class ClusterMoveTest {
 
       Ctl ended = run.await();
 
-      assertThat(ended.exitCode()).isEqualTo(ExitCode.REFUSED);
+      assertThat(ended.exitCode()).isEqualTo(ExitCode.REJECTED);
       assertThat(ended.err())
           .contains("MOVE_CHANGED another command has placed shard 0 on n4, n2, n3");
     }
@@ -309,7 +309,7 @@ class ClusterMoveTest {
     try (MemoryBroker old = new MemoryBroker(new MemoryStore())) {
       Ctl run = Ctl.run("--server", old.address(), "cluster", "drain", "n1");
 
-      assertThat(run.exitCode()).isEqualTo(ExitCode.REFUSED);
+      assertThat(run.exitCode()).isEqualTo(ExitCode.REJECTED);
       assertThat(run.err())
           .startsWith("error: UNIMPLEMENTED SERVER_TOO_OLD ")
           .contains("upgrade the nodes");

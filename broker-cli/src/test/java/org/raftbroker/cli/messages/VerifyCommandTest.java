@@ -100,7 +100,7 @@ class VerifyCommandTest {
 
     Ctl run = verify();
 
-    assertThat(run.exitCode()).isEqualTo(ExitCode.REFUSED);
+    assertThat(run.exitCode()).isEqualTo(ExitCode.REJECTED);
     assertThat(run.out())
         .contains("BROKEN: id 3 is missing before id 4, neither expired nor removed");
   }
@@ -115,7 +115,7 @@ class VerifyCommandTest {
 
     Ctl run = verify("--output", "json");
 
-    assertThat(run.exitCode()).isEqualTo(ExitCode.REFUSED);
+    assertThat(run.exitCode()).isEqualTo(ExitCode.REJECTED);
     JsonObject json = JsonParser.parseString(run.out()).getAsJsonObject();
     assertThat(json.get("verified").getAsBoolean()).isFalse();
     assertThat(json.get("problem").getAsString()).startsWith("id 2 or a message before it was");
@@ -130,7 +130,7 @@ class VerifyCommandTest {
     try (MemoryBroker other = new MemoryBroker(forked)) {
       Ctl run = Ctl.run("--server", broker.address() + "," + other.address(), "verify", "orders");
 
-      assertThat(run.exitCode()).isEqualTo(ExitCode.REFUSED);
+      assertThat(run.exitCode()).isEqualTo(ExitCode.REJECTED);
       assertThat(run.lines().get(0)).contains("verified");
       assertThat(run.lines().get(1))
           .contains(

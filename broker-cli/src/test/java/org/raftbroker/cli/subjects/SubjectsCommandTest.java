@@ -117,7 +117,7 @@ class SubjectsCommandTest {
 
     Ctl run = ctl("subjects", "create", "orders");
 
-    assertThat(run.exitCode()).isEqualTo(ExitCode.REFUSED);
+    assertThat(run.exitCode()).isEqualTo(ExitCode.REJECTED);
     assertThat(run.err())
         .isEqualTo("error: ALREADY_EXISTS SUBJECT_EXISTS subject \"orders\" exists\n");
   }
@@ -126,11 +126,11 @@ class SubjectsCommandTest {
   void createFailsOverOnlyIfTheRequestWasNotSent() {
     broker.rejectNext(1);
 
-    Ctl refused = both("subjects", "create", "orders");
+    Ctl rejected = both("subjects", "create", "orders");
     broker.close();
     Ctl unsent = both("subjects", "create", "orders");
 
-    assertThat(refused.exitCode()).isEqualTo(ExitCode.UNAVAILABLE);
+    assertThat(rejected.exitCode()).isEqualTo(ExitCode.UNAVAILABLE);
     assertThat(unsent.exitCode()).isZero();
     assertThat(other.calls()).isEqualTo(1);
   }

@@ -55,7 +55,7 @@ public final class Relay {
   /** When pending settlements use this much heap, the relay stops reading the worker's requests. */
   private static final int MAX_IN_FLIGHT_BYTES = 4 << 20;
 
-  final Leaders leaders;
+  final LeaderRouter leaders;
   final Scheduler loop;
   final Worker worker;
   final long groupId;
@@ -80,7 +80,7 @@ public final class Relay {
    * @param isDurable whether its leases outlive the call, as those of {@code Receive} do
    */
   public Relay(
-      Leaders leaders,
+      LeaderRouter leaders,
       Scheduler loop,
       Worker worker,
       long groupId,
@@ -99,7 +99,7 @@ public final class Relay {
   }
 
   private int shardOf(Lease lease) {
-    return Leaders.shardOf(lease.getSubject(), layout);
+    return LeaderRouter.shardOf(lease.getSubject(), layout);
   }
 
   /** Returns whether several shards share the worker's slots. */

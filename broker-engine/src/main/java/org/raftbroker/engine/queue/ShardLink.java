@@ -53,7 +53,7 @@ final class ShardLink {
   private final int shard;
   private HashRange range;
   private final Map<Long, List<Lease>> leasesByToken = new LinkedHashMap<>();
-  private final Deque<Settlement> unanswered = new ArrayDeque<>();
+  private final Deque<Settlement> inFlight = new ArrayDeque<>();
 
   // Lease extensions that a leader has accepted and that have not been followed by a settlement, by
   // token.
@@ -66,10 +66,10 @@ final class ShardLink {
   private String leader = "";
   private int attempt;
   private long connectedNanos;
-  private long heardNanos;
+  private long contactNanos;
   private GroupStatus status =
       GroupStatus.newBuilder().setIdleBecause(GroupStatus.Idle.SEARCHING).build();
-  private int unansweredTextBytes;
+  private int inFlightTextBytes;
   private long unconfirmedBytes;
   private int lent;
   private boolean hasWork;
@@ -87,8 +87,8 @@ final class ShardLink {
     this.relay = relay;
     this.shard = range.number();
     this.range = range;
-    this.heardNanos = relay.loop.nanoTime();
-    this.heldUntilNanos = heardNanos + Link.HELD_NANOS;
+    this.contactNanos = relay.loop.nanoTime();
+    this.heldUntilNanos = contactNanos + Link.HELD_NANOS;
   }
 
   void hold(Lease lease) {
@@ -104,7 +104,7 @@ final class ShardLink {
     ShardLink child = new ShardLink(relay, range.child());
     range = range.kept();
     child.attempt = attempt;
-    child.heardNanos = heardNanos;
+    child.contactNanos = contactNanos;
     child.heldUntilNanos = heldUntilNanos;
     child.isConfirmed = isConfirmed;
     child.hasLeft = hasLeft;
@@ -115,9 +115,9 @@ final class ShardLink {
     child.extensions.putAll(extensions);
     child.extensions.keySet().retainAll(child.leasesByToken.keySet());
     extensions.keySet().retainAll(leasesByToken.keySet());
-    List<Settlement> all = List.copyOf(unanswered);
-    unanswered.clear();
-    unansweredTextBytes = 0;
+    List<Settlement> all = List.copyOf(inFlight);
+    inFlight.clear();
+    inFlightTextBytes = 0;
     all.forEach(one -> (child.owns(one.getLease()) ? child : this).settle(List.of(one)));
     return child;
   }
@@ -136,7 +136,7 @@ final class ShardLink {
     connectedNanos = relay.loop.nanoTime();
     Worker.Builder worker = relay.worker.toBuilder();
     // A batch ends before its settlements are committed, and the leader may have lost them.
-    unanswered.stream()
+    inFlight.stream()
         .filter(settlement -> OUTCOMES.contains(settlement.getAction()))
         .map(Settlement::getLease)
         .filter(lease -> !leasesByToken.containsKey(lease.getToken()))
@@ -158,7 +158,7 @@ final class ShardLink {
             frame -> relay.loop.execute(() -> receive(thisAttempt, frame)));
     ping();
     repeatExtensions();
-    sendInFrames(List.copyOf(unanswered));
+    sendInFrames(List.copyOf(inFlight));
     send(relay.state());
   }
 
@@ -176,8 +176,8 @@ final class ShardLink {
       long usedMillis = TimeUnit.NANOSECONDS.toMillis(connectedNanos - extension.acceptedNanos);
       long leftMillis = extension.settlement.getLeaseMillis() - usedMillis;
       if (leftMillis > 0) {
-        unanswered.addFirst(extension.settlement.toBuilder().setLeaseMillis(leftMillis).build());
-        unansweredTextBytes += textBytes(extension.settlement);
+        inFlight.addFirst(extension.settlement.toBuilder().setLeaseMillis(leftMillis).build());
+        inFlightTextBytes += textBytes(extension.settlement);
       }
     }
     extensions.clear();
@@ -201,7 +201,7 @@ final class ShardLink {
     long nowNanos = relay.loop.nanoTime();
     String member = relay.leaders.of(shard);
     boolean isSilent =
-        nowNanos - heardNanos > SILENCE_NANOS && nowNanos - connectedNanos > SILENCE_NANOS;
+        nowNanos - contactNanos > SILENCE_NANOS && nowNanos - connectedNanos > SILENCE_NANOS;
     if (link != null && !hasLeft && (isSilent || (member != null && !member.equals(leader)))) {
       giveUp();
     }
@@ -215,7 +215,7 @@ final class ShardLink {
 
   private void giveUp() {
     disconnect();
-    relay.leaders.doubt(shard, leader);
+    relay.leaders.suspect(shard, leader);
     relay.lend(null);
   }
 
@@ -224,10 +224,10 @@ final class ShardLink {
       return;
     }
     if (frame.hasRefusal()) {
-      refused(BrokerException.of(frame.getRefusal()));
+      rejected(BrokerException.of(frame.getRefusal()));
       return;
     }
-    heardNanos = relay.loop.nanoTime();
+    contactNanos = relay.loop.nanoTime();
     boolean isBack = frame.hasHeldUntilNanos() && confirm(frame.getHeldUntilNanos());
     isolation = frame.hasIsolation() ? frame.getIsolation() : isolation;
     for (DispatchedBatch batch : frame.getBatchesList()) {
@@ -243,13 +243,13 @@ final class ShardLink {
     status = frame.hasStatus() ? frame.getStatus() : status;
     List<Relay.Result> results = new ArrayList<>(frame.getSettleStatusesCount());
     for (SettleStatus result : frame.getSettleStatusesList()) {
-      Settlement answered = unanswered.remove();
-      unansweredTextBytes -= textBytes(answered);
-      if (answered.getAction() != Settlement.Action.EXTEND) {
-        results.add(new Relay.Result(answered.getLease(), result));
-        extensions.remove(answered.getLease().getToken());
-      } else if (result == SettleStatus.SETTLED && answered.getLeaseMillis() > 0) {
-        extensions.put(answered.getLease().getToken(), new Extension(answered, heardNanos));
+      Settlement responded = inFlight.remove();
+      inFlightTextBytes -= textBytes(responded);
+      if (responded.getAction() != Settlement.Action.EXTEND) {
+        results.add(new Relay.Result(responded.getLease(), result));
+        extensions.remove(responded.getLease().getToken());
+      } else if (result == SettleStatus.SETTLED && responded.getLeaseMillis() > 0) {
+        extensions.put(responded.getLease().getToken(), new Extension(responded, contactNanos));
       }
     }
     extensions.keySet().retainAll(leasesByToken.keySet());
@@ -261,7 +261,7 @@ final class ShardLink {
    */
   private boolean confirm(long untilNanos) {
     boolean isLater =
-        isConfirmed ? untilNanos - heldUntilNanos > 0 : untilNanos - heardNanos > MOVE_NANOS;
+        isConfirmed ? untilNanos - heldUntilNanos > 0 : untilNanos - contactNanos > MOVE_NANOS;
     boolean isBack = isLater && (!isConfirmed || heldNanos() < 2 * MOVE_NANOS - PING_NANOS);
     if (isLater) {
       heldUntilNanos = untilNanos;
@@ -322,19 +322,19 @@ final class ShardLink {
     return lent == 0 && !hasLeases();
   }
 
-  private void refused(BrokerException refusal) {
+  private void rejected(BrokerException rejection) {
     // Another shard may not have its copy of the group yet.
-    if (refusal.reason() == Reason.WORKER_REPLACED
-        || (refusal.reason() == Reason.GROUP_NOT_FOUND && shard == Groups.SHARD)) {
-      relay.end(refusal);
+    if (rejection.reason() == Reason.WORKER_REPLACED
+        || (rejection.reason() == Reason.GROUP_NOT_FOUND && shard == GroupService.SHARD)) {
+      relay.end(rejection);
     } else {
       giveUp();
     }
   }
 
   void settle(List<Settlement> settlements) {
-    unanswered.addAll(settlements);
-    settlements.forEach(settlement -> unansweredTextBytes += textBytes(settlement));
+    inFlight.addAll(settlements);
+    settlements.forEach(settlement -> inFlightTextBytes += textBytes(settlement));
     sendInFrames(settlements);
   }
 
@@ -378,7 +378,7 @@ final class ShardLink {
 
   /** Returns the heap usage of the pending settlements. */
   int inFlightBytes() {
-    return SETTLEMENT_BYTES * unanswered.size() + unansweredTextBytes;
+    return SETTLEMENT_BYTES * inFlight.size() + inFlightTextBytes;
   }
 
   private static int textBytes(Settlement settlement) {
@@ -402,7 +402,7 @@ final class ShardLink {
   }
 
   GroupStatus status() {
-    if (relay.loop.nanoTime() - heardNanos >= SILENCE_NANOS) {
+    if (relay.loop.nanoTime() - contactNanos >= SILENCE_NANOS) {
       return status.toBuilder().setIdleBecause(GroupStatus.Idle.NO_QUORUM).build();
     }
     return link != null

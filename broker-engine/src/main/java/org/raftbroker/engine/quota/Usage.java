@@ -23,8 +23,8 @@ final class Usage {
   private static final long FULL_RETRY_MILLIS = 5_000;
 
   private final LongSupplier nanos;
-  private final Rate messages;
-  private final Rate bytes;
+  private final TokenBucket messages;
+  private final TokenBucket bytes;
   private int subscriptions;
   private long storedBytes;
   private long deadLetterBytes; // part of storedBytes
@@ -36,8 +36,8 @@ final class Usage {
 
   Usage(LongSupplier nanos) {
     this.nanos = nanos;
-    this.messages = new Rate(nanos.getAsLong());
-    this.bytes = new Rate(nanos.getAsLong());
+    this.messages = new TokenBucket(nanos.getAsLong());
+    this.bytes = new TokenBucket(nanos.getAsLong());
   }
 
   synchronized void requireRate(Tenant tenant) {
@@ -45,7 +45,7 @@ final class Usage {
     requireRate(tenant, bytes, tenant.getBytesPerSecond(), "bytes per second");
   }
 
-  private void requireRate(Tenant tenant, Rate rate, long quota, String unit) {
+  private void requireRate(Tenant tenant, TokenBucket rate, long quota, String unit) {
     long wait = rate.waitMillis(quota, nanos.getAsLong());
     if (wait > 0) {
       throw exceeded(

@@ -51,7 +51,7 @@ public record RetentionPolicies(
 
   private CompletableFuture<Retention> read(int shard) {
     return ask.apply(shard, GroupRequest.newBuilder().setRetention(true))
-        .thenApply(answer -> Retention.of(answer.getRetention()));
+        .thenApply(response -> Retention.of(response.getRetention()));
   }
 
   /**

@@ -86,7 +86,7 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
   @Override
   public CompletableFuture<Subscription> follow(Subject subject, long fromId, Outbound outbound) {
     SubscribedSubject subscribed = subjects.join(subject);
-    if (!subscribed.shard().servesHere()) {
+    if (!subscribed.shard().servesLocally()) {
       subjects.leave(subscribed);
       return CompletableFuture.failedFuture(nothingToFollow(subscribed.shard()));
     }
@@ -96,10 +96,10 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
   private CompletableFuture<Subscription> subscribe(
       SubscribedSubject subscribed, Start start, Subscription.For whom, Outbound outbound) {
     var inPlace = new CompletableFuture<Subscription>();
-    Consumer<BrokerException> refuse =
-        refusal -> {
+    Consumer<BrokerException> reject =
+        rejection -> {
           subjects.leave(subscribed);
-          inPlace.completeExceptionally(refusal);
+          inPlace.completeExceptionally(rejection);
         };
     var unused =
         subscribed
@@ -111,11 +111,11 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
                         .executor()
                         .execute(
                             failure != null
-                                ? () -> refuse.accept(subscribed.refusal(failure))
+                                ? () -> reject.accept(subscribed.rejection(failure))
                                 : () ->
                                     begin(subscribed, start, resolved, whom, outbound, inPlace));
                   } catch (RejectedExecutionException e) {
-                    refuse.accept(
+                    reject.accept(
                         new BrokerException(
                             Reason.SHUTTING_DOWN, "the connection's event loop has shut down"));
                   }
@@ -140,10 +140,10 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
     subscribed.add(subscription, outbound.executor());
     // Read after adding the subscription, so that either endAll sees the subscription or this code
     // sees the error.
-    BrokerException refusal = ended;
-    if (refusal != null) {
+    BrokerException rejection = ended;
+    if (rejection != null) {
       subscription.cancel();
-      inPlace.completeExceptionally(refusal);
+      inPlace.completeExceptionally(rejection);
     } else if (inPlace.complete(subscription)) {
       // A separate task, so that callbacks waiting for the future run first.
       outbound.executor().execute(subscription::drain);
@@ -279,7 +279,7 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
 
   private void checkSubscriptions() {
     for (Shard shard : shards.all()) {
-      if (!shard.servesElsewhere()) {
+      if (!shard.servesRemotely()) {
         String problem = shard.status().problem();
         if (problem != null) {
           endAllOf(shard, problem);
@@ -321,7 +321,7 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
             subscribed,
             loop -> {
               if (subscribed.head() > before) {
-                loop.tellNodes();
+                loop.notifyNodes();
               }
             });
       }
@@ -330,12 +330,12 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
 
   private static void feed(SubscribedSubject subscribed) {
     try {
-      if (!subscribed.shard().servesHere()) {
+      if (!subscribed.shard().servesLocally()) {
         subscribed.endFollowed(nothingToFollow(subscribed.shard()));
       }
       subscribed.feed();
     } catch (RuntimeException e) {
-      subscribed.endAll(subscribed.refusal(e));
+      subscribed.endAll(subscribed.rejection(e));
     }
   }
 
@@ -352,8 +352,8 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
     try {
       subscribed.readHead();
     } catch (RuntimeException e) {
-      if (!subscribed.shard().servesElsewhere()) {
-        subscribed.endAll(subscribed.refusal(e));
+      if (!subscribed.shard().servesRemotely()) {
+        subscribed.endAll(subscribed.rejection(e));
       }
       return; // the subject will be followed on another node
     }

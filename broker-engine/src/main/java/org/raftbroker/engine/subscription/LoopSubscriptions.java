@@ -59,7 +59,7 @@ final class LoopSubscriptions {
    * Sends the head to the peers that follow the subject. Needed when the head moves without a new
    * message.
    */
-  void tellNodes() {
+  void notifyNodes() {
     onLoop(() -> progress(true));
   }
 

@@ -125,7 +125,7 @@ final class SubscribedSubject implements Feeds.Receiver {
     synchronized (this) {
       Shard shard = shard();
       boolean isFollowing = feed != null && feedShard == shard.number();
-      if (closed || isFollowing || shard.servesHere() || !shard.servesElsewhere()) {
+      if (closed || isFollowing || shard.servesLocally() || !shard.servesRemotely()) {
         return;
       }
       if (feed != null) {
@@ -142,7 +142,7 @@ final class SubscribedSubject implements Feeds.Receiver {
    * messages for a moment; the tail ignores duplicates. May read from disk.
    */
   void feed() {
-    if (!shard().servesHere()) {
+    if (!shard().servesLocally()) {
       followElsewhere();
       return;
     }
@@ -196,7 +196,7 @@ final class SubscribedSubject implements Feeds.Receiver {
 
   /** Reads the head of this node's replica. May read from disk. */
   void readHead() {
-    raiseHead(shard().headHere(subject));
+    raiseHead(shard().localHead(subject));
   }
 
   /**
@@ -298,11 +298,11 @@ final class SubscribedSubject implements Feeds.Receiver {
   }
 
   /** Returns the error for a client whose subscription cannot continue, and logs the cause. */
-  BrokerException refusal(Throwable failure) {
+  BrokerException rejection(Throwable failure) {
     Throwable cause =
         failure instanceof CompletionException e && e.getCause() != null ? e.getCause() : failure;
-    if (cause instanceof BrokerException refusal) {
-      return refusal;
+    if (cause instanceof BrokerException rejection) {
+      return rejection;
     }
     if (cause instanceof RejectedExecutionException) {
       return new BrokerException(

@@ -242,13 +242,13 @@ public final class Subscription {
     try {
       here.read(tenant(), () -> readWhereItIs(here, fromId, maxBytes));
     } catch (RejectedExecutionException e) {
-      end(subject.refusal(e));
+      end(subject.rejection(e));
     }
   }
 
   /** Runs on a read thread. Reads the local store, or waits for the archive or another node. */
   private void readWhereItIs(ReadThreads.Permits here, long fromId, int maxBytes) {
-    if (subject.shard().isStoredHere(subject.subject, fromId)) {
+    if (subject.shard().isStoredLocally(subject.subject, fromId)) {
       readRun(here, fromId, maxBytes);
       return;
     }
@@ -257,7 +257,7 @@ public final class Subscription {
     try {
       elsewhere.read(tenant(), () -> readRun(elsewhere, fromId, maxBytes));
     } catch (RejectedExecutionException e) {
-      var unused = onExecutor(() -> end(subject.refusal(e)));
+      var unused = onExecutor(() -> end(subject.rejection(e)));
     }
   }
 
@@ -275,8 +275,8 @@ public final class Subscription {
     var unused =
         read.whenComplete(
             (run, failure) -> {
-              BrokerException refusal = failure == null ? null : subject.refusal(failure);
-              handOver(permits, refusal == null ? () -> send(run) : () -> end(refusal));
+              BrokerException rejection = failure == null ? null : subject.rejection(failure);
+              handOver(permits, rejection == null ? () -> send(run) : () -> end(rejection));
             });
   }
 

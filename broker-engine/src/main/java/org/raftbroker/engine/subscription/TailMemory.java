@@ -14,7 +14,7 @@ final class TailMemory {
   private static final int MAX_CHUNK_BYTES = 64 * 1024;
 
   /** Chosen so that dropping a chunk removes only a small part of a tail. */
-  private static final int CHUNKS_A_TAIL = 16;
+  private static final int CHUNKS_PER_TAIL = 16;
 
   private final long maxBytes;
   private final long maxTailBytes;
@@ -32,7 +32,7 @@ final class TailMemory {
   }
 
   int chunkBytes() {
-    return (int) Math.min(MAX_CHUNK_BYTES, maxTailBytes / CHUNKS_A_TAIL);
+    return (int) Math.min(MAX_CHUNK_BYTES, maxTailBytes / CHUNKS_PER_TAIL);
   }
 
   synchronized long bytes() {

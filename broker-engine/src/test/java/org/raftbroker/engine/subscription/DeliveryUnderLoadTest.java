@@ -129,14 +129,14 @@ final class DeliveryUnderLoadTest {
 
     @Override
     public void run() {
-      Queue<CompletableFuture<?>> underWay = new ArrayDeque<>();
+      Queue<CompletableFuture<?>> inProgress = new ArrayDeque<>();
       for (int i = 0; i < ENTRIES; i++) {
-        underWay.add(next());
-        if (underWay.size() > 8) {
-          underWay.remove().join();
+        inProgress.add(next());
+        if (inProgress.size() > 8) {
+          inProgress.remove().join();
         }
       }
-      underWay.forEach(CompletableFuture::join);
+      inProgress.forEach(CompletableFuture::join);
       succeeded = true;
     }
 
@@ -191,7 +191,7 @@ final class DeliveryUnderLoadTest {
     private final List<ReceivingClient> clients = new ArrayList<>();
     private final Start start;
     private final long acknowledgedBefore;
-    private final long askedWhenInPlace;
+    private final long submittedAtSubscribe;
 
     Reader(Delivery delivery, EventLoop loop, Subject subject, Publisher publisher, Random random) {
       this.delivery = delivery;
@@ -210,7 +210,7 @@ final class DeliveryUnderLoadTest {
       clients.add(
           new ReceivingClient(loop, random.nextInt(50))
               .subscribe(delivery, subject, start, random.nextBoolean()));
-      this.askedWhenInPlace = publisher.progress(subject).asked.get();
+      this.submittedAtSubscribe = publisher.progress(subject).asked.get();
     }
 
     private ReceivingClient client() {
@@ -266,7 +266,7 @@ final class DeliveryUnderLoadTest {
       if (start instanceof Start.New) {
         assertThat(received[0]).isGreaterThan(acknowledgedBefore);
         return publisher.ids(subject).stream()
-            .filter(id -> id > askedWhenInPlace || id == received[0])
+            .filter(id -> id > submittedAtSubscribe || id == received[0])
             .findFirst()
             .orElseThrow();
       }

@@ -52,16 +52,16 @@ public final class EventLoop implements Executor, AutoCloseable {
 
   /** Runs an action on this loop, and returns its result. */
   <T extends @Nullable Object> T call(Callable<T> action) {
-    var answer = new CompletableFuture<T>();
+    var response = new CompletableFuture<T>();
     tasks.execute(
         () -> {
           try {
-            answer.complete(action.call());
+            response.complete(action.call());
           } catch (Exception | Error e) {
-            answer.completeExceptionally(e);
+            response.completeExceptionally(e);
           }
         });
-    return answer.join();
+    return response.join();
   }
 
   @Override

@@ -105,7 +105,7 @@ public final class Applier {
   private static final long GOLDEN_RATIO = 0x9E3779B97F4A7C15L;
 
   /** The outcome of a command that had no effect. */
-  private static final Outcome NOT_DONE = answer(0);
+  private static final Outcome NOT_DONE = response(0);
 
   private final ShardView view;
   private final Entry entry;
@@ -359,7 +359,7 @@ public final class Applier {
       return new Outcome(groups.advance(advance), new int[0]);
     }
     if (command instanceof ReplaceGroup replace) {
-      return answer(groups.replace(replace) ? 1 : 0);
+      return response(groups.replace(replace) ? 1 : 0);
     }
     if (command instanceof RegisterWorker register) {
       groups.register(register);
@@ -407,7 +407,7 @@ public final class Applier {
     }
     if (command instanceof SkipLost skip) {
       SubjectState state = known(skip.subject());
-      return state == null || !isTiered ? NOT_DONE : answer(tier.skip(skip, state));
+      return state == null || !isTiered ? NOT_DONE : response(tier.skip(skip, state));
     }
     if (command instanceof AdoptSubjects adopt) {
       return adopt(adopt);
@@ -423,7 +423,7 @@ public final class Applier {
     }
     if (command instanceof RaiseLevel raise) {
       nextLevel = Math.max(nextLevel, raise.level());
-      return answer(nextLevel);
+      return response(nextLevel);
     }
     // Java 17 cannot check this chain for exhaustiveness; ApplierTest walks Command's permitted
     // subclasses instead.
@@ -436,7 +436,7 @@ public final class Applier {
       return NOT_DONE;
     }
     clusterMap = new VersionedMap(version + 1, replace.map().asReadOnlyByteBuffer());
-    return answer(version + 1);
+    return response(version + 1);
   }
 
   private Outcome replace(ReplaceRetention replace) {
@@ -446,7 +446,7 @@ public final class Applier {
     retention =
         retention.withPolicies(
             replace.version(), replace.policies(), replace.isPaused(), nowMillis);
-    return answer(1);
+    return response(1);
   }
 
   private Outcome append(AppendBatch batch) {
@@ -545,7 +545,7 @@ public final class Applier {
     // IDs that a recovery skips.
     return backlog.state().hasTooManyIds()
         ? NOT_DONE
-        : answer(reserve(reserve.subject(), reserve.count()));
+        : response(reserve(reserve.subject(), reserve.count()));
   }
 
   /** Returns the last reserved ID. */
@@ -681,7 +681,7 @@ public final class Applier {
     newSettings.put(subject, after);
     SubjectState state = subject(subject);
     subjects.put(subject, backlog.addSubject(subject, state));
-    return answer(state.lastId() + 1);
+    return response(state.lastId() + 1);
   }
 
   private Outcome purge(PurgeSubject purge) {
@@ -693,7 +693,7 @@ public final class Applier {
     SubjectState purged = limits.purged(subject, state, purge.upToId());
     keep(subject, state, backlog.addSubject(subject, purged));
     endAging(subject, purged);
-    return answer(purged.firstId());
+    return response(purged.firstId());
   }
 
   private void endAging(Subject subject, SubjectState state) {
@@ -822,7 +822,7 @@ public final class Applier {
     return Outcome.NO_IDS;
   }
 
-  private static Outcome answer(long id) {
+  private static Outcome response(long id) {
     return new Outcome(new long[] {id}, new int[0]);
   }
 

@@ -143,7 +143,7 @@ public final class Disk implements AutoCloseable {
    * Reports to a stall detector whether a probe is in progress, and whether it is still the same
    * probe.
    */
-  public void report(Stall stall) {
+  public void report(StallTimer stall) {
     long step = probeSteps;
     stall.observe(step % 2 == 1, step);
   }

@@ -41,19 +41,19 @@ public final class ClusterChange {
     List<String> placement = new ArrayList<>(map.placement(shard));
     ClusterMember to = known(map, toId);
     if (!placement.contains(fromId) || placement.contains(toId)) {
-      throw refused(
+      throw rejected(
           String.format(
               "shard %s cannot move from \"%s\" to \"%s\": its replicas are on %s",
               shard, fromId, toId, String.join(", ", placement)));
     }
     if (to.state() != State.ACTIVE) {
-      throw refused(
+      throw rejected(
           "\"" + toId + "\" cannot host replicas (" + to.state() + "); activate it first");
     }
     placement.set(placement.indexOf(fromId), toId);
     ClusterMap moved = map.withPlacement(shard, placement);
     if (!map.paused() && Rebalance.misplaced(moved).size() > Rebalance.misplaced(map).size()) {
-      throw refused(
+      throw rejected(
           "the move would distribute replicas unevenly, and rebalancing would immediately"
               + " undo it; pause rebalancing first");
     }
@@ -71,7 +71,7 @@ public final class ClusterChange {
     if (shards == Math.max(count, map.targetShards())) {
       return map;
     }
-    BrokerException tooEarly = map.levels().refusal(FeatureLevel.SPLITS);
+    BrokerException tooEarly = map.levels().rejection(FeatureLevel.SPLITS);
     if (tooEarly != null) {
       throw tooEarly;
     }
@@ -96,7 +96,7 @@ public final class ClusterChange {
     ClusterMember member = known(map, id);
     List<String> active = map.activeMembers();
     if (active.size() == 1 && active.contains(id)) {
-      throw refused(
+      throw rejected(
           String.format(
               "\"%s\" is the last member that can host replicas, so it cannot be %s; add"
                   + " another member first",
@@ -117,7 +117,7 @@ public final class ClusterChange {
     return member;
   }
 
-  private static BrokerException refused(String why) {
+  private static BrokerException rejected(String why) {
     return new BrokerException(Reason.MOVE_REFUSED, why);
   }
 }

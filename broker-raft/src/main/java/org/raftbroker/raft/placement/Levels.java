@@ -32,7 +32,7 @@ public record Levels(int level, int target, long supportedSinceMillis, long fina
    * Returns an error if a command that requires the given level cannot be used yet, or null
    * otherwise.
    */
-  public @Nullable BrokerException refusal(int needed) {
+  public @Nullable BrokerException rejection(int needed) {
     if (needed > target) {
       return FeatureLevel.tooLow(needed, level);
     }

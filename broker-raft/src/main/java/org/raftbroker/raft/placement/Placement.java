@@ -93,44 +93,44 @@ public final class Placement {
   private void shrink(int shard) {
     List<String> placement = placements.get(shard);
     while (placement.size() > replicas) {
-      String most =
+      String maximum =
           Collections.max(
               placement,
               Comparator.<String>comparingInt(this::load).thenComparing(Comparator.naturalOrder()));
-      placement.remove(most);
-      discount(shard, most);
+      placement.remove(maximum);
+      discount(shard, maximum);
     }
   }
 
   private void fill(int shard) {
     List<String> placement = placements.get(shard);
     while (placement.size() < replicas) {
-      String least =
+      String minimum =
           loads.stream()
               .map(Load::member)
               .filter(id -> !placement.contains(id))
               .findFirst()
               .orElseThrow();
-      placement.add(least);
-      count(shard, least);
+      placement.add(minimum);
+      count(shard, minimum);
     }
   }
 
   private void balanceReplicas() {
     while (true) {
-      Load least = loads.first();
+      Load minimum = loads.first();
       int highest = loads.last().replicas;
-      if (highest - least.replicas <= 1) {
+      if (highest - minimum.replicas <= 1) {
         return;
       }
-      String most = loads.tailSet(new Load(highest, "")).first().member;
+      String maximum = loads.tailSet(new Load(highest, "")).first().member;
       // The most loaded member always has a shard that the least loaded member lacks, so a replica
       // can move. Prefer a replica that is not the preferred leader.
-      int follower = indexOf(most, least.member, true);
-      int shard = follower >= 0 ? follower : indexOf(most, least.member, false);
-      placements.get(shard).set(placements.get(shard).indexOf(most), least.member);
-      discount(shard, most);
-      count(shard, least.member);
+      int follower = indexOf(maximum, minimum.member, true);
+      int shard = follower >= 0 ? follower : indexOf(maximum, minimum.member, false);
+      placements.get(shard).set(placements.get(shard).indexOf(maximum), minimum.member);
+      discount(shard, maximum);
+      count(shard, minimum.member);
     }
   }
 

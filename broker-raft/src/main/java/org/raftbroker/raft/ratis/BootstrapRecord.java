@@ -63,7 +63,7 @@ final class BootstrapRecord {
     if (!Files.exists(file)) {
       return new BootstrapRecord(file, State.UNDECIDED);
     }
-    Properties properties = Durable.read(file);
+    Properties properties = DurableFiles.read(file);
     try {
       BootstrapRecord read =
           new BootstrapRecord(file, State.valueOf(properties.getProperty(STATE, "")));
@@ -248,7 +248,7 @@ final class BootstrapRecord {
         (shard, voters) -> properties.setProperty(SHARD + shard, String.join(",", voters)));
     properties.setProperty(
         PENDING, pending.stream().map(String::valueOf).collect(Collectors.joining(",")));
-    Durable.write(file, properties, "How this disk became part of its cluster. Do not edit.");
+    DurableFiles.write(file, properties, "How this disk became part of its cluster. Do not edit.");
     clusterId = nextId;
     level = nextLevel;
     state = next;

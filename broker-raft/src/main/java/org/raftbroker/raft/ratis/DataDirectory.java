@@ -103,7 +103,7 @@ public final class DataDirectory implements AutoCloseable {
       } else {
         requireUnused(root);
         wanted.setProperty(DISK, UUID.randomUUID().toString());
-        Durable.write(file, wanted, "The owner of this data. Do not edit.");
+        DurableFiles.write(file, wanted, "The owner of this data. Do not edit.");
       }
       makePrivate(root);
       return new DataDirectory(
@@ -169,7 +169,7 @@ public final class DataDirectory implements AutoCloseable {
   }
 
   private static Properties check(Properties wanted, Path file, int level) throws IOException {
-    Properties found = Durable.read(file);
+    Properties found = DurableFiles.read(file);
     if (!wanted.getProperty(SHARDS).equals(found.getProperty(SHARDS))) {
       throw new IOException(
           String.format(
@@ -240,8 +240,8 @@ public final class DataDirectory implements AutoCloseable {
     return root.resolve("raft");
   }
 
-  StoreHome store(int shard) {
-    return new StoreHome(root.resolve("store").resolve(Integer.toString(shard)));
+  StoreDirectory store(int shard) {
+    return new StoreDirectory(root.resolve("store").resolve(Integer.toString(shard)));
   }
 
   TermRecord term(int shard) {

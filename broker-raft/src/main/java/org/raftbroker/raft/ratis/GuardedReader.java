@@ -278,25 +278,25 @@ final class GuardedReader implements ShardReader {
   private <T extends @Nullable Object> T read(Subject subject, Function<ShardReader, T> action) {
     return read(
         reader -> {
-          T answer = action.apply(reader);
+          T response = action.apply(reader);
           // Checked afterwards, because the split may be applied during the read.
           if (!reader.split().range().contains(subject)) {
             throw new StoreException("a split has moved \"" + subject + "\" out of shard " + shard);
           }
-          return answer;
+          return response;
         });
   }
 
   private <T extends @Nullable Object> T read(Function<ShardReader, T> action) {
     // Wrapped in a list, because the action itself may return null.
-    List<T> answer =
+    List<T> response =
         readIfServed(current -> Collections.singletonList(action.apply(current.reader())));
-    if (answer == null) {
+    if (response == null) {
       String why = problem.text();
       throw new StoreException(
           "shard " + shard + " is not served by this node" + (why == null ? " yet" : ": " + why));
     }
-    return answer.get(0);
+    return response.get(0);
   }
 
   private <T> @Nullable T readIfServed(Function<RocksShardStore, T> action) {

@@ -74,9 +74,9 @@ final class Leadership {
 
   // Accessed only by check().
   private final ProgressDeadline deadline = new ProgressDeadline(System::nanoTime);
-  private long wellMillis;
+  private long healthyMillis;
   private long restMillis = FOLLOW_MILLIS;
-  private boolean gaveWay;
+  private boolean hasYielded;
   private long stalledMillis;
   private long committedBefore;
   private Cause cause = Cause.NOT_PREFERRED;
@@ -114,8 +114,8 @@ final class Leadership {
   }
 
   private void follow(ShardHealth health) {
-    if (gaveWay) {
-      gaveWay = false;
+    if (hasYielded) {
+      hasYielded = false;
       restMillis = Math.max(FIRST_REST_MILLIS, Math.min(2 * restMillis, MAX_REST_MILLIS));
     }
     replica.health.heartbeatsSuspended = false;
@@ -125,29 +125,30 @@ final class Leadership {
             && replica.group.leaderId() != null
             && replica.health.impairment() == null
             && !health.leader().isLow();
-    wellMillis = isHealthy ? wellMillis + PERIOD_MILLIS : 0;
+    healthyMillis = isHealthy ? healthyMillis + PERIOD_MILLIS : 0;
     // A new leader serves only after it has applied everything that was committed before. A newly
     // added replica may have a complete log long before its store has caught up.
     boolean keepsUp = replica.appliedIndex() >= committedBefore;
     committedBefore = replica.group.committedIndex();
-    replica.health.wantsToLead = wellMillis >= restMillis && keepsUp && isPreferred.getAsBoolean();
+    replica.health.wantsToLead =
+        healthyMillis >= restMillis && keepsUp && isPreferred.getAsBoolean();
   }
 
   private void lead(ShardHealth health) {
-    wellMillis = 0;
+    healthyMillis = 0;
     replica.health.wantsToLead = false;
     if (!replica.health.isStalled()) {
       stalledMillis = 0;
       replica.health.heartbeatsSuspended = false;
     }
     if (nextNanos.isDone()) { // an ongoing transfer may succeed even if its cause is gone
-      gaveWay = replica.health.heartbeatsSuspended;
+      hasYielded = replica.health.heartbeatsSuspended;
     }
     health.handOver().ifPresent(this::begin);
   }
 
   private void begin(HandOver wanted) {
-    gaveWay |= wanted.cause() != Cause.NOT_PREFERRED;
+    hasYielded |= wanted.cause() != Cause.NOT_PREFERRED;
     if (wanted.cause() == Cause.SLOW && replica.health.isStalled()) {
       stalledMillis += PERIOD_MILLIS;
       replica.health.heartbeatsSuspended = stalledMillis > MUTE_AFTER_MILLIS;

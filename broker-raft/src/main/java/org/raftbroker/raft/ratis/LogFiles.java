@@ -88,7 +88,7 @@ final class LogFiles {
    * @param appliedIndex index of the last entry in the store, not below the snapshot index
    * @throws CorruptedFileException if entries are missing
    */
-  void requireWhole(long snapshotIndex, long appliedIndex) throws CorruptedFileException {
+  void requireComplete(long snapshotIndex, long appliedIndex) throws CorruptedFileException {
     if (damaged) {
       return; // Ratis will reject it
     }

@@ -105,11 +105,11 @@ record LogScan(int entries, long lastTerm, int end, Ending ending) {
    */
   private static boolean isCutOff(byte[] file, int at, @Nullable Frame frame, int written) {
     return (frame == null || frame.end > written)
-        && !isWholeButForItsLength(file, at, written)
-        && !hasWholeEntryBetween(file, at + 1, written);
+        && !isIntactExceptLength(file, at, written)
+        && !hasIntactEntryBetween(file, at + 1, written);
   }
 
-  private static boolean hasWholeEntryBetween(byte[] file, int from, int to) {
+  private static boolean hasIntactEntryBetween(byte[] file, int from, int to) {
     for (int at = from; at < to; at++) {
       Frame frame = Frame.at(file, at);
       // An entry begins with its term, field 1. Checking that first avoids most checksum
@@ -125,7 +125,7 @@ record LogScan(int entries, long lastTerm, int end, Ending ending) {
     return false;
   }
 
-  private static boolean isWholeButForItsLength(byte[] file, int at, int written) {
+  private static boolean isIntactExceptLength(byte[] file, int at, int written) {
     // The checksum may end in zeros, so it can extend up to three bytes past the last non-zero
     // byte.
     for (int end = written; end <= Math.min(written + CHECKSUM_BYTES - 1, file.length); end++) {

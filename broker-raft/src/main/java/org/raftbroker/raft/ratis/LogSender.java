@@ -66,8 +66,8 @@ final class LogSender extends LogAppenderBase {
   private volatile @Nullable Thread thread;
 
   // Only the sender's own thread writes the following fields; others may see slightly stale values.
-  private volatile long toldIndex;
-  private volatile long patientUntilNanos = System.nanoTime();
+  private volatile long notifiedIndex;
+  private volatile long graceUntilNanos = System.nanoTime();
   private long lastWrittenNanos = System.nanoTime();
   private volatile boolean isHeldBack;
   private long followerFreeBytes;
@@ -127,11 +127,11 @@ final class LogSender extends LogAppenderBase {
     }
     String follower = getFollowerId().toString();
     // Bypasses call(), because this response does not prove that the follower's replica is running.
-    byte[] answer =
+    byte[] response =
         connection()
             .call(RaftMethod.HEALTH.number, health().request(follower).toByteArray(), () -> {});
     askedNanos = System.nanoTime();
-    Health reported = Health.of(HealthReport.parseFrom(answer));
+    Health reported = Health.of(HealthReport.parseFrom(response));
     health().heard(follower, reported);
     followerFreeBytes = reported.freeBytes();
     isHeldBack = health().holdsBack(follower);
@@ -172,7 +172,7 @@ final class LogSender extends LogAppenderBase {
     getFollower().updateLastRpcSendTime(entries == 0);
     AppendEntriesReplyProto reply =
         AppendEntriesReplyProto.parseFrom(call(RaftMethod.APPEND, request));
-    toldIndex = Math.max(toldIndex, request.getLeaderCommit());
+    notifiedIndex = Math.max(notifiedIndex, request.getLeaderCommit());
     if (entries > 0) {
       expectNextEntry(pauseNanos);
     }
@@ -285,11 +285,11 @@ final class LogSender extends LogAppenderBase {
   }
 
   private byte[] call(RaftMethod method, MessageLite request) throws IOException {
-    byte[] answer =
+    byte[] response =
         connection()
             .call(method.number, request.toByteArray(), getFollower()::updateLastRpcResponseTime);
     getFollower().updateLastRpcResponseTime();
-    return answer;
+    return response;
   }
 
   private RpcConnection connection() throws IOException {
@@ -332,22 +332,22 @@ final class LogSender extends LogAppenderBase {
   private void expectNextEntry(long pauseNanos) {
     long wanted = pauseNanos > MAX_TIMEOUT_NANOS ? 0 : 2 * pauseNanos;
     lastWrittenNanos = System.nanoTime();
-    patientUntilNanos =
+    graceUntilNanos =
         lastWrittenNanos + Math.min(Math.max(wanted, MIN_TIMEOUT_NANOS), MAX_TIMEOUT_NANOS);
   }
 
   /** Returns whether the commit index should be reported without an entry. */
   private boolean isReportDue() {
     return !isHeldBack
-        && getRaftLog().getLastCommittedIndex() > toldIndex
-        && System.nanoTime() - patientUntilNanos >= 0;
+        && getRaftLog().getLastCommittedIndex() > notifiedIndex
+        && System.nanoTime() - graceUntilNanos >= 0;
   }
 
   /** Waits until there is something to send. A wake-up before the wait begins is not lost. */
   private void rest() {
     while (isRunning() && !shouldSendAppendEntries()) {
       // Read this first: a commit wakes the sender only after the piggyback delay has expired.
-      long patience = patientUntilNanos - System.nanoTime();
+      long patience = graceUntilNanos - System.nanoTime();
       if (isReportDue()) {
         return;
       }

@@ -10,7 +10,7 @@ import java.util.concurrent.Executor;
  * Tracks a replica's applied index, and lets callers wait for an entry to be applied. Thread-safe.
  */
 final class Progress {
-  private final Executor answers;
+  private final Executor responses;
 
   // Written by the apply thread. Decreases when the replica is rebuilt from scratch.
   private volatile long appliedIndex = -1;
@@ -19,24 +19,24 @@ final class Progress {
   private final SortedMap<Long, CompletableFuture<Void>> waiting = new TreeMap<>();
 
   /**
-   * @param answers completes the futures of waiting callers
+   * @param responses completes the futures of waiting callers
    */
-  Progress(Executor answers) {
-    this.answers = answers;
+  Progress(Executor responses) {
+    this.responses = responses;
   }
 
   void reached(long index) {
     appliedIndex = index;
     List<CompletableFuture<Void>> done;
     synchronized (this) {
-      SortedMap<Long, CompletableFuture<Void>> upToIt = waiting.headMap(index + 1);
-      if (upToIt.isEmpty()) {
+      SortedMap<Long, CompletableFuture<Void>> upToIndex = waiting.headMap(index + 1);
+      if (upToIndex.isEmpty()) {
         return;
       }
-      done = List.copyOf(upToIt.values());
-      upToIt.clear();
+      done = List.copyOf(upToIndex.values());
+      upToIndex.clear();
     }
-    answers.execute(() -> done.forEach(one -> one.complete(null)));
+    responses.execute(() -> done.forEach(one -> one.complete(null)));
   }
 
   CompletableFuture<Void> await(long index) {

@@ -33,7 +33,7 @@ record Quarantine(Path file) {
     if (!Files.exists(file)) {
       return null;
     }
-    Properties properties = Durable.read(file);
+    Properties properties = DurableFiles.read(file);
     try {
       return new Mark(
           Step.valueOf(properties.getProperty("step", "")),
@@ -49,7 +49,7 @@ record Quarantine(Path file) {
     properties.setProperty("step", mark.step.name());
     properties.setProperty("why", mark.why);
     properties.setProperty("new", Boolean.toString(mark.isNew));
-    Durable.write(file, properties, "How far this replica has come in joining its group.");
+    DurableFiles.write(file, properties, "How far this replica has come in joining its group.");
   }
 
   void lift() throws IOException {

@@ -48,7 +48,7 @@ final class RaftGroupHandle {
   private static final long ELECTION_MILLIS = 5_000;
 
   /** Longer than a JVM pause, but shorter than a user is willing to wait. */
-  private static final long IN_TOUCH_MILLIS = 5_000;
+  private static final long CONTACT_TIMEOUT_MILLIS = 5_000;
 
   private static final long POLL_NANOS = 5_000_000;
 
@@ -207,20 +207,20 @@ final class RaftGroupHandle {
   CompletableFuture<String> transferLeadership(@Nullable String toMemberId) {
     if (!leads()) {
       String leader = leaderId();
-      return refused(
+      return rejected(
           String.format(
               "this node is not the leader of shard %s; send the request to %s",
               shard, leader == null ? "the leader once it is elected" : leader));
     }
     String target = toMemberId != null ? toMemberId : liveliestFollower();
     if (target == null) {
-      return refused("shard " + shard + " has no other reachable replica");
+      return rejected("shard " + shard + " has no other reachable replica");
     }
     if (target.equals(server.getId().toString())) {
       return CompletableFuture.completedFuture(target);
     }
     if (!voters().contains(target)) {
-      return refused(
+      return rejected(
           "\""
               + target
               + "\" has no replica of shard "
@@ -236,10 +236,10 @@ final class RaftGroupHandle {
                 if (reply.isSuccess()) {
                   return target;
                 }
-                throw new CompletionException(refusal(String.valueOf(reply.getException())));
+                throw new CompletionException(rejection(String.valueOf(reply.getException())));
               });
     } catch (IOException e) {
-      return refused(String.valueOf(e.getMessage()));
+      return rejected(String.valueOf(e.getMessage()));
     }
   }
 
@@ -259,11 +259,11 @@ final class RaftGroupHandle {
                 .build());
   }
 
-  private static CompletableFuture<String> refused(String why) {
-    return CompletableFuture.failedFuture(refusal(why));
+  private static CompletableFuture<String> rejected(String why) {
+    return CompletableFuture.failedFuture(rejection(why));
   }
 
-  private static BrokerException refusal(String why) {
+  private static BrokerException rejection(String why) {
     return new BrokerException(Reason.TRANSFER_FAILED, why);
   }
 
@@ -316,12 +316,12 @@ final class RaftGroupHandle {
   }
 
   /** Returns whether a follower has responded recently; only the leader knows. */
-  boolean isInTouchWith(String memberId) {
-    return followers().stream().anyMatch(f -> id(f).equals(memberId) && isInTouch(f));
+  boolean hasContactWith(String memberId) {
+    return followers().stream().anyMatch(f -> id(f).equals(memberId) && hasLeaderContact(f));
   }
 
-  private static boolean isInTouch(ServerRpcProto follower) {
-    return follower.getLastRpcElapsedTimeMs() < IN_TOUCH_MILLIS;
+  private static boolean hasLeaderContact(ServerRpcProto follower) {
+    return follower.getLastRpcElapsedTimeMs() < CONTACT_TIMEOUT_MILLIS;
   }
 
   /** Returns how many committed entries a follower lacks, as far as the leader knows. */
@@ -342,7 +342,7 @@ final class RaftGroupHandle {
    */
   long largestLag(Predicate<String> among) {
     return followers().stream()
-        .filter(follower -> isInTouch(follower) && among.test(id(follower)))
+        .filter(follower -> hasLeaderContact(follower) && among.test(id(follower)))
         .mapToLong(follower -> lag(id(follower)))
         .max()
         .orElse(0);

@@ -44,7 +44,7 @@ import org.raftbroker.raft.rpc.RpcServer;
  * Handles peer requests on the Raft port. Only the methods listed here are exposed, because Ratis
  * itself would let peers write to a log or remove it.
  */
-final class RaftRequestHandler implements RpcServer.Answers {
+final class RaftRequestHandler implements RpcServer.Responses {
   private static final byte[] DONE = {};
   private static final long CLOSED_CHECK_MILLIS = 1_000;
 

@@ -39,10 +39,12 @@ final class RaftTransport implements RaftServerRpc {
   private final RpcServer port;
 
   /**
-   * @param answers creates the request handler for a Ratis server
+   * @param responses creates the request handler for a Ratis server
    */
   record Settings(
-      InetSocketAddress address, PeerCalls calls, Function<RaftServer, RpcServer.Answers> answers) {
+      InetSocketAddress address,
+      PeerCalls calls,
+      Function<RaftServer, RpcServer.Responses> responses) {
     Parameters toParameters() {
       Parameters parameters = new Parameters();
       parameters.put(Settings.class.getName(), this, Settings.class);
@@ -83,7 +85,7 @@ final class RaftTransport implements RaftServerRpc {
             settings.address,
             settings.calls.credentials(),
             RaftSettings.MAX_REQUEST_BYTES,
-            settings.answers.apply(raft));
+            settings.responses.apply(raft));
   }
 
   @Override

@@ -27,21 +27,21 @@ import org.raftbroker.storage.Outcome;
 final class RatisLog implements ReplicatedLog {
   private final RatisReplica replica;
   private final LongSupplier stampMillis;
-  private final Executor answers;
+  private final Executor responses;
 
   // When leaderlessMillis() first saw that there is no leader; 0 while there is one.
   private volatile long leaderlessSinceNanos;
 
   /**
-   * @param answers the executor that completes failed proposals. Ratis completes them while it
+   * @param responses the executor that completes failed proposals. Ratis completes them while it
    *     holds locks that a leader needs to step down, and the caller may propose the next entry
    *     immediately, which takes these locks as well: on Ratis' own thread, this caused a deadlock.
    *     Applied entries complete on the apply thread, which holds no lock
    */
-  RatisLog(RatisReplica replica, LongSupplier stampMillis, Executor answers) {
+  RatisLog(RatisReplica replica, LongSupplier stampMillis, Executor responses) {
     this.replica = replica;
     this.stampMillis = stampMillis;
-    this.answers = answers;
+    this.responses = responses;
     this.leaderlessSinceNanos = now();
   }
 
@@ -56,7 +56,7 @@ final class RatisLog implements ReplicatedLog {
     return replica
         .group
         .propose(proposal)
-        .exceptionallyComposeAsync(CompletableFuture::failedFuture, answers)
+        .exceptionallyComposeAsync(CompletableFuture::failedFuture, responses)
         .thenApply(
             message -> {
               if (message instanceof Outcomes outcomes) {

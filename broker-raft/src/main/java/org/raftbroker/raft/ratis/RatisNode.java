@@ -66,11 +66,11 @@ public final class RatisNode implements AutoCloseable {
   private final RaftServer server;
   private final Scheduler timer;
   private final Scheduler diskReads;
-  private final ExecutorService answers = Executors.newFixedThreadPool(2, daemon("raft-answers"));
+  private final ExecutorService responses = Executors.newFixedThreadPool(2, daemon("raft-answers"));
   private final List<RatisReplica> replicas = new CopyOnWriteArrayList<>();
   private final Map<RaftGroupId, RatisReplica> replicaByGroup = new ConcurrentHashMap<>();
   private final ReplicatedShards shards;
-  private final Splits splits;
+  private final ReplicaCloner splits;
   private final ShardMaintenance maintenance;
 
   private final BackupReader backups;
@@ -126,8 +126,8 @@ public final class RatisNode implements AutoCloseable {
     this.server = newServer(settings, calls, properties);
 
     long electionMillis = settings.raft.electionTimeout().toMillis();
-    ReplicatedShard.Shared shared =
-        new ReplicatedShard.Shared(
+    ReplicatedShard.Context shared =
+        new ReplicatedShard.Context(
             settings.selfId,
             settings.groupCommit,
             otherNodes,
@@ -138,7 +138,7 @@ public final class RatisNode implements AutoCloseable {
             5 * electionMillis,
             archive,
             directory);
-    this.splits = new Splits(data, shared, new OwnShards());
+    this.splits = new ReplicaCloner(data, shared, new OwnShards());
     this.shards =
         new ReplicatedShards(
             layout,
@@ -155,7 +155,7 @@ public final class RatisNode implements AutoCloseable {
                       peers,
                       stores,
                       stampMillis,
-                      answers,
+                      responses,
                       splits,
                       self ->
                           new ReplicaHealth(
@@ -192,7 +192,7 @@ public final class RatisNode implements AutoCloseable {
         : null;
   }
 
-  private final class OwnShards implements Splits.Node {
+  private final class OwnShards implements ReplicaCloner.Node {
     @Override
     public ReplicatedShards shards() {
       return shards;
@@ -229,7 +229,7 @@ public final class RatisNode implements AutoCloseable {
 
   private HealthReport health(HealthRequest request) {
     ReplicatedShard shard = Shards.get(shards.all(), request.getShard());
-    return replicas.get(shard.number()).health.answer(request, shard.reachesLeader());
+    return replicas.get(shard.number()).health.response(request, shard.reachesLeader());
   }
 
   private RaftServer newServer(Settings settings, PeerCalls calls, RaftProperties properties)
@@ -457,7 +457,7 @@ public final class RatisNode implements AutoCloseable {
     replicas.forEach(RatisReplica::close);
     timer.close();
     diskReads.close();
-    answers.shutdown();
+    responses.shutdown();
     data.close();
   }
 

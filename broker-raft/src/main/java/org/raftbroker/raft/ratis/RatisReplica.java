@@ -41,7 +41,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
   final Voters voters;
   private final DataDirectory data;
   final RocksStores stores;
-  final StoreHome home;
+  final StoreDirectory home;
   private volatile @Nullable ApplyListener listener;
   final ReplicaProblem problem;
   final Quarantine quarantine;
@@ -52,8 +52,8 @@ final class RatisReplica implements ReplicatedShard.Replica {
   final Progress progress;
   final TermRecord term;
   final ReplicaHealth health;
-  final Splits splits;
-  final Removal removal = new Removal();
+  final ReplicaCloner splits;
+  final ExpiryTask removal = new ExpiryTask();
   final LogReaders logReaders = new LogReaders();
 
   // Set by the thread that starts the replica, before Ratis reads the log.
@@ -72,8 +72,8 @@ final class RatisReplica implements ReplicatedShard.Replica {
       RaftPeers peers,
       RocksStores stores,
       LongSupplier stampMillis,
-      Executor answers,
-      Splits splits,
+      Executor responses,
+      ReplicaCloner splits,
       Function<RatisReplica, ReplicaHealth> health) {
     this.number = group.shard;
     this.group = group;
@@ -87,8 +87,8 @@ final class RatisReplica implements ReplicatedShard.Replica {
     this.problem = new ReplicaProblem(number);
     this.quarantine = data.quarantine(number);
     this.reader = new GuardedReader(number, problem, this::damaged);
-    this.progress = new Progress(answers);
-    this.log = new RatisLog(this, stampMillis, answers);
+    this.progress = new Progress(responses);
+    this.log = new RatisLog(this, stampMillis, responses);
     this.term = data.term(number);
     this.logFiles = new LogFiles(logDirectory());
     this.health = health.apply(this);
@@ -140,12 +140,12 @@ final class RatisReplica implements ReplicatedShard.Replica {
     SnapshotDirectory.deleteTree(logDirectory());
     SnapshotDirectory.deleteTree(home.root());
     if (Files.exists(home.root().resolveSibling("."))) {
-      Durable.sync(home.root().resolveSibling("."));
+      DurableFiles.sync(home.root().resolveSibling("."));
     }
     Files.createDirectories(data.raft());
     Files.move(data.staged(number), logDirectory(), StandardCopyOption.ATOMIC_MOVE);
-    Durable.sync(data.raft());
-    Durable.sync(data.staging());
+    DurableFiles.sync(data.raft());
+    DurableFiles.sync(data.staging());
   }
 
   boolean isOnDisk() {
@@ -158,7 +158,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
   }
 
   /** Returns whether this node has a replica, including a corrupt replica or a learner. */
-  boolean isHere() {
+  boolean isPresent() {
     return arrival != null || problem.text() != null || group.exists();
   }
 
@@ -194,10 +194,10 @@ final class RatisReplica implements ReplicatedShard.Replica {
   void arrived() throws IOException {
     quarantine.lift();
     arrival = null;
-    tellWhetherItServes();
+    reportServingState();
   }
 
-  void tellWhetherItServes() {
+  void reportServingState() {
     ApplyListener told = listener;
     if (told != null) {
       told.onReplicaChanged(number);
@@ -211,7 +211,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
         new Quarantine.Mark(Quarantine.Step.REJOINING, "it is not wanted here", true);
     quarantine.set(mark);
     arrival = mark;
-    tellWhetherItServes();
+    reportServingState();
     setAsideFiles(null);
     stateMachine = null;
     problem.clear();
@@ -238,9 +238,9 @@ final class RatisReplica implements ReplicatedShard.Replica {
     group.add(voters);
     logger.atInfo().addKeyValue("shard", number).log("replica started");
     // Ratis does not fsync its directories.
-    Durable.sync(logDirectory().resolve("current"));
-    Durable.sync(logDirectory());
-    Durable.sync(data.raft());
+    DurableFiles.sync(logDirectory().resolve("current"));
+    DurableFiles.sync(logDirectory());
+    DurableFiles.sync(data.raft());
   }
 
   /** Returns the size of the log and the snapshots, including one that is being received. */
@@ -285,7 +285,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
   /** Takes the replica out of service after a fatal error. Thread-safe. */
   void outOfService(String what, Throwable cause) {
     problem.report(what, cause);
-    tellWhetherItServes();
+    reportServingState();
     if (!ReplicaProblem.isDamage(cause)) {
       return;
     }
@@ -324,7 +324,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
       }
     }
     if (Files.exists(data.raft())) {
-      Durable.sync(data.raft());
+      DurableFiles.sync(data.raft());
     }
     if (kept == null) {
       SnapshotDirectory.deleteTree(where);
@@ -375,7 +375,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
 
   @Override
   public boolean serves() {
-    return isIntact() && !health.givesWay();
+    return isIntact() && !health.yieldsLeadership();
   }
 
   /** Returns whether the replica is running and complete, although it may be behind. */
@@ -400,7 +400,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
 
   @Override
   public @Nullable BrokerException diskFull() {
-    return isHere() ? health.diskFull() : null;
+    return isPresent() ? health.diskFull() : null;
   }
 
   @Override
@@ -410,7 +410,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
 
   @Override
   public ReplicaStatus status() {
-    if (!isHere()) {
+    if (!isPresent()) {
       return ReplicaStatus.absent(number, null);
     }
     ShardStateMachine machine = stateMachine;

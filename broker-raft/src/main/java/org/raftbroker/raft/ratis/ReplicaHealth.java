@@ -12,7 +12,7 @@ import org.raftbroker.proto.cluster.HealthRequest;
 import org.raftbroker.raft.health.Disk;
 import org.raftbroker.raft.health.Health;
 import org.raftbroker.raft.health.ShardHealth;
-import org.raftbroker.raft.health.Stall;
+import org.raftbroker.raft.health.StallTimer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -38,13 +38,13 @@ final class ReplicaHealth {
   private final Map<String, Report> reportByFollower = new ConcurrentHashMap<>();
 
   // Accessed only by check().
-  private final Stall writing = new Stall(Leadership.PERIOD_MILLIS);
-  private final Stall applying = new Stall(Leadership.PERIOD_MILLIS);
+  private final StallTimer writing = new StallTimer(Leadership.PERIOD_MILLIS);
+  private final StallTimer applying = new StallTimer(Leadership.PERIOD_MILLIS);
 
   private volatile long stallMillis;
   private volatile HealthRequest fromLeader = HealthRequest.getDefaultInstance();
   private volatile @Nullable String impairment;
-  private volatile boolean givesWay;
+  private volatile boolean yieldsLeadership;
   private volatile ShardHealth shard;
 
   /** Set by {@link Leadership}: whether this replica is requesting leadership. */
@@ -79,10 +79,10 @@ final class ReplicaHealth {
       reportByFollower.clear();
     }
     record(findImpairment());
-    boolean gaveWay = givesWay;
-    givesWay = !isLeader && (isStalled() || fromLeader.getHeldBack());
-    if (givesWay != gaveWay) {
-      replica.tellWhetherItServes();
+    boolean hasYielded = yieldsLeadership;
+    yieldsLeadership = !isLeader && (isStalled() || fromLeader.getHeldBack());
+    if (yieldsLeadership != hasYielded) {
+      replica.reportServingState();
     }
     return update();
   }
@@ -159,7 +159,7 @@ final class ReplicaHealth {
   }
 
   /** Responds to the leader's health request. */
-  HealthReport answer(HealthRequest request, boolean reachesLeader) {
+  HealthReport response(HealthRequest request, boolean reachesLeader) {
     fromLeader = request;
     return own(reachesLeader).toProto();
   }
@@ -206,7 +206,7 @@ final class ReplicaHealth {
    * Returns whether this follower is making no progress, so that its node should read from other
    * replicas.
    */
-  boolean givesWay() {
-    return givesWay;
+  boolean yieldsLeadership() {
+    return yieldsLeadership;
   }
 }

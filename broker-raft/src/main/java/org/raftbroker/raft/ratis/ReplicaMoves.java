@@ -126,7 +126,7 @@ final class ReplicaMoves {
 
   private void step() throws IOException {
     ClusterMap map = wanted.get();
-    boolean wantedHere = map == null || map.isPlacedOn(shard, self.toString());
+    boolean isAssigned = map == null || map.isPlacedOn(shard, self.toString());
     if (replica.isQuarantined()) {
       new ReplicaRecovery(replica, self).resume(map == null ? List.of() : map.placement(shard));
     } else if (replica.isOutOfService()) {
@@ -135,21 +135,21 @@ final class ReplicaMoves {
       // A replica that is being bootstrapped will start soon. Treating it as a new, empty one would
       // prevent that; if two of three nodes did so, no voter would be left for them to join.
       return;
-    } else if (wantedHere && !replica.isHere()) {
+    } else if (isAssigned && !replica.isPresent()) {
       if (shard >= first.count() && !replica.splits.forgo(shard)) {
         return;
       }
       replica.arrive();
       new ReplicaRecovery(replica, self).resume(map.placement(shard));
     } else if (replica.log.leads()) {
-      if (wantedHere) {
+      if (isAssigned) {
         removeUnwanted(map);
       } else {
         handOver(map.placement(shard));
       }
-    } else if (replica.isHere()
-        && (!wantedHere || replica.log.leaderlessMillis() > LEADERLESS_TIMEOUT_MILLIS)) {
-      deleteIfItLostItsVote();
+    } else if (replica.isPresent()
+        && (!isAssigned || replica.log.leaderlessMillis() > LEADERLESS_TIMEOUT_MILLIS)) {
+      deleteIfNotVoter();
     }
   }
 
@@ -166,7 +166,7 @@ final class ReplicaMoves {
    * Periodically restarts the replica, because its failure, such as a full disk, may have cleared.
    */
   private void recover() throws IOException {
-    if (++stepsOutOfService % RECOVERY_STEPS == 0 && !deleteIfItLostItsVote()) {
+    if (++stepsOutOfService % RECOVERY_STEPS == 0 && !deleteIfNotVoter()) {
       replica.restart();
     }
   }
@@ -176,7 +176,7 @@ final class ReplicaMoves {
    * would never find out otherwise, because no leader contacts it. If this node should have a
    * replica, the next step adds a new one. Returns whether the replica was deleted.
    */
-  private boolean deleteIfItLostItsVote() throws IOException {
+  private boolean deleteIfNotVoter() throws IOException {
     Voters.Known known = replica.voters.ask(self);
     boolean lost = known != null && !known.isChanging() && !known.has(self);
     if (lost) {
@@ -198,7 +198,7 @@ final class ReplicaMoves {
         .allMatch(
             id ->
                 id.equals(self.toString())
-                    || (replica.group.isInTouchWith(id)
+                    || (replica.group.hasContactWith(id)
                         && replica.group.lag(id) < MAX_LAG_ENTRIES))) {
       return;
     }
@@ -220,11 +220,11 @@ final class ReplicaMoves {
   private void handOver(List<String> placement) {
     if (placement.isEmpty()
         || !replica.group.voters().containsAll(placement)
-        || replica.group.isInTouchWith(placement.get(0))) {
+        || replica.group.hasContactWith(placement.get(0))) {
       return;
     }
     placement.stream()
-        .filter(replica.group::isInTouchWith)
+        .filter(replica.group::hasContactWith)
         .findFirst()
         .ifPresent(other -> replica.transferLeadership(other).join());
   }

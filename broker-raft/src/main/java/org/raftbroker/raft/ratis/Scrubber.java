@@ -44,7 +44,7 @@ final class Scrubber implements AutoCloseable {
   private static final long BYTES_PER_SECOND = 16 << 20;
 
   private static final int PAGE_SUBJECTS = 500;
-  private static final long ANSWER_SECONDS = 5;
+  private static final long RESPONSE_SECONDS = 5;
 
   private final String selfId;
   private final List<RatisReplica> replicas;
@@ -128,7 +128,7 @@ final class Scrubber implements AutoCloseable {
           peers
               .replica(member, shard)
               .subjects("", afterName, PAGE_SUBJECTS)
-              .get(ANSWER_SECONDS, TimeUnit.SECONDS)) {
+              .get(RESPONSE_SECONDS, TimeUnit.SECONDS)) {
         heads.put(subject.subject(), subject.state().head());
       }
     } catch (ExecutionException | TimeoutException | RuntimeException e) {

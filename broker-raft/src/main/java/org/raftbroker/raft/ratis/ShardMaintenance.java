@@ -25,9 +25,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs periodic shard maintenance: {@link Leadership}, {@link Removal}, {@link MaxAgeTask}, {@link
- * SplitController}, {@link LogCompaction} and {@link ReplicaMoves}. Each task type has a dedicated
- * thread, so that a task that is blocked on the disk or the log does not delay the others.
+ * Runs periodic shard maintenance: {@link Leadership}, {@link ExpiryTask}, {@link MaxAgeTask},
+ * {@link SplitController}, {@link LogCompaction} and {@link ReplicaMoves}. Each task type has a
+ * dedicated thread, so that a task that is blocked on the disk or the log does not delay the
+ * others.
  */
 final class ShardMaintenance implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(ShardMaintenance.class);
@@ -48,7 +49,7 @@ final class ShardMaintenance implements AutoCloseable {
   /** A step calls other nodes, and cannot be interrupted meanwhile. */
   private static final int MAX_STEP_SECONDS = 30;
 
-  private final ReplicatedShard.Shared shared;
+  private final ReplicatedShard.Context shared;
   private final RaftConfig config;
   private final Disk disk;
   private final Supplier<@Nullable ClusterMap> wanted;
@@ -80,7 +81,7 @@ final class ShardMaintenance implements AutoCloseable {
   }
 
   ShardMaintenance(
-      ReplicatedShard.Shared shared,
+      ReplicatedShard.Context shared,
       RaftConfig config,
       Disk disk,
       List<RatisReplica> replicas,
@@ -172,7 +173,7 @@ final class ShardMaintenance implements AutoCloseable {
    * replica need no budget.
    */
   private void limitLog(Parts parts) throws IOException {
-    int here = (int) Math.max(1, byShard.stream().filter(each -> each.replica.isHere()).count());
+    int here = (int) Math.max(1, byShard.stream().filter(each -> each.replica.isPresent()).count());
     RaftConfig share =
         config.within(
             disk.budget().logBytes(here), RaftSettings.snapshotEveryEntries(config, here));

@@ -108,7 +108,7 @@ final class ShardStateMachine extends BaseStateMachine {
     replica.home.dropOld();
     RocksShardStore store = newestStore();
     use(store);
-    replica.logFiles.requireWhole(snapshotIndex(), store.appliedIndex());
+    replica.logFiles.requireComplete(snapshotIndex(), store.appliedIndex());
     // Ratis reads all entries since the snapshot, and keeps them in memory until it rolls the log
     // segment. A new snapshot limits them to those that the store had not written yet.
     if (store.appliedIndex() > snapshotIndex()) {

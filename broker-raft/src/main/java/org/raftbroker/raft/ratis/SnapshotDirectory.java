@@ -113,12 +113,12 @@ final class SnapshotDirectory implements StateMachineStorage {
     if (installed != null) {
       try (Stream<Path> files = Files.list(installed.path)) {
         for (Path file : files.toList()) {
-          Durable.sync(file);
+          DurableFiles.sync(file);
         }
       }
-      Durable.sync(installed.path);
-      Durable.sync(place());
-      Durable.sync(place().resolve("..")); // Ratis has replaced this directory, too
+      DurableFiles.sync(installed.path);
+      DurableFiles.sync(place());
+      DurableFiles.sync(place().resolve("..")); // Ratis has replaced this directory, too
     }
   }
 
@@ -206,7 +206,7 @@ final class SnapshotDirectory implements StateMachineStorage {
    * purged up to a snapshot, that file is the only record of the members.
    */
   void syncMembers() throws IOException {
-    Durable.sync(place().resolveSibling("current"));
+    DurableFiles.sync(place().resolveSibling("current"));
   }
 
   void publish(TermIndex at) throws IOException {
@@ -219,7 +219,7 @@ final class SnapshotDirectory implements StateMachineStorage {
             .orElse("");
     Path snapshot = place().resolve(name(at.getTerm(), at.getIndex()) + suffix);
     Files.move(place().resolve(UNFINISHED), snapshot, StandardCopyOption.ATOMIC_MOVE);
-    Durable.sync(place());
+    DurableFiles.sync(place());
     reload();
   }
 

@@ -39,7 +39,7 @@ public final class StagedReplica implements AutoCloseable {
     SnapshotDirectory.deleteTree(result);
     SnapshotDirectory.deleteTree(work);
     Files.createDirectories(work);
-    Durable.sync(data.staging().resolve(".."));
+    DurableFiles.sync(data.staging().resolve(".."));
     copy.to(work.resolve("store"));
     this.store = stores.open(work.resolve("store"));
   }
@@ -111,11 +111,11 @@ public final class StagedReplica implements AutoCloseable {
     Path snapshots = Files.createDirectories(group.resolve("sm"));
     store.checkpoint(
         snapshots.resolve(SnapshotDirectory.name(store.appliedTerm(), store.appliedIndex())));
-    Durable.sync(snapshots);
+    DurableFiles.sync(snapshots);
     TermRecord.writeForRatis(group, store.appliedTerm());
-    Durable.sync(group);
+    DurableFiles.sync(group);
     Files.move(group, result, StandardCopyOption.ATOMIC_MOVE);
-    Durable.sync(result.resolve(".."));
+    DurableFiles.sync(result.resolve(".."));
   }
 
   @Override

@@ -104,7 +104,7 @@ public record Survivor(Path root, String cluster, int firstShards) {
   public void request(String plan) throws IOException {
     Properties request = new Properties();
     request.setProperty(PLAN, plan);
-    Durable.write(requestFile(), request, "The next start applies this recovery plan.");
+    DurableFiles.write(requestFile(), request, "The next start applies this recovery plan.");
   }
 
   /** Returns the requested plan, as text, or empty if there is none, or if it has expired. */
@@ -117,7 +117,7 @@ public record Survivor(Path root, String cluster, int firstShards) {
       log.atWarn().addKeyValue("requested", requested).log("--force-new-cluster has expired");
       return "";
     }
-    return Durable.read(requestFile()).getProperty(PLAN, "");
+    return DurableFiles.read(requestFile()).getProperty(PLAN, "");
   }
 
   public void clearRequest() throws IOException {

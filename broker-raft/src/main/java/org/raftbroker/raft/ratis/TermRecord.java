@@ -40,7 +40,7 @@ final class TermRecord {
     Properties properties = new Properties();
     properties.setProperty(TERM, Long.toString(term));
     properties.setProperty(CHECKSUM, checksum(Long.toString(term)));
-    Durable.write(file, properties, "The highest term in which this replica voted or led.");
+    DurableFiles.write(file, properties, "The highest term in which this replica voted or led.");
     recorded = term;
   }
 
@@ -70,7 +70,7 @@ final class TermRecord {
     Properties properties = new Properties();
     properties.setProperty(TERM, Long.toString(term));
     properties.setProperty("votedFor", "");
-    Durable.write(ratisFile(groupDirectory), properties, "");
+    DurableFiles.write(ratisFile(groupDirectory), properties, "");
   }
 
   private static Path ratisFile(Path groupDirectory) {
@@ -81,7 +81,7 @@ final class TermRecord {
   private static long read(Path file, boolean isChecked) throws IOException {
     Properties properties;
     try {
-      properties = Durable.read(file);
+      properties = DurableFiles.read(file);
     } catch (CharacterCodingException | IllegalArgumentException e) {
       return UNREADABLE; // corrupt: not valid text
     }

@@ -73,7 +73,7 @@ public final class RpcConnection implements AutoCloseable {
    * Calls the peer and waits for its response for as long as it sends keepalives.
    *
    * @param onKeepalive called for each keepalive
-   * @throws RefusedException if the peer rejects the call; the connection remains usable
+   * @throws RejectedException if the peer rejects the call; the connection remains usable
    * @throws IOException if the connection failed, was silent for two seconds, or did not accept the
    *     request within 30 seconds; the connection is then closed
    */
@@ -81,19 +81,19 @@ public final class RpcConnection implements AutoCloseable {
     try {
       write(method, request);
       while (true) {
-        byte[] answer = new byte[in.readInt()];
+        byte[] response = new byte[in.readInt()];
         int kind = in.readByte();
-        in.readFully(answer);
+        in.readFully(response);
         switch (kind) {
-          case RpcServer.ANSWER -> {
-            return answer;
+          case RpcServer.RESPONSE -> {
+            return response;
           }
-          case RpcServer.REFUSAL ->
-              throw new RefusedException(new String(answer, StandardCharsets.UTF_8));
+          case RpcServer.REJECTION ->
+              throw new RejectedException(new String(response, StandardCharsets.UTF_8));
           default -> onKeepalive.run();
         }
       }
-    } catch (RefusedException e) {
+    } catch (RejectedException e) {
       throw e;
     } catch (IOException e) {
       close();
@@ -140,10 +140,10 @@ public final class RpcConnection implements AutoCloseable {
   }
 
   /** Indicates that the peer rejected a call, and carries its error message. */
-  public static final class RefusedException extends IOException {
+  public static final class RejectedException extends IOException {
     private static final long serialVersionUID = 1L;
 
-    RefusedException(String why) {
+    RejectedException(String why) {
       super(why);
     }
   }

@@ -33,13 +33,13 @@ public final class RpcServer implements AutoCloseable {
   private static final int BACKLOG = 256;
 
   // Kinds of frames that the server sends.
-  static final int ANSWER = 0;
-  static final int REFUSAL = 1;
+  static final int RESPONSE = 0;
+  static final int REJECTION = 1;
   private static final int PULSE = 2;
 
   private final InetSocketAddress address;
   private final NodeCredentials credentials;
-  private final Answers answers;
+  private final Responses responses;
   private final int maxRequestBytes;
   private final ExecutorService threads;
   private final Scheduler keepalive;
@@ -47,7 +47,7 @@ public final class RpcServer implements AutoCloseable {
   private volatile @Nullable ServerSocket socket;
 
   /** Handles requests. Called concurrently from many threads; may block. */
-  public interface Answers {
+  public interface Responses {
     /**
      * Handles a call from node {@code from}. Throwing an {@link IOException} rejects the call and
      * sends the exception message to the caller.
@@ -60,10 +60,10 @@ public final class RpcServer implements AutoCloseable {
       InetSocketAddress address,
       NodeCredentials credentials,
       int maxRequestBytes,
-      Answers answers) {
+      Responses responses) {
     this.address = address;
     this.credentials = credentials;
-    this.answers = answers;
+    this.responses = responses;
     this.maxRequestBytes = maxRequestBytes;
     this.threads = Executors.newCachedThreadPool(task -> daemon(task, "rpc"));
     this.keepalive = SystemScheduler.create("rpc-keepalive", 1);
@@ -147,13 +147,13 @@ public final class RpcServer implements AutoCloseable {
     private void answer(int method, byte[] request) throws IOException {
       busySinceNanos = System.nanoTime() | 1; // never 0
       byte[] answer;
-      int kind = ANSWER;
+      int kind = RESPONSE;
       try {
         peer.requireSameCluster();
-        answer = answers.answer(peer.peerId(), method, request);
+        answer = responses.answer(peer.peerId(), method, request);
       } catch (IOException | RuntimeException e) {
         log.atDebug().setCause(e).addKeyValue("method", method).log("rejected a peer request");
-        kind = REFUSAL;
+        kind = REJECTION;
         answer = String.valueOf(e.getMessage()).getBytes(StandardCharsets.UTF_8);
       }
       busySinceNanos = 0;

@@ -184,7 +184,7 @@ final class ApplyPropertyTest {
       RocksStores stores, Random random, BiFunction<ShardView, Entry, Applied> rule) {
     ShardModel model = new ShardModel();
     List<byte[]> log = new ArrayList<>();
-    List<List<Outcome>> answers = new ArrayList<>();
+    List<List<Outcome>> responses = new ArrayList<>();
     Path home = newDirectory();
     Path snapshot = null;
     long clock = 1_000_000;
@@ -196,7 +196,7 @@ final class ApplyPropertyTest {
             store,
             model,
             log,
-            answers,
+            responses,
             rule,
             clock,
             List.of(new Submission(Submission.NO_ORIGIN, 0, new OpenArchive(1))));
@@ -216,12 +216,12 @@ final class ApplyPropertyTest {
               restore(stores, snapshot, home);
             }
             store = stores.open(home);
-            replay(store, log, answers, random.nextInt(log.size() + 1), rule);
+            replay(store, log, responses, random.nextInt(log.size() + 1), rule);
             model.assertHeldBy(store, RandomCommands.SUBJECTS);
           }
           default -> {
             clock += jump(random);
-            appendEntry(store, model, log, answers, rule, clock, submissions(model, random));
+            appendEntry(store, model, log, responses, rule, clock, submissions(model, random));
           }
         }
       }
@@ -235,7 +235,7 @@ final class ApplyPropertyTest {
       RocksShardStore store,
       ShardModel model,
       List<byte[]> log,
-      List<List<Outcome>> answers,
+      List<List<Outcome>> responses,
       BiFunction<ShardView, Entry, Applied> rule,
       long clock,
       List<Submission> submissions) {
@@ -243,21 +243,21 @@ final class ApplyPropertyTest {
     Entry entry = CommandCodec.decodeEntry(1, log.size(), ByteBuffer.wrap(bytes));
     List<Outcome> expected = model.apply(entry);
     log.add(bytes);
-    answers.add(expected);
+    responses.add(expected);
     assertThat(apply(store, entry, rule)).as("answers of %s", entry).isEqualTo(expected);
   }
 
   private static void replay(
       RocksShardStore store,
       List<byte[]> log,
-      List<List<Outcome>> answers,
+      List<List<Outcome>> responses,
       int from,
       BiFunction<ShardView, Entry, Applied> rule) {
     // A log never begins after the next entry that the store needs.
     for (int i = (int) Math.min(from, store.appliedIndex() + 1); i < log.size(); i++) {
       if (i > store.appliedIndex()) {
         Entry entry = CommandCodec.decodeEntry(1, i, ByteBuffer.wrap(log.get(i)));
-        assertThat(apply(store, entry, rule)).isEqualTo(answers.get(i));
+        assertThat(apply(store, entry, rule)).isEqualTo(responses.get(i));
       }
     }
     assertThat(store.appliedIndex()).isEqualTo(log.size() - 1L);

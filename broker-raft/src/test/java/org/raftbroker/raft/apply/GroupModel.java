@@ -62,11 +62,11 @@ final class GroupModel {
         return hasStopped ? id : ++subject.head;
       }
       default -> {
-        boolean isItsAttempt =
+        boolean isSameAttempt =
             step.kind() == Step.Kind.SKIP
                 || step.attempt() == subject.failures.getOrDefault(id, 0) + 1;
         long unsettledBefore = id - 1 - subject.settled.get(0, (int) id).cardinality();
-        if (!isItsAttempt
+        if (!isSameAttempt
             || subject.settled.get((int) id)
             || subject.stoppedBy != 0
             || unsettledBefore >= (ordered ? 1 : 1024)) {

@@ -93,7 +93,7 @@ final class ShardModel {
   private static final class OriginModel {
     long last;
     long lastMillis;
-    final Map<Long, Outcome> answers = new HashMap<>();
+    final Map<Long, Outcome> responses = new HashMap<>();
   }
 
   private final Map<Subject, SubjectModel> subjects = new LinkedHashMap<>();
@@ -146,11 +146,11 @@ final class ShardModel {
         newcomer |= origin == null;
         long last = origin == null ? 0 : origin.last;
         if (submission.sequence() != last + 1) {
-          Outcome answer =
+          Outcome response =
               origin == null || submission.sequence() <= last - 8
                   ? null
-                  : origin.answers.get(submission.sequence());
-          outcomes.add(answer == null ? Outcome.OUT_OF_ORDER : answer);
+                  : origin.responses.get(submission.sequence());
+          outcomes.add(response == null ? Outcome.OUT_OF_ORDER : response);
           continue;
         }
       }
@@ -161,7 +161,7 @@ final class ShardModel {
         OriginModel origin = origins.computeIfAbsent(id, o -> new OriginModel());
         origin.last = submission.sequence();
         origin.lastMillis = nowMillis;
-        origin.answers.put(origin.last, outcome);
+        origin.responses.put(origin.last, outcome);
         silent.remove(id);
       }
     }
@@ -420,7 +420,7 @@ final class ShardModel {
           assertThat(origin.lastTimeMillis()).isEqualTo(expected.lastMillis);
           for (long sequence = 1; sequence <= expected.last; sequence++) {
             assertThat(origin.outcomes().get(sequence))
-                .isEqualTo(sequence > expected.last - 8 ? expected.answers.get(sequence) : null);
+                .isEqualTo(sequence > expected.last - 8 ? expected.responses.get(sequence) : null);
           }
         });
   }

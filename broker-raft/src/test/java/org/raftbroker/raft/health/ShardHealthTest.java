@@ -12,7 +12,7 @@ import org.raftbroker.raft.health.ShardHealth.HandOver;
 
 final class ShardHealthTest {
   private static final long RESERVE = 1_000;
-  private static final Health WELL = free(10 * RESERVE);
+  private static final Health HEALTHY = free(10 * RESERVE);
   private static final Health LOW = free(RESERVE - 1);
   private static final Health NEARLY_FULL = free(RESERVE / 4);
   private static final Health CUT_OFF = new Health(10 * RESERVE, RESERVE, false, 1, false, false);
@@ -20,7 +20,7 @@ final class ShardHealthTest {
 
   @Test
   void healthyShardNeedsNoAction() {
-    ShardHealth shard = of(WELL, WELL, WELL);
+    ShardHealth shard = of(HEALTHY, HEALTHY, HEALTHY);
 
     assertThat(shard.handOver()).isEmpty();
     assertThat(shard.diskFull()).isEmpty();
@@ -46,26 +46,28 @@ final class ShardHealthTest {
 
   @Test
   void slowLeaderStaysIfFollowersLackQuorumWithoutIt() {
-    assertThat(of(taking(400), taking(400), WELL).handOver()).isEmpty();
-    assertThat(new ShardHealth("n1", taking(400), 400, Map.of("n2", WELL), 3).handOver()).isEmpty();
+    assertThat(of(taking(400), taking(400), HEALTHY).handOver()).isEmpty();
+    assertThat(new ShardHealth("n1", taking(400), 400, Map.of("n2", HEALTHY), 3).handOver())
+        .isEmpty();
   }
 
   @Test
   void transfersLeadershipOnlyIfMostNodesCannotReachLeader() {
-    assertThat(of(WELL, CUT_OFF, WELL).handOver()).isEmpty();
-    assertThat(of(WELL, CUT_OFF, CUT_OFF).handOver().map(HandOver::cause))
+    assertThat(of(HEALTHY, CUT_OFF, HEALTHY).handOver()).isEmpty();
+    assertThat(of(HEALTHY, CUT_OFF, CUT_OFF).handOver().map(HandOver::cause))
         .contains(Cause.UNREACHABLE);
   }
 
   @Test
   void transfersLeadershipToPreferredLeaderOnRequest() {
-    assertThat(of(WELL, WELL, PREFERRED).handOver())
+    assertThat(of(HEALTHY, HEALTHY, PREFERRED).handOver())
         .contains(new HandOver(Cause.NOT_PREFERRED, List.of("n3")));
   }
 
   @Test
   void transfersLeadershipIfOnlyLeaderIsLowOnSpace() {
-    assertThat(of(LOW, WELL, WELL).handOver().map(HandOver::cause)).contains(Cause.LOW_ON_SPACE);
+    assertThat(of(LOW, HEALTHY, HEALTHY).handOver().map(HandOver::cause))
+        .contains(Cause.LOW_ON_SPACE);
   }
 
   @Test
@@ -73,29 +75,29 @@ final class ShardHealthTest {
     ShardHealth shard = of(LOW, free(RESERVE + 10), free(RESERVE + 20));
 
     assertThat(shard.handOver()).isEmpty();
-    BrokerException refusal = shard.diskFull().orElseThrow();
-    assertThat(refusal.reason()).isEqualTo(Reason.DISK_FULL);
-    assertThat(refusal).hasMessageContainingAll("node n1", "999 bytes free", "purge");
+    BrokerException rejection = shard.diskFull().orElseThrow();
+    assertThat(rejection.reason()).isEqualTo(Reason.DISK_FULL);
+    assertThat(rejection).hasMessageContainingAll("node n1", "999 bytes free", "purge");
   }
 
   @Test
   void fullFollowerDiskBlocksPublishesOnlyIfNeededForQuorum() {
-    assertThat(of(WELL, LOW, WELL).diskFull()).isEmpty();
-    assertThat(of(WELL, LOW, LOW).diskFull()).isPresent();
-    assertThat(new ShardHealth("n1", WELL, 0, Map.of("n3", LOW), 3).diskFull().orElseThrow())
+    assertThat(of(HEALTHY, LOW, HEALTHY).diskFull()).isEmpty();
+    assertThat(of(HEALTHY, LOW, LOW).diskFull()).isPresent();
+    assertThat(new ShardHealth("n1", HEALTHY, 0, Map.of("n3", LOW), 3).diskFull().orElseThrow())
         .hasMessageContaining("node n3");
   }
 
   @Test
   void unresponsiveFollowersAreNotTreatedAsFull() {
-    assertThat(new ShardHealth("n1", WELL, 0, Map.of(), 3).diskFull()).isEmpty();
+    assertThat(new ShardHealth("n1", HEALTHY, 0, Map.of(), 3).diskFull()).isEmpty();
   }
 
   @Test
   void pausesReplicationToNearlyFullFollowerUnlessPurgeNeedsIt() {
-    assertThat(of(WELL, LOW, WELL).holdsBack("n2")).isFalse();
+    assertThat(of(HEALTHY, LOW, HEALTHY).holdsBack("n2")).isFalse();
     assertThat(of(LOW, NEARLY_FULL, LOW).holdsBack("n2")).isTrue();
-    assertThat(of(WELL, NEARLY_FULL, NEARLY_FULL).holdsBack("n2")).isFalse();
+    assertThat(of(HEALTHY, NEARLY_FULL, NEARLY_FULL).holdsBack("n2")).isFalse();
   }
 
   @Test

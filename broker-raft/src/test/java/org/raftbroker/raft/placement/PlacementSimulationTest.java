@@ -12,7 +12,7 @@ class PlacementSimulationTest {
    * Placement normally takes milliseconds, and the driver runs it every second. The limit is high
    * because test machines are busy.
    */
-  private static final Duration BOUND = Duration.ofSeconds(10);
+  private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
   @ParameterizedTest
   @CsvSource({"3, 64", "10, 24", "100, 64", "192, 64", "300, 64", "10, 4096", "1000, 4096"})
@@ -23,9 +23,9 @@ class PlacementSimulationTest {
     for (PlacementSimulation.Change change : List.of(outcome.added(), outcome.removed())) {
       assertEven(change.spread());
       assertThat(change.moves()).isBetween(change.ideal(), change.ideal() + 2);
-      assertThat(change.time()).isLessThan(BOUND);
+      assertThat(change.time()).isLessThan(TIMEOUT);
     }
-    assertThat(outcome.first()).isLessThan(BOUND);
+    assertThat(outcome.first()).isLessThan(TIMEOUT);
   }
 
   private static void assertEven(PlacementSimulation.Spread spread) {

@@ -71,9 +71,9 @@ class UpgradeTest {
 
   @Test
   void commandIsRetryableWhileItsLevelIsBeingFinalized() {
-    assertThat(new Levels(1, 1, 0, 0).refusal(2)).hasMessageContaining("cluster finalize");
-    assertThat(new Levels(1, 2, 0, 0).refusal(2)).hasMessageEndingWith("retry");
-    assertThat(new Levels(2, 2, 0, 0).refusal(2)).isNull();
+    assertThat(new Levels(1, 1, 0, 0).rejection(2)).hasMessageContaining("cluster finalize");
+    assertThat(new Levels(1, 2, 0, 0).rejection(2)).hasMessageEndingWith("retry");
+    assertThat(new Levels(2, 2, 0, 0).rejection(2)).isNull();
   }
 
   @Test

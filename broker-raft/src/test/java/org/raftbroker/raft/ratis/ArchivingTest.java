@@ -1066,8 +1066,8 @@ final class ArchivingTest {
   }
 
   private static Reason reason(CompletionException failure) {
-    if (failure.getCause() instanceof BrokerException refusal) {
-      return refusal.reason();
+    if (failure.getCause() instanceof BrokerException rejection) {
+      return rejection.reason();
     }
     throw new AssertionError("not a refusal", failure);
   }

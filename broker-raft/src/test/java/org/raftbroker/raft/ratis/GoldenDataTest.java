@@ -46,7 +46,7 @@ final class GoldenDataTest {
       try (RocksShardStore store = STORES.open(Files.createTempDirectory(scratch, "store"))) {
         Files.write(log.beside("outcomes"), log.replay(store));
         Files.write(log.beside("rows"), StoreRows.of(store));
-        Files.write(log.beside("answers"), GoldenLog.answers(store.reader()));
+        Files.write(log.beside("answers"), GoldenLog.responses(store.reader()));
       }
     }
     GoldenLog log = embedded(FeatureLevel.supported());
@@ -71,7 +71,7 @@ final class GoldenDataTest {
         try (RocksShardStore store = STORES.open(Files.createTempDirectory(directory, "store"))) {
           assertRecorded(log.replay(store), log.beside("outcomes"));
           assertRecorded(StoreRows.of(store), log.beside("rows"));
-          assertRecorded(GoldenLog.answers(store.reader()), log.beside("answers"));
+          assertRecorded(GoldenLog.responses(store.reader()), log.beside("answers"));
           assertThat(store.view().level()).isEqualTo(level);
         }
       }
@@ -88,7 +88,7 @@ final class GoldenDataTest {
         GoldenDirectory.unpack(Files.readAllLines(log.beside(end)), root);
 
         try (GoldenDirectory node = new GoldenDirectory(root, STORES)) {
-          assertRecorded(GoldenLog.answers(node.shard.reader()), log.beside("answers"));
+          assertRecorded(GoldenLog.responses(node.shard.reader()), log.beside("answers"));
         }
       }
     }

@@ -82,7 +82,7 @@ record GoldenLog(Path file) {
   }
 
   /** Returns the client-visible state of a store. */
-  static List<String> answers(ShardReader reader) {
+  static List<String> responses(ShardReader reader) {
     List<String> lines = new ArrayList<>();
     lines.add("cluster map " + reader.clusterMap().version());
     lines.add("retention [" + HEX.formatHex(reader.retention().toProto().toByteArray()) + "]");

@@ -51,7 +51,7 @@ class LeadershipTest {
       assertThat(cluster.node("n2").publish(ORDERS, "a").id(0)).isEqualTo(2);
       assertThat(cluster.node("n3").publish(ORDERS, "b").id(0)).isEqualTo(3);
 
-      await().atMost(TIMEOUT).until(() -> !shard("n1").servesHere());
+      await().atMost(TIMEOUT).until(() -> !shard("n1").servesLocally());
       assertThat(shard("n1").impairment()).contains("has not applied an entry");
       assertThat(stuck.body(ORDERS, 3)).as("read at another replica").isEqualTo("b");
     } finally {

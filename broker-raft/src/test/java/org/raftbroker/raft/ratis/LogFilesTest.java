@@ -30,7 +30,7 @@ final class LogFilesTest {
     LogFiles files = new LogFiles(group.resolve("new"));
 
     assertThat(files.repair(NO_SNAPSHOT)).isZero();
-    assertThatCode(() -> files.requireWhole(NO_SNAPSHOT, -1)).doesNotThrowAnyException();
+    assertThatCode(() -> files.requireComplete(NO_SNAPSHOT, -1)).doesNotThrowAnyException();
   }
 
   @Test
@@ -67,7 +67,7 @@ final class LogFilesTest {
 
     assertThat(files.repair(NO_SNAPSHOT)).isZero();
 
-    assertThatCode(() -> files.requireWhole(NO_SNAPSHOT, 2)).doesNotThrowAnyException();
+    assertThatCode(() -> files.requireComplete(NO_SNAPSHOT, 2)).doesNotThrowAnyException();
     assertThat(file).hasBinaryContent(damaged);
   }
 
@@ -92,7 +92,7 @@ final class LogFilesTest {
     files.repair(9);
 
     assertThat(names()).containsExactly("log_10-14");
-    assertThatCode(() -> files.requireWhole(9, 9)).doesNotThrowAnyException();
+    assertThatCode(() -> files.requireComplete(9, 9)).doesNotThrowAnyException();
   }
 
   @Test
@@ -111,8 +111,8 @@ final class LogFilesTest {
     LogFiles files = new LogFiles(group);
     files.repair(NO_SNAPSHOT);
 
-    assertThatCode(() -> files.requireWhole(NO_SNAPSHOT, 4)).doesNotThrowAnyException();
-    assertThatThrownBy(() -> files.requireWhole(NO_SNAPSHOT, 5))
+    assertThatCode(() -> files.requireComplete(NO_SNAPSHOT, 4)).doesNotThrowAnyException();
+    assertThatThrownBy(() -> files.requireComplete(NO_SNAPSHOT, 5))
         .isInstanceOf(CorruptedFileException.class)
         .hasMessageContaining("the log ends at entry 4, but the store has applied 5");
   }
@@ -123,8 +123,8 @@ final class LogFilesTest {
     LogFiles files = new LogFiles(group);
     files.repair(5);
 
-    assertThatCode(() -> files.requireWhole(5, 9)).doesNotThrowAnyException();
-    assertThatThrownBy(() -> files.requireWhole(5, 8))
+    assertThatCode(() -> files.requireComplete(5, 9)).doesNotThrowAnyException();
+    assertThatThrownBy(() -> files.requireComplete(5, 8))
         .isInstanceOf(CorruptedFileException.class)
         .hasMessageContaining("the log begins at entry 10, but the store has applied only 8");
   }

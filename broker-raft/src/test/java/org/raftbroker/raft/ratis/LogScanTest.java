@@ -34,12 +34,12 @@ class LogScanTest {
         byte[] torn = whole.bytes.clone();
         Arrays.fill(torn, cut, torn.length, (byte) 0);
         // The entry itself may end with zeros. If only zeros are missing, it is complete.
-        boolean isWhole = Arrays.equals(torn, 0, next, whole.bytes, 0, next);
+        boolean isComplete = Arrays.equals(torn, 0, next, whole.bytes, 0, next);
         LogScan scan = LogScan.of(torn);
         assertThat(scan.ending())
             .as("cut at %d of [%d, %d)", cut, start, next)
-            .isEqualTo(isWhole ? Ending.WHOLE : Ending.TORN);
-        assertThat(scan.end()).isEqualTo(isWhole ? next : start);
+            .isEqualTo(isComplete ? Ending.WHOLE : Ending.TORN);
+        assertThat(scan.end()).isEqualTo(isComplete ? next : start);
       }
     }
   }

@@ -78,7 +78,7 @@ class LogSenderTest {
       await()
           .during(Duration.ofMillis(500))
           .atMost(ThreeReplicas.TIMEOUT)
-          .until(() -> follower.headHere(ORDERS) < 10);
+          .until(() -> follower.localHead(ORDERS) < 10);
 
       Files.move(aside, unreadable);
 

@@ -120,7 +120,7 @@ class PruningTest {
     List<String> lines = new ArrayList<>();
     for (RocksShardStore store : stores) {
       ShardReader reader = store.reader();
-      GoldenLog.answers(reader).stream()
+      GoldenLog.responses(reader).stream()
           .filter(line -> line.matches("(subject| ) .*"))
           .forEach(lines::add);
       reader.removalsDue(99).forEach(due -> lines.add(due.toString()));

@@ -33,7 +33,7 @@ final class RaftRequestHandlerTest {
   private final CompletableFuture<AppendEntriesReplyProto> written = new CompletableFuture<>();
   private boolean alive = true;
   private boolean started = true;
-  private final RaftRequestHandler answers =
+  private final RaftRequestHandler responses =
       new RaftRequestHandler(
           server(),
           new CatchUpThrottle(1 << 20, group -> false),
@@ -79,7 +79,7 @@ final class RaftRequestHandlerTest {
     started = false;
 
     for (RaftMethod method : List.of(RaftMethod.APPEND, RaftMethod.INSTALL)) {
-      assertThatThrownBy(() -> answers.answer("n1", method.number, REQUEST))
+      assertThatThrownBy(() -> responses.answer("n1", method.number, REQUEST))
           .hasMessage("n2 does not host this shard");
     }
   }
@@ -88,14 +88,14 @@ final class RaftRequestHandlerTest {
   void rejectsRequestImpersonatingAnotherNode() {
     for (RaftMethod method :
         List.of(RaftMethod.APPEND, RaftMethod.INSTALL, RaftMethod.VOTE, RaftMethod.TIMEOUT_NOW)) {
-      assertThatThrownBy(() -> answers.answer("n2", method.number, REQUEST))
+      assertThatThrownBy(() -> responses.answer("n2", method.number, REQUEST))
           .hasMessage("n2 sent a request claiming to be n1");
     }
     assertThat(arrived).hasValue(0);
   }
 
   private byte[] append() throws Exception {
-    return answers.answer("n1", RaftMethod.APPEND.number, REQUEST);
+    return responses.answer("n1", RaftMethod.APPEND.number, REQUEST);
   }
 
   private RaftServer server() {

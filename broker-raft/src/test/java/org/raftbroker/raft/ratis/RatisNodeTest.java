@@ -58,7 +58,8 @@ class RatisNodeTest {
       cluster.node("n1").publish(ORDERS, "a");
       cluster.awaitSameHead(ORDERS, 1);
       cluster.stop("n2");
-      Path store = new StoreHome(directory.resolve("n2").resolve("store").resolve("0")).current();
+      Path store =
+          new StoreDirectory(directory.resolve("n2").resolve("store").resolve("0")).current();
       try (RocksStores somebodyElse = new RocksStores(StoreConfig.DEFAULT, 1);
           RocksShardStore opened = somebodyElse.open(store)) {
         assertThat(opened.appliedIndex()).isPositive();
@@ -88,7 +89,7 @@ class RatisNodeTest {
         List<RocksShardStore> held = new ArrayList<>();
         for (int shard = 0; shard < shards; shard++) {
           Path home = directory.resolve("n2/store/" + shard);
-          held.add(somebodyElse.open(new StoreHome(home).current()));
+          held.add(somebodyElse.open(new StoreDirectory(home).current()));
         }
         cluster.start("n2");
 
@@ -278,7 +279,7 @@ class RatisNodeTest {
   }
 
   private static Reason reasonOfFetch(ThreeReplicas.Node node, long id) {
-    BrokerException refusal =
+    BrokerException rejection =
         catchThrowableOfType(
             BrokerException.class,
             () -> {
@@ -288,6 +289,6 @@ class RatisNodeTest {
                 throw e.getCause();
               }
             });
-    return refusal.reason();
+    return rejection.reason();
   }
 }

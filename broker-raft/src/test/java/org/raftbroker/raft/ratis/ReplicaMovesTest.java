@@ -233,8 +233,8 @@ class ReplicaMovesTest {
 
       // The marker is removed first. Until the replica is serving, its head is 0.
       var shard = cluster.node("n3").ratis.shards().of(ORDERS);
-      await().atMost(ThreeReplicas.TIMEOUT).until(shard::servesHere);
-      assertThat(shard.headHere(ORDERS)).isEqualTo(20);
+      await().atMost(ThreeReplicas.TIMEOUT).until(shard::servesLocally);
+      assertThat(shard.localHead(ORDERS)).isEqualTo(20);
       assertThat(mark).doesNotExist();
     }
   }

@@ -199,7 +199,7 @@ final class ThreeReplicas implements AutoCloseable {
       await()
           .atMost(TIMEOUT)
           .ignoreExceptions()
-          .until(() -> node.ratis.shards().of(subject).headHere(subject) == head);
+          .until(() -> node.ratis.shards().of(subject).localHead(subject) == head);
     }
   }
 

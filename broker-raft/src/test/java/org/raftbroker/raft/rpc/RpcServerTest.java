@@ -25,7 +25,7 @@ class RpcServerTest {
   private static final NodeCredentials N1 = new NodeCredentials("test", "n1", null);
   private static final int MAX_BYTES = 1_000;
   private static final int ECHO = 0;
-  private static final int REFUSE = 1;
+  private static final int REJECT = 1;
   private static final int WAIT = 2;
 
   private final CountDownLatch slow = new CountDownLatch(1);
@@ -38,7 +38,7 @@ class RpcServerTest {
           new InetSocketAddress(InetAddress.getLoopbackAddress(), port),
           N1.withClusterId(clusterId::get),
           MAX_BYTES,
-          this::answer);
+          this::response);
 
   @BeforeEach
   void start() throws IOException {
@@ -65,9 +65,9 @@ class RpcServerTest {
     server.close();
   }
 
-  private byte[] answer(String from, int method, byte[] request) throws IOException {
+  private byte[] response(String from, int method, byte[] request) throws IOException {
     asked.incrementAndGet();
-    if (method == REFUSE) {
+    if (method == REJECT) {
       throw new IOException("not today");
     }
     if (method == WAIT) {
@@ -84,8 +84,8 @@ class RpcServerTest {
   void servesSequentialCallsEvenAfterAnError() throws IOException {
     try (RpcConnection connection = RpcConnection.open("n1", address, N1)) {
       assertThat(connection.call(ECHO, new byte[] {1, 2}, () -> {})).containsExactly(1, 2);
-      assertThatThrownBy(() -> connection.call(REFUSE, new byte[0], () -> {}))
-          .isInstanceOf(RpcConnection.RefusedException.class)
+      assertThatThrownBy(() -> connection.call(REJECT, new byte[0], () -> {}))
+          .isInstanceOf(RpcConnection.RejectedException.class)
           .hasMessage("not today");
       assertThat(connection.call(ECHO, new byte[0], () -> {})).isEmpty();
     }
@@ -96,7 +96,7 @@ class RpcServerTest {
     AtomicInteger signs = new AtomicInteger();
 
     try (RpcConnection connection = RpcConnection.open("n1", address, N1)) {
-      byte[] answer =
+      byte[] response =
           connection.call(
               WAIT,
               new byte[] {7},
@@ -107,7 +107,7 @@ class RpcServerTest {
                 }
               });
 
-      assertThat(answer).containsExactly(7);
+      assertThat(response).containsExactly(7);
     }
   }
 

@@ -68,8 +68,8 @@ public final class Access {
           : tokens
               .principal(token, address)
               .thenApply(principal -> caller(principal, address, tokens.withdrawal(token)));
-    } catch (BrokerException refusal) {
-      return CompletableFuture.failedFuture(refusal.wrapped());
+    } catch (BrokerException rejection) {
+      return CompletableFuture.failedFuture(rejection.wrapped());
     }
   }
 

@@ -81,9 +81,9 @@ public record Caller(
               requireCredential();
               requireSigningKey();
               permitted.run();
-            } catch (BrokerException refusal) {
+            } catch (BrokerException rejection) {
               if (access.streamChecks.remove(this)) {
-                end.accept(refusal);
+                end.accept(rejection);
               }
             }
           }

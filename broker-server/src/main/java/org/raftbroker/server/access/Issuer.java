@@ -69,7 +69,7 @@ final class Issuer {
 
   private final IssuerConfig config;
   private final DefaultJWTProcessor<SecurityContext> verifier = new DefaultJWTProcessor<>();
-  private volatile boolean answers;
+  private volatile boolean responses;
 
   Issuer(IssuerConfig config, InstantSource clock) {
     this.config = config;
@@ -112,10 +112,10 @@ final class Issuer {
       }
       Resource loaded = retriever.retrieveResource(keys);
       var unused = JWKSet.parse(loaded.getContent());
-      answers = true;
+      responses = true;
       return loaded;
     } catch (IOException | ParseException e) {
-      answers = false;
+      responses = false;
       log.atWarn()
           .addKeyValue("keys", keys)
           .addKeyValue("why", e.toString())
@@ -129,19 +129,19 @@ final class Issuer {
     try {
       return principal(verifier.process(token, null));
     } catch (KeySourceException e) {
-      throw answers
-          ? refusal("its signing key is unknown")
+      throw responses
+          ? rejection("its signing key is unknown")
           : new BrokerException(
               Reason.ACCESS_UNAVAILABLE,
               "this node cannot load the keys of the issuer "
                   + config.name()
                   + "; see its log for the cause");
     } catch (BadJOSEException | JOSEException e) {
-      throw refusal(e.getMessage());
+      throw rejection(e.getMessage());
     }
   }
 
-  private BrokerException refusal(@Nullable String why) {
+  private BrokerException rejection(@Nullable String why) {
     return new BrokerException(
         Reason.CREDENTIAL_INVALID,
         "the token was rejected (%s); get a new token from %s for the audience %s"
@@ -150,7 +150,7 @@ final class Issuer {
 
   private Principal principal(JWTClaimsSet claims) {
     if (claims.getSubject() == null || claims.getExpirationTime() == null) {
-      throw refusal("the sub or exp claim is null");
+      throw rejection("the sub or exp claim is null");
     }
     List<String> names = new ArrayList<>(List.of(config.name() + ":" + claims.getSubject()));
     boolean isEmailUnverified = String.valueOf(claims.getClaim("email_verified")).equals("false");

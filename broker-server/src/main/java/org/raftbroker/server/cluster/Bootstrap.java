@@ -57,23 +57,23 @@ final class Bootstrap {
    * Decides this node's next action.
    *
    * @param own this node's own bootstrap response
-   * @param answers the responses of all other initial members, by ID; null for a member that did
+   * @param responses the responses of all other initial members, by ID; null for a member that did
    *     not respond
    */
   static Decision decide(
       BootstrapResponse own,
-      SortedMap<String, @Nullable BootstrapResponse> answers,
+      SortedMap<String, @Nullable BootstrapResponse> responses,
       Discovery discovery) {
     String selfId = own.getMemberId();
     String disk = own.getDisk();
     SortedMap<String, String> disks = new TreeMap<>(Map.of(selfId, disk));
     List<String> silent = new ArrayList<>(discovery.unreachable());
     SortedSet<String> withData = new TreeSet<>(discovery.withData());
-    for (Map.Entry<String, @Nullable BootstrapResponse> entry : answers.entrySet()) {
-      BootstrapResponse answer = entry.getValue();
-      if (answer != null && indicatesCluster(own, answer)) {
-        if (disk.equals(answer.getFirstDisksMap().get(selfId))) {
-          return new Begin(new TreeMap<>(answer.getFirstDisksMap()), answer.getRestorePoint());
+    for (Map.Entry<String, @Nullable BootstrapResponse> entry : responses.entrySet()) {
+      BootstrapResponse response = entry.getValue();
+      if (response != null && indicatesCluster(own, response)) {
+        if (disk.equals(response.getFirstDisksMap().get(selfId))) {
+          return new Begin(new TreeMap<>(response.getFirstDisksMap()), response.getRestorePoint());
         }
         withData.add(entry.getKey());
       }
@@ -81,20 +81,20 @@ final class Bootstrap {
     if (!withData.isEmpty()) {
       return new Join(withData.first() + " already has data and does not recognize this disk");
     }
-    for (Map.Entry<String, @Nullable BootstrapResponse> entry : answers.entrySet()) {
-      BootstrapResponse answer = entry.getValue();
-      if (answer == null) {
+    for (Map.Entry<String, @Nullable BootstrapResponse> entry : responses.entrySet()) {
+      BootstrapResponse response = entry.getValue();
+      if (response == null) {
         silent.add(entry.getKey());
-      } else if (!answer.getMemberId().equals(entry.getKey())) {
+      } else if (!response.getMemberId().equals(entry.getKey())) {
         return new Wait(
             "the node at the address of %s identifies itself as %s"
-                .formatted(entry.getKey(), answer.getMemberId()));
-      } else if (!differences(own, answer).isEmpty()) {
+                .formatted(entry.getKey(), response.getMemberId()));
+      } else if (!differences(own, response).isEmpty()) {
         return new Wait(
             "%s has different bootstrap settings than this node: %s"
-                .formatted(entry.getKey(), differences(own, answer)));
+                .formatted(entry.getKey(), differences(own, response)));
       } else {
-        disks.put(entry.getKey(), answer.getDisk());
+        disks.put(entry.getKey(), response.getDisk());
       }
     }
     if (silent.isEmpty() && !discovery.isComplete()) {

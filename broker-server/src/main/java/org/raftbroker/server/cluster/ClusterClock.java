@@ -36,7 +36,7 @@ public final class ClusterClock implements InstantSource {
   private static final Logger log = LoggerFactory.getLogger(ClusterClock.class);
 
   private static final Duration PERIOD = Duration.ofSeconds(1);
-  private static final long ANSWER_MILLIS = 2_000;
+  private static final long RESPONSE_MILLIS = 2_000;
 
   /** The interval between comparisons while all clocks agree, unless this node's clock jumps. */
   private static final Duration REST = Duration.ofSeconds(10);
@@ -114,9 +114,9 @@ public final class ClusterClock implements InstantSource {
     this.wasUnconfirmed = !known.time.isConfirmed();
   }
 
-  public void start(Scheduler upkeep) {
-    upkeep.repeat("clock-comparison", Duration.ZERO, PERIOD, this::compareIfDue);
-    upkeep.repeat("clock-saving", PERIOD, PERIOD, this::save);
+  public void start(Scheduler maintenance) {
+    maintenance.repeat("clock-comparison", Duration.ZERO, PERIOD, this::compareIfDue);
+    maintenance.repeat("clock-saving", PERIOD, PERIOD, this::save);
   }
 
   /** Trusts the clock after any downtime, so that a development node starts without delay. */
@@ -284,14 +284,14 @@ public final class ClusterClock implements InstantSource {
     List<Response> responses = new ArrayList<>();
     for (CompletableFuture<Response> call : calls) {
       try {
-        responses.add(call.get(ANSWER_MILLIS, TimeUnit.MILLISECONDS));
+        responses.add(call.get(RESPONSE_MILLIS, TimeUnit.MILLISECONDS));
       } catch (ExecutionException | TimeoutException e) {
         log.atTrace().setCause(e).log("a member did not report its time");
       }
     }
     // A reading is stale if this process was paused while it was in transit.
     responses.removeIf(
-        late -> TimeUnit.NANOSECONDS.toMillis(late.nanos - askedNanos) > ANSWER_MILLIS);
+        late -> TimeUnit.NANOSECONDS.toMillis(late.nanos - askedNanos) > RESPONSE_MILLIS);
     return responses;
   }
 

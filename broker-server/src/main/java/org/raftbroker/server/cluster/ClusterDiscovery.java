@@ -68,8 +68,8 @@ public final class ClusterDiscovery {
     this.searchesLeft = new AtomicInteger(initialMembers.size() == 1 ? SEARCHES_ALONE : SEARCHES);
   }
 
-  public void start(Scheduler upkeep) {
-    upkeep.repeat("cluster-discovery", Duration.ZERO, ANNOUNCE_PERIOD, this::announce);
+  public void start(Scheduler maintenance) {
+    maintenance.repeat("cluster-discovery", Duration.ZERO, ANNOUNCE_PERIOD, this::announce);
   }
 
   /** Skips the wait for announcements, on a development node that never has other members. */

@@ -42,7 +42,7 @@ public final class ClusterJoin {
 
   private final Disk disk;
   private final ClusterMember self;
-  private final Supplier<BootstrapResponse> ownAnswer;
+  private final Supplier<BootstrapResponse> ownResponse;
   private final ClusterDiscovery discovery;
   private final MapEditor editor;
   private final CompletableFuture<String> tooOld = new CompletableFuture<>();
@@ -86,25 +86,25 @@ public final class ClusterJoin {
   }
 
   /**
-   * Creates the task without starting it. {@code ownAnswer} supplies this node's response to the
+   * Creates the task without starting it. {@code ownResponse} supplies this node's response to the
    * other initial members.
    */
   public ClusterJoin(
       Disk disk,
       ClusterMember self,
-      Supplier<BootstrapResponse> ownAnswer,
+      Supplier<BootstrapResponse> ownResponse,
       ClusterDiscovery discovery,
       MapEditor editor) {
     this.disk = disk;
     this.self = self;
-    this.ownAnswer = ownAnswer;
+    this.ownResponse = ownResponse;
     this.discovery = discovery;
     this.editor = editor;
   }
 
-  public void start(Scheduler upkeep) {
-    BackgroundTask task = upkeep.tasks().register("cluster-join").withTimeout(RESTORE_TIMEOUT);
-    upkeep.every(Duration.ZERO, PERIOD, () -> task.run(this::step));
+  public void start(Scheduler maintenance) {
+    BackgroundTask task = maintenance.tasks().register("cluster-join").withTimeout(RESTORE_TIMEOUT);
+    maintenance.every(Duration.ZERO, PERIOD, () -> task.run(this::step));
   }
 
   /**
@@ -159,7 +159,7 @@ public final class ClusterJoin {
   }
 
   private void decide() throws IOException, InterruptedException {
-    List<String> firstMembers = ownAnswer.get().getFirstMembersList();
+    List<String> firstMembers = ownResponse.get().getFirstMembersList();
     if (!firstMembers.contains(self.id())) {
       disk.join();
       log.atInfo().log("this node is not one of the initial members; joining the cluster");
@@ -190,20 +190,21 @@ public final class ClusterJoin {
    * were queried. This ensures that all members bootstrap from the same restore point.
    */
   private Decision decide(List<String> firstMembers) throws IOException, InterruptedException {
-    BootstrapResponse own = ownAnswer.get();
+    BootstrapResponse own = ownResponse.get();
     Bootstrap.Discovery found = discovery.search();
-    SortedMap<String, @Nullable BootstrapResponse> answers = discovery.ask(firstMembers);
-    List<BootstrapResponse> given = answers.values().stream().flatMap(Stream::ofNullable).toList();
+    SortedMap<String, @Nullable BootstrapResponse> responses = discovery.ask(firstMembers);
+    List<BootstrapResponse> given =
+        responses.values().stream().flatMap(Stream::ofNullable).toList();
     // A joining node does not need the backup, which may have been deleted long ago.
     boolean isNew =
         found.withData().isEmpty() && given.stream().noneMatch(BootstrapResponse::getBootstrapped);
     if (isNew) {
       disk.chooseRestorePoint(given.stream().map(BootstrapResponse::getRestorePoint).toList());
     }
-    if (!own.equals(ownAnswer.get())) {
+    if (!own.equals(ownResponse.get())) {
       return new Wait("the initial members are agreeing on a recovery plan");
     }
-    Decision decision = Bootstrap.decide(own, answers, found);
+    Decision decision = Bootstrap.decide(own, responses, found);
     return isNew
             && decision instanceof Begin begin
             && begin.restorePoint().isEmpty()
@@ -227,7 +228,7 @@ public final class ClusterJoin {
       return;
     }
     if (!current.map().levels().isSupported()) {
-      refuse(current.map());
+      reject(current.map());
       return;
     }
     ClusterMember known = current.map().member(self.id());
@@ -274,7 +275,7 @@ public final class ClusterJoin {
    * Handles a version that is too old. A node with cluster data could still vote and lead, which
    * would stall the upgrade.
    */
-  private void refuse(ClusterMap map) throws IOException {
+  private void reject(ClusterMap map) throws IOException {
     String why = FeatureLevel.tooHigh("the cluster", map.levels().target());
     wait(why);
     if (map.id().equals(disk.clusterId())) {

@@ -72,7 +72,7 @@ public final class ClusterService extends ClusterGrpc.ClusterImplBase {
             .newerThan(request.getAfterVersion(), timeoutMillis)
             .thenAccept(
                 known -> {
-                  response.onNext(answer(known, request.getAfterVersion()));
+                  response.onNext(reply(known, request.getAfterVersion()));
                   response.onCompleted();
                 });
   }
@@ -111,13 +111,13 @@ public final class ClusterService extends ClusterGrpc.ClusterImplBase {
         });
   }
 
-  private static MapVersion answer(CurrentMap.Versioned known, long afterVersion) {
-    MapVersion.Builder answer = MapVersion.newBuilder().setVersion(known.version());
+  private static MapVersion reply(CurrentMap.Versioned known, long afterVersion) {
+    MapVersion.Builder reply = MapVersion.newBuilder().setVersion(known.version());
     // Omit the map if the caller already has it. Every node without a replica of shard 0 polls
     // every few seconds, and the map grows with the cluster.
     if (known.version() > afterVersion) {
-      answer.setMap(ClusterMapCodec.toProto(known.map()));
+      reply.setMap(ClusterMapCodec.toProto(known.map()));
     }
-    return answer.build();
+    return reply.build();
   }
 }

@@ -27,7 +27,7 @@ public final class CurrentMap {
   /** A map and its version, which is 0 for the provisional map. */
   public record Versioned(long version, ClusterMap map) {}
 
-  private record Waiting(long after, CompletableFuture<Versioned> answer) {}
+  private record Waiting(long after, CompletableFuture<Versioned> response) {}
 
   public CurrentMap(ClusterMap expected) {
     this.current = new Versioned(0, expected);
@@ -68,7 +68,7 @@ public final class CurrentMap {
     }
     for (Waiting one : waiting) {
       if (version > one.after) {
-        one.answer.complete(known);
+        one.response.complete(known);
       }
     }
   }
@@ -79,9 +79,9 @@ public final class CurrentMap {
     waiting.add(one);
     Versioned now = current;
     if (now.version > version) {
-      one.answer.complete(now);
+      one.response.complete(now);
     }
-    return one.answer
+    return one.response
         .completeOnTimeout(now, timeoutMillis, TimeUnit.MILLISECONDS)
         .whenComplete((done, failure) -> waiting.remove(one));
   }

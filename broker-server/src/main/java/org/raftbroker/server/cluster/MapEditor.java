@@ -38,8 +38,8 @@ public record MapEditor(CurrentMap current, Shard shard) {
     try {
       requireSupported(before.map().levels());
       changed = change.apply(before.map());
-    } catch (BrokerException refusal) {
-      return CompletableFuture.failedFuture(refusal);
+    } catch (BrokerException rejection) {
+      return CompletableFuture.failedFuture(rejection);
     }
     // Written even if nothing changed: only a successful write proves that this map was the newest.
     return shard

@@ -42,7 +42,7 @@ public final class MapWatcher {
   private final BiFunction<String, Long, CompletableFuture<MapVersion>> ask;
 
   // Confined to the task.
-  private final Map<String, String> lastRefusalByPeer = new HashMap<>();
+  private final Map<String, String> lastRejectionByPeer = new HashMap<>();
 
   /**
    * Creates the watcher.
@@ -64,20 +64,20 @@ public final class MapWatcher {
     this.peers = peers;
   }
 
-  public void start(Scheduler upkeep) {
+  public void start(Scheduler maintenance) {
     // The local replica sends no change notifications, but is cheap to poll. Other nodes may reject
     // calls immediately, and must not be flooded.
-    upkeep.repeat("cluster-map", Duration.ZERO, Duration.ofMillis(POLL_MILLIS), this::poll);
+    maintenance.repeat("cluster-map", Duration.ZERO, Duration.ofMillis(POLL_MILLIS), this::poll);
   }
 
   private void poll() throws InterruptedException, ExecutionException {
-    if (!readHere()) {
+    if (!readLocal()) {
       askAnother();
     }
   }
 
   /** Reads the map from the local replica. Returns whether the replica has a map. */
-  private boolean readHere() {
+  private boolean readLocal() {
     VersionedMap here;
     try {
       here = own.get();
@@ -94,19 +94,19 @@ public final class MapWatcher {
     ExecutionException lastFailure = null;
     for (String peer : inOrder()) {
       try {
-        MapVersion answer = awaitUnlessHere(ask.apply(peer, current.get().version()));
-        if (answer == null) {
+        MapVersion response = awaitUnlessHere(ask.apply(peer, current.get().version()));
+        if (response == null) {
           return;
         }
-        if (answer.hasMap()) {
-          current.offer(answer.getVersion(), ClusterMapCodec.fromProto(answer.getMap()));
+        if (response.hasMap()) {
+          current.offer(response.getVersion(), ClusterMapCodec.fromProto(response.getMap()));
         }
-        if (answer.getVersion() > 0) {
+        if (response.getVersion() > 0) {
           return; // the peer has the map, even if it has no newer version
         }
       } catch (ExecutionException e) {
         lastFailure = e;
-        warnIfRefused(peer, e.getCause());
+        warnIfRejected(peer, e.getCause());
       }
     }
     if (lastFailure != null) {
@@ -118,13 +118,13 @@ public final class MapWatcher {
    * Returns a peer's response; null as soon as this node's replica has the map again. After an
    * election, followers may be asking each other, and would both miss what their replicas apply.
    */
-  private @Nullable MapVersion awaitUnlessHere(CompletableFuture<MapVersion> answer)
+  private @Nullable MapVersion awaitUnlessHere(CompletableFuture<MapVersion> response)
       throws InterruptedException, ExecutionException {
     while (true) {
       try {
-        return answer.get(POLL_MILLIS, TimeUnit.MILLISECONDS);
+        return response.get(POLL_MILLIS, TimeUnit.MILLISECONDS);
       } catch (TimeoutException e) {
-        if (readHere()) {
+        if (readLocal()) {
           return null;
         }
       }
@@ -135,12 +135,12 @@ public final class MapWatcher {
    * Warns if the peer belongs to another cluster or has different settings: this does not resolve
    * itself.
    */
-  private void warnIfRefused(String peer, @Nullable Throwable cause) {
+  private void warnIfRejected(String peer, @Nullable Throwable cause) {
     Status status = Status.fromThrowable(cause == null ? new TimeoutException() : cause);
     String why = String.valueOf(status.getDescription());
-    boolean refused =
+    boolean rejected =
         status.getCode() == Code.PERMISSION_DENIED || status.getCode() == Code.FAILED_PRECONDITION;
-    if (refused && !why.equals(lastRefusalByPeer.put(peer, why))) {
+    if (rejected && !why.equals(lastRejectionByPeer.put(peer, why))) {
       log.atWarn()
           .addKeyValue("peer", peer)
           .addKeyValue("why", why)

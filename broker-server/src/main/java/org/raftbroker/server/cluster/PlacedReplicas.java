@@ -60,7 +60,7 @@ public final class PlacedReplicas implements ReplicaDirectory {
   }
 
   @Override
-  public @Nullable BrokerException refusal(int level) {
-    return current.map().levels().refusal(level);
+  public @Nullable BrokerException rejection(int level) {
+    return current.map().levels().rejection(level);
   }
 }

@@ -63,8 +63,8 @@ public final class PlacementDriver {
     this.membership = membership;
   }
 
-  public void start(Scheduler upkeep) {
-    upkeep.repeat("placement", PERIOD, PERIOD, this::reconcile);
+  public void start(Scheduler maintenance) {
+    maintenance.repeat("placement", PERIOD, PERIOD, this::reconcile);
   }
 
   /** Makes the next change now, if one is due. Thread-safe; may block. */

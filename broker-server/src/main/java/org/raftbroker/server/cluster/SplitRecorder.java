@@ -31,8 +31,8 @@ public final class SplitRecorder {
     this.shards = shards;
   }
 
-  public void start(Scheduler upkeep) {
-    upkeep.repeat("split-recording", PERIOD, PERIOD, this::step);
+  public void start(Scheduler maintenance) {
+    maintenance.repeat("split-recording", PERIOD, PERIOD, this::step);
   }
 
   private void step() throws InterruptedException, ExecutionException, TimeoutException {

@@ -67,8 +67,8 @@ public final class UpgradeDriver {
     this.clock = clock;
   }
 
-  public void start(Scheduler upkeep) {
-    upkeep.repeat("upgrade", PERIOD, PERIOD, this::step);
+  public void start(Scheduler maintenance) {
+    maintenance.repeat("upgrade", PERIOD, PERIOD, this::step);
   }
 
   /**

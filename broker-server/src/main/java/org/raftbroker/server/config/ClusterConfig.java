@@ -69,7 +69,7 @@ public record ClusterConfig(String name, int shards, int replicas, List<Member> 
       if (!isMemberId(id)) {
         section.problem("id", missingOr(id, "must be 1 to 64 characters from A-Z, a-z, 0-9 and -"));
       } else {
-        refuseTwice(section, "id", id, place, placeById);
+        rejectTwice(section, "id", id, place, placeById);
       }
       members.add(
           new Member(
@@ -99,11 +99,11 @@ public record ClusterConfig(String name, int shards, int replicas, List<Member> 
     address
         .filter(given -> !given.isWildcard())
         .map(given -> given.toString().toLowerCase(Locale.ROOT))
-        .ifPresent(normal -> refuseTwice(section, key, normal, place + "." + key, placeByAddress));
+        .ifPresent(normal -> rejectTwice(section, key, normal, place + "." + key, placeByAddress));
     return address;
   }
 
-  private static void refuseTwice(
+  private static void rejectTwice(
       ConfigSection section,
       String key,
       String value,

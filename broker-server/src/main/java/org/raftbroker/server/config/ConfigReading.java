@@ -123,13 +123,13 @@ final class ConfigReading {
             .filter(path -> section.equals(path.parent()))
             .map(KeyPath::name)
             .toList();
-    String wayOut =
-        Nearest.to(key, siblings)
+    String remedy =
+        Suggestions.to(key, siblings)
             .map(nearest -> "did you mean " + section.key(nearest) + "?")
             .or(
                 () ->
                     known.keySet().stream()
-                        .filter(path -> Nearest.isSame(key, path.name()))
+                        .filter(path -> Suggestions.isSame(key, path.name()))
                         .findFirst()
                         .map(path -> "did you mean " + path + "?"))
             .orElse(
@@ -137,7 +137,7 @@ final class ConfigReading {
                     + (section.text().isEmpty() ? "sections" : "in " + section)
                     + ": "
                     + String.join(", ", siblings));
-    return line(node) + ": unknown key " + section.key(key) + "; " + wayOut;
+    return line(node) + ": unknown key " + section.key(key) + "; " + remedy;
   }
 
   private static String where(KeyPath path, YamlNode node) {
@@ -149,6 +149,6 @@ final class ConfigReading {
   }
 
   private static String shown(KeyPath path, String value) {
-    return path.isSecret() ? "not shown" : Shown.quoted(value);
+    return path.isSecret() ? "not shown" : ValueFormat.quoted(value);
   }
 }

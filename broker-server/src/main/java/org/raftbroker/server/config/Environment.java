@@ -69,7 +69,8 @@ final class Environment {
     if (!isAllowed) {
       problems.add(
           "%s is %s; must be one of %s (default %s)"
-              .formatted(name, Shown.quoted(value), String.join(", ", allowed), allowed.get(0)));
+              .formatted(
+                  name, ValueFormat.quoted(value), String.join(", ", allowed), allowed.get(0)));
     }
   }
 
@@ -95,8 +96,8 @@ final class Environment {
     return "unknown variable "
         + name
         + "; "
-        + Nearest.to(name, candidates)
-            .or(() -> Nearest.to(name, LOG_VARIABLES.keySet()))
+        + Suggestions.to(name, candidates)
+            .or(() -> Suggestions.to(name, LOG_VARIABLES.keySet()))
             .map(nearest -> "did you mean " + nearest + "?")
             .orElse(
                 "every BROKER_ variable must be the path of a key, as BROKER_NODE_DATADIR is"

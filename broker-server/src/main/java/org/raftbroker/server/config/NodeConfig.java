@@ -131,12 +131,12 @@ public record NodeConfig(
    * limit, the process could fail at each start.
    */
   private static void checkHeap(ConfigSection yaml, String key, long bytes) {
-    long most = Runtime.getRuntime().maxMemory() / 2;
-    if (bytes > most) {
+    long max = Runtime.getRuntime().maxMemory() / 2;
+    if (bytes > max) {
       yaml.problem(
           key,
           "must be at most half of the heap, so at most "
-              + (most / ConfigSection.MIB)
+              + (max / ConfigSection.MIB)
               + " MiB; a larger heap allows more (BROKER_MEMORY)");
     }
   }

@@ -54,7 +54,7 @@ record Api(LocalNodeClient node, OtherNodes others) {
   private static final int SHOWN_BODY_BYTES = 64 * 1024;
 
   /** Returns the response to {@code /api/name} as JSON. */
-  String get(String name, Exchange request) throws Refusal {
+  String get(String name, Exchange request) throws Rejection {
     try {
       return switch (name) {
         case "overview" -> overview();
@@ -72,16 +72,16 @@ record Api(LocalNodeClient node, OtherNodes others) {
         case "dead-letters" -> deadLetters(request);
         case "dead-letter" -> deadLetter(request);
         case "publish", "pause", "resume", "resend", "drop" ->
-            throw new Refusal(405, "METHOD_NOT_ALLOWED", "/api/" + name + " requires POST");
+            throw new Rejection(405, "METHOD_NOT_ALLOWED", "/api/" + name + " requires POST");
         default -> throw unknown(name);
       };
     } catch (StatusRuntimeException e) {
-      throw LocalNodeClient.refusal(e);
+      throw LocalNodeClient.rejection(e);
     }
   }
 
   /** Executes a mutating request, and returns the response as JSON. */
-  String post(String name, String body) throws Refusal {
+  String post(String name, String body) throws Rejection {
     try {
       return switch (name) {
         case "publish" ->
@@ -94,11 +94,11 @@ record Api(LocalNodeClient node, OtherNodes others) {
         default -> throw unknown(name);
       };
     } catch (StatusRuntimeException e) {
-      throw LocalNodeClient.refusal(e);
+      throw LocalNodeClient.rejection(e);
     }
   }
 
-  private String setPaused(String body, boolean paused) throws Refusal {
+  private String setPaused(String body, boolean paused) throws Rejection {
     UpdateGroupRequest.Builder request =
         UpdateGroupRequest.newBuilder()
             .setName(Json.read(body, DescribeGroupRequest.newBuilder()).getName())
@@ -106,12 +106,12 @@ record Api(LocalNodeClient node, OtherNodes others) {
     return Json.write(node.adminForChange().updateGroup(request.build()));
   }
 
-  private static DeadLetterRequest letterIn(String body) throws Refusal {
+  private static DeadLetterRequest letterIn(String body) throws Rejection {
     return Json.read(body, DeadLetterRequest.newBuilder()).build();
   }
 
-  private static Refusal unknown(String name) {
-    return new Refusal(404, "NOT_FOUND", "no such endpoint: /api/" + name);
+  private static Rejection unknown(String name) {
+    return new Rejection(404, "NOT_FOUND", "no such endpoint: /api/" + name);
   }
 
   /**
@@ -129,7 +129,7 @@ record Api(LocalNodeClient node, OtherNodes others) {
             askAll(own, AdminGrpc.getDescribeNodeMethod(), question, own));
   }
 
-  private String subscriptions(Exchange request) throws Refusal {
+  private String subscriptions(Exchange request) throws Rejection {
     AdminGrpc.AdminBlockingStub admin = node.admin();
     var question = ListSubscriptionsRequest.newBuilder().setLimit(count(request, "limit")).build();
     return askAll(
@@ -144,20 +144,20 @@ record Api(LocalNodeClient node, OtherNodes others) {
    * respond.
    */
   private <Q, A extends Message> String askAll(
-      NodeDescription own, MethodDescriptor<Q, A> method, Q question, A ownAnswer) {
-    Map<String, CompletableFuture<A>> answers = new TreeMap<>();
+      NodeDescription own, MethodDescriptor<Q, A> method, Q question, A ownResponse) {
+    Map<String, CompletableFuture<A>> responses = new TreeMap<>();
     CallOptions options =
         CallOptions.DEFAULT.withCallCredentials(node.person()).withDeadlineAfter(OTHERS_TIMEOUT);
-    answers.put(own.getNodeId(), CompletableFuture.completedFuture(ownAnswer));
+    responses.put(own.getNodeId(), CompletableFuture.completedFuture(ownResponse));
     for (Member member : own.getMembersList()) {
-      if (member.getState() == Member.State.UP && !answers.containsKey(member.getId())) {
-        answers.put(member.getId(), others.ask(member.getId(), method, question, options));
+      if (member.getState() == Member.State.UP && !responses.containsKey(member.getId())) {
+        responses.put(member.getId(), others.ask(member.getId(), method, question, options));
       }
     }
     StringJoiner json = new StringJoiner(",", "{", "}");
-    answers.forEach(
-        (id, answer) -> {
-          String value = answer.thenApply(Json::write).exceptionally(silent -> "null").join();
+    responses.forEach(
+        (id, response) -> {
+          String value = response.thenApply(Json::write).exceptionally(silent -> "null").join();
           json.add(Json.write(id) + ":" + value);
         });
     return json.toString();
@@ -165,7 +165,7 @@ record Api(LocalNodeClient node, OtherNodes others) {
 
   /** Returns the user's identity, and which actions are allowed on some subjects. */
   private String may(Exchange request) {
-    Map<String, Object> answer = new TreeMap<>();
+    Map<String, Object> response = new TreeMap<>();
     for (Action action :
         List.of(
             Action.MONITOR, Action.PUBLISH, Action.SUBSCRIBE, Action.FETCH, Action.ADMINISTER)) {
@@ -176,13 +176,13 @@ record Api(LocalNodeClient node, OtherNodes others) {
                       .setAction(action)
                       .setSubjects(request.parameter("subjects"))
                       .build());
-      answer.put(action.name().toLowerCase(Locale.ROOT), checked.getAllowed());
-      answer.put("principal", checked.getPrincipals(0));
+      response.put(action.name().toLowerCase(Locale.ROOT), checked.getAllowed());
+      response.put("principal", checked.getPrincipals(0));
     }
-    return Json.write(answer);
+    return Json.write(response);
   }
 
-  private String subjects(Exchange request) throws Refusal {
+  private String subjects(Exchange request) throws Rejection {
     return Json.write(
         node.admin()
             .listSubjects(
@@ -194,7 +194,7 @@ record Api(LocalNodeClient node, OtherNodes others) {
                     .build()));
   }
 
-  private String subject(Exchange request) throws Refusal {
+  private String subject(Exchange request) throws Rejection {
     return Json.write(
         node.admin()
             .describeSubject(
@@ -222,7 +222,7 @@ record Api(LocalNodeClient node, OtherNodes others) {
         .orElse("null");
   }
 
-  private String message(Exchange request) throws Refusal {
+  private String message(Exchange request) throws Rejection {
     return shown(
         node.reader()
             .fetch(
@@ -232,7 +232,7 @@ record Api(LocalNodeClient node, OtherNodes others) {
                     .build()));
   }
 
-  private String groups(Exchange request) throws Refusal {
+  private String groups(Exchange request) throws Rejection {
     return Json.write(
         node.admin()
             .listGroups(
@@ -252,7 +252,7 @@ record Api(LocalNodeClient node, OtherNodes others) {
     return Json.write(node.admin().listWorkers(question));
   }
 
-  private String retries(Exchange request) throws Refusal {
+  private String retries(Exchange request) throws Rejection {
     return Json.write(
         node.admin()
             .listRetries(
@@ -263,7 +263,7 @@ record Api(LocalNodeClient node, OtherNodes others) {
                     .build()));
   }
 
-  private String deadLetters(Exchange request) throws Refusal {
+  private String deadLetters(Exchange request) throws Rejection {
     return Json.write(
         node.admin()
             .listDeadLetters(
@@ -277,7 +277,7 @@ record Api(LocalNodeClient node, OtherNodes others) {
   }
 
   /** Returns a dead letter's message in the same format as a fetched message. */
-  private String deadLetter(Exchange request) throws Refusal {
+  private String deadLetter(Exchange request) throws Rejection {
     DeadLetter letter =
         node.admin()
             .readDeadLetter(
@@ -296,26 +296,26 @@ record Api(LocalNodeClient node, OtherNodes others) {
             .build());
   }
 
-  private static boolean flag(Exchange request, String name) throws Refusal {
+  private static boolean flag(Exchange request, String name) throws Rejection {
     return switch (request.parameter(name)) {
       case "true" -> true;
       case "false", "" -> false;
-      default -> throw new Refusal(400, "PARAMETER_INVALID", name + " must be true or false");
+      default -> throw new Rejection(400, "PARAMETER_INVALID", name + " must be true or false");
     };
   }
 
   /** Parses any 32-bit integer, and leaves range validation to the node. */
-  private static int count(Exchange request, String name) throws Refusal {
+  private static int count(Exchange request, String name) throws Rejection {
     return (int) Math.max(Integer.MIN_VALUE, Math.min(Integer.MAX_VALUE, number(request, name, 0)));
   }
 
   /** Returns an integer query parameter, or {@code ifAbsent} if it is missing. */
-  static long number(Exchange request, String name, long ifAbsent) throws Refusal {
+  static long number(Exchange request, String name, long ifAbsent) throws Rejection {
     String text = request.parameter(name);
     try {
       return text.isEmpty() ? ifAbsent : Long.parseLong(text);
     } catch (NumberFormatException e) {
-      throw new Refusal(
+      throw new Rejection(
           400, "PARAMETER_INVALID", name + " must be a whole number, as in " + name + "=1");
     }
   }

@@ -41,7 +41,7 @@ public final class Console implements Pages, AutoCloseable {
       "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'%s;"
           + " base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
-  private final Guard guard;
+  private final OriginGuard guard;
   private final LocalNodeClient node;
   private final OtherNodes others;
   private final ConsoleConfig.Oidc oidc;
@@ -72,7 +72,7 @@ public final class Console implements Pages, AutoCloseable {
       Duration responseTimeout,
       LocalNodeClient node,
       OtherNodes others) {
-    this.guard = new Guard(listen, isSecured);
+    this.guard = new OriginGuard(listen, isSecured);
     this.node = node;
     this.others = others;
     this.oidc = config.oidc();
@@ -95,40 +95,40 @@ public final class Console implements Pages, AutoCloseable {
       return false;
     }
     if (!isApi(exchange.path()) || exchange.path().equals(LOGIN)) {
-      answer(exchange); // public, so it must not be able to occupy a thread
+      reply(exchange); // public, so it must not be able to occupy a thread
       return true;
     }
     Pools pools = poolsByClient.computeIfAbsent(exchange.client(), client -> new Pools(config));
     boolean watches = exchange.path().equals(WATCH);
     try {
-      (watches ? pools.watchers : pools.requests).execute(() -> answer(exchange));
+      (watches ? pools.watchers : pools.requests).execute(() -> reply(exchange));
     } catch (RejectedExecutionException e) {
       try (exchange) {
         send(
             exchange,
             watches
-                ? new Refusal(
+                ? new Rejection(
                     503,
                     "TOO_MANY_WATCHERS",
                     "this node has reached its limit of watched subjects; close another"
                         + " page, or watch on another node")
-                : new Refusal(503, "BUSY", "the console of this node is busy; try again"));
+                : new Rejection(503, "BUSY", "the console of this node is busy; try again"));
       }
     }
     return true;
   }
 
-  private void answer(Exchange exchange) {
+  private void reply(Exchange exchange) {
     try (exchange) {
       try {
         route(exchange);
-      } catch (Refusal refusal) {
-        send(exchange, refusal);
+      } catch (Rejection rejection) {
+        send(exchange, rejection);
       } catch (RuntimeException e) {
         log.atError().addKeyValue("path", exchange.path()).setCause(e).log("console failed");
         send(
             exchange,
-            new Refusal(500, "INTERNAL", "internal error; see this node's log for the cause"));
+            new Rejection(500, "INTERNAL", "internal error; see this node's log for the cause"));
       }
     } catch (IOException gone) {
       log.atDebug()
@@ -138,7 +138,7 @@ public final class Console implements Pages, AutoCloseable {
     }
   }
 
-  private void route(Exchange exchange) throws IOException, Refusal {
+  private void route(Exchange exchange) throws IOException, Rejection {
     String path = exchange.path();
     String method = exchange.method();
     if (!isApi(path)) {
@@ -163,15 +163,15 @@ public final class Console implements Pages, AutoCloseable {
     }
   }
 
-  private static void checkReads(Exchange exchange) throws Refusal {
+  private static void checkReads(Exchange exchange) throws Rejection {
     String method = exchange.method();
     if (!method.equals("GET") && !method.equals("HEAD")) {
       exchange.responseHeaders().set("Allow", "GET, HEAD");
-      throw new Refusal(405, "METHOD_NOT_ALLOWED", method + " is not allowed here");
+      throw new Rejection(405, "METHOD_NOT_ALLOWED", method + " is not allowed here");
     }
   }
 
-  private void watch(Exchange exchange) throws IOException, Refusal {
+  private void watch(Exchange exchange) throws IOException, Rejection {
     WatchStream stream =
         new WatchStream(
             node.as(exchange),
@@ -183,10 +183,10 @@ public final class Console implements Pages, AutoCloseable {
     stream.writeTo(exchange);
   }
 
-  private static String body(Exchange exchange) throws IOException, Refusal {
+  private static String body(Exchange exchange) throws IOException, Rejection {
     byte[] body = exchange.body(MAX_REQUEST_BYTES);
     if (body.length > MAX_REQUEST_BYTES) {
-      throw new Refusal(
+      throw new Rejection(
           413,
           "REQUEST_TOO_LARGE",
           "the request exceeds the console's limit of "
@@ -196,7 +196,7 @@ public final class Console implements Pages, AutoCloseable {
     return new String(body, StandardCharsets.UTF_8);
   }
 
-  private void sendPage(Exchange exchange, String path) throws IOException, Refusal {
+  private void sendPage(Exchange exchange, String path) throws IOException, Rejection {
     checkReads(exchange);
     if (!path.startsWith(PAGE)) {
       exchange.responseHeaders().set("Location", PAGE);
@@ -208,7 +208,7 @@ public final class Console implements Pages, AutoCloseable {
         assets.computeIfAbsent(
             path.equals(PAGE) ? "index.html" : path.substring(PAGE.length()), Asset::read);
     if (asset == null) {
-      throw new Refusal(404, "NOT_FOUND", "page not found; the console is at " + PAGE);
+      throw new Rejection(404, "NOT_FOUND", "page not found; the console is at " + PAGE);
     }
     prepare(exchange, asset.contentType());
     Headers headers = exchange.responseHeaders();
@@ -218,16 +218,16 @@ public final class Console implements Pages, AutoCloseable {
     exchange.send(unchanged ? 304 : 200, asset.content().toByteArray());
   }
 
-  private void send(Exchange exchange, Refusal refusal) throws IOException {
-    if (refusal.status() == 401) {
+  private void send(Exchange exchange, Rejection rejection) throws IOException {
+    if (rejection.status() == 401) {
       exchange.responseHeaders().set("WWW-Authenticate", "Bearer realm=\"RaftBroker console\"");
     }
     if (isApi(exchange.path())) {
-      sendJson(exchange, refusal.status(), refusal.json());
+      sendJson(exchange, rejection.status(), rejection.json());
     } else {
       prepare(exchange, "text/plain; charset=utf-8");
-      String text = refusal.message() + "\n";
-      exchange.send(refusal.status(), text.getBytes(StandardCharsets.UTF_8));
+      String text = rejection.message() + "\n";
+      exchange.send(rejection.status(), text.getBytes(StandardCharsets.UTF_8));
     }
   }
 

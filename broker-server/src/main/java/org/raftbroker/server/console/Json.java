@@ -30,12 +30,12 @@ final class Json {
   }
 
   /** Fills {@code builder} with the body of a request. */
-  static <B extends Message.Builder> B read(String json, B builder) throws Refusal {
+  static <B extends Message.Builder> B read(String json, B builder) throws Rejection {
     try {
       JsonFormat.parser().merge(json, builder);
       return builder;
     } catch (InvalidProtocolBufferException e) {
-      throw new Refusal(
+      throw new Rejection(
           400,
           "MALFORMED_REQUEST",
           "the body is not valid JSON for %s: %s"

@@ -113,16 +113,16 @@ public final class LocalNodeClient implements AutoCloseable {
   }
 
   /** Converts the node's error for display in the console. */
-  static Refusal refusal(Throwable failure) {
+  static Rejection rejection(Throwable failure) {
     Status status = Status.fromThrowable(failure);
     String reason = reason(failure, status.getCode());
-    return new Refusal(httpStatus(status.getCode()), reason, message(status, reason));
+    return new Rejection(httpStatus(status.getCode()), reason, message(status, reason));
   }
 
   private static String message(Status status, String reason) {
-    String said = status.getDescription();
-    if (said != null && !reason.equals(status.getCode().name())) {
-      return said;
+    String output = status.getDescription();
+    if (output != null && !reason.equals(status.getCode().name())) {
+      return output;
     }
     // The error comes from gRPC itself, whose description is not helpful to users.
     return switch (status.getCode()) {
@@ -130,7 +130,7 @@ public final class LocalNodeClient implements AutoCloseable {
           "the node's gRPC port is not responding: it is starting or stopping; see /readyz";
       case DEADLINE_EXCEEDED ->
           "the node did not respond in time: a shard may have no leader; see /readyz";
-      default -> said == null ? "the node returned " + status.getCode() : said;
+      default -> output == null ? "the node returned " + status.getCode() : output;
     };
   }
 

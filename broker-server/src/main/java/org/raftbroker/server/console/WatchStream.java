@@ -75,7 +75,7 @@ final class WatchStream {
     try {
       MessageResponse message = subscription.read(HEARTBEAT.toMillis(), TimeUnit.MILLISECONDS);
       if (message == null) {
-        return new Refusal(503, "ENDED", "the node ended the subscription").json();
+        return new Rejection(503, "ENDED", "the node ended the subscription").json();
       }
       event(page, "message", Api.shown(message));
       return null;
@@ -84,11 +84,11 @@ final class WatchStream {
       return null;
     } catch (StatusException e) {
       return e.getStatus().getCode() == Status.Code.DEADLINE_EXCEEDED
-          ? new Refusal(503, TIME_OVER, "resume from the next id").json()
-          : LocalNodeClient.refusal(e).json();
+          ? new Rejection(503, TIME_OVER, "resume from the next id").json()
+          : LocalNodeClient.rejection(e).json();
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      return new Refusal(503, "SHUTTING_DOWN", "this node is stopping").json();
+      return new Rejection(503, "SHUTTING_DOWN", "this node is stopping").json();
     }
   }
 

@@ -64,7 +64,7 @@ public final class HttpFront implements AutoCloseable {
 
   private final Address listen;
   private final HttpLimits limits;
-  private final Map<String, Supplier<Answer>> pages;
+  private final Map<String, Supplier<Response>> pages;
   private final Pages console;
   private final @Nullable HttpSecurity security;
   private final ThreadPoolExecutor threads;
@@ -93,13 +93,13 @@ public final class HttpFront implements AutoCloseable {
     this.pages =
         Map.of(
             "/",
-            () -> new Answer(200, "text/html; charset=utf-8", INDEX),
+            () -> new Response(200, "text/html; charset=utf-8", INDEX),
             "/healthz",
-            () -> Answer.text(200, "ok"),
+            () -> Response.text(200, "ok"),
             "/readyz",
-            () -> Answer.of(readiness.get()),
+            () -> Response.of(readiness.get()),
             "/metrics",
-            () -> new Answer(200, BrokerMetrics.CONTENT_TYPE, metrics.scrape()));
+            () -> new Response(200, BrokerMetrics.CONTENT_TYPE, metrics.scrape()));
     this.threads = pool("http", limits.threads(), new LinkedBlockingQueue<>(MAX_CONNECTIONS));
     this.connections =
         new ConnectionLimit(MAX_CONNECTIONS, "fixed limit of the HTTP port", connection -> false);
@@ -188,18 +188,18 @@ public final class HttpFront implements AutoCloseable {
         security
             .check(exchange)
             .thenAcceptAsync(
-                refusal ->
-                    refusal.ifPresentOrElse(
-                        answer -> refuse(exchange, answer), () -> serve(exchange)),
+                rejection ->
+                    rejection.ifPresentOrElse(
+                        reply -> reject(exchange, reply), () -> serve(exchange)),
                 loop);
   }
 
-  private static void refuse(Exchange exchange, Answer answer) {
+  private static void reject(Exchange exchange, Response reply) {
     try (exchange) {
-      if (answer.status() == 401) {
+      if (reply.status() == 401) {
         exchange.responseHeaders().set("WWW-Authenticate", "Bearer");
       }
-      send(exchange, answer);
+      send(exchange, reply);
     } catch (IOException gone) {
       log.atDebug().setCause(gone).log("HTTP client disconnected");
     }
@@ -208,16 +208,16 @@ public final class HttpFront implements AutoCloseable {
   private void serve(Exchange exchange) {
     if (exchange.path().equals("/metrics")) {
       try {
-        threads.execute(() -> answer(exchange));
+        threads.execute(() -> reply(exchange));
       } catch (RejectedExecutionException e) {
-        refuse(exchange, Answer.text(503, "too many scrapes are waiting; retry later"));
+        reject(exchange, Response.text(503, "too many scrapes are waiting; retry later"));
       }
     } else {
-      answer(exchange);
+      reply(exchange);
     }
   }
 
-  private void answer(Exchange exchange) {
+  private void reply(Exchange exchange) {
     try {
       if (!console.serve(exchange)) {
         try (exchange) {
@@ -229,26 +229,26 @@ public final class HttpFront implements AutoCloseable {
     }
   }
 
-  private Answer page(Exchange exchange) {
+  private Response page(Exchange exchange) {
     String path = exchange.path();
-    Supplier<Answer> page = pages.get(path);
+    Supplier<Response> page = pages.get(path);
     if (page == null) {
-      return Answer.text(404, "page not found; / lists all pages");
+      return Response.text(404, "page not found; / lists all pages");
     }
     if (path.equals("/metrics") && mayBeRebound(exchange)) {
-      return Answer.text(
+      return Response.text(
           403, "without security.certificates, request /metrics from localhost or 127.0.0.1");
     }
     String method = exchange.method();
     if (!method.equals("GET") && !method.equals("HEAD")) {
       exchange.responseHeaders().set("Allow", "GET, HEAD");
-      return Answer.text(405, "only GET and HEAD are allowed here");
+      return Response.text(405, "only GET and HEAD are allowed here");
     }
     try {
       return page.get();
     } catch (RuntimeException e) {
       log.atError().addKeyValue("path", path).setCause(e).log("HTTP request failed unexpectedly");
-      return Answer.text(500, "internal error; see this node's log for the cause");
+      return Response.text(500, "internal error; see this node's log for the cause");
     }
   }
 
@@ -259,11 +259,11 @@ public final class HttpFront implements AutoCloseable {
         && !Address.isLoopback(Exchange.hostName(exchange.requestHeaders()));
   }
 
-  private static void send(Exchange exchange, Answer answer) throws IOException {
+  private static void send(Exchange exchange, Response reply) throws IOException {
     var headers = exchange.responseHeaders();
-    headers.set("Content-Type", answer.contentType());
+    headers.set("Content-Type", reply.contentType());
     headers.set("Cache-Control", "no-store");
     headers.set("X-Content-Type-Options", "nosniff");
-    exchange.send(answer.status(), answer.body().getBytes(StandardCharsets.UTF_8));
+    exchange.send(reply.status(), reply.body().getBytes(StandardCharsets.UTF_8));
   }
 }

@@ -21,10 +21,10 @@ public record HttpSecurity(SslContext tls, Access access) {
    * Completes with an error response, or empty if the request may be served. Console requests are
    * authenticated here, before their body is read, and authorized by the gRPC port.
    */
-  CompletableFuture<Optional<Answer>> check(Exchange request) {
+  CompletableFuture<Optional<Response>> check(Exchange request) {
     if (!request.isEncrypted() && !PROBES.contains(request.path())) {
       return CompletableFuture.completedFuture(
-          Optional.of(Answer.text(400, "this port uses TLS; use https://")));
+          Optional.of(Response.text(400, "this port uses TLS; use https://")));
     }
     boolean isApi = request.path().startsWith("/api/") && !request.path().equals("/api/login");
     if (!isApi && !request.path().equals("/metrics")) {
@@ -48,22 +48,23 @@ public record HttpSecurity(SslContext tls, Access access) {
               }
             })
         .handle(
-            (allowed, failure) -> Optional.ofNullable(failure).map(cause -> refusal(cause, isApi)));
+            (allowed, failure) ->
+                Optional.ofNullable(failure).map(cause -> rejection(cause, isApi)));
   }
 
-  private static Answer refusal(Throwable failure, boolean asJson) {
-    if (!(failure.getCause() instanceof BrokerException refusal)) {
-      return Answer.text(500, "the token could not be verified");
+  private static Response rejection(Throwable failure, boolean asJson) {
+    if (!(failure.getCause() instanceof BrokerException rejection)) {
+      return Response.text(500, "the token could not be verified");
     }
     int status =
-        switch (refusal.reason()) {
+        switch (rejection.reason()) {
           case NOT_PERMITTED -> 403;
           case ACCESS_UNAVAILABLE -> 503;
           default -> 401;
         };
-    String message = String.valueOf(refusal.getMessage());
+    String message = String.valueOf(rejection.getMessage());
     return asJson
-        ? Answer.json(status, Map.of("reason", refusal.reason().name(), "message", message))
-        : Answer.text(status, message);
+        ? Response.json(status, Map.of("reason", rejection.reason().name(), "message", message))
+        : Response.text(status, message);
   }
 }

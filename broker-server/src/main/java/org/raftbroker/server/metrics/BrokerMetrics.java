@@ -281,10 +281,10 @@ public final class BrokerMetrics
    * Adds a port's counts of open connections and of connections rejected by its limit. Call once
    * per port.
    */
-  public void watchConnections(String port, LongSupplier open, LongSupplier refused) {
+  public void watchConnections(String port, LongSupplier open, LongSupplier rejected) {
     gauge("broker.connections", "Open connections", open::getAsLong, "port", port);
     // Micrometer only keeps a weak reference to the object, so pass one that stays alive.
-    FunctionCounter.builder("broker.connections.refused", this, metrics -> refused.getAsLong())
+    FunctionCounter.builder("broker.connections.refused", this, metrics -> rejected.getAsLong())
         .description("Connections closed because a connection limit was reached")
         .tag("port", port)
         .register(registry);

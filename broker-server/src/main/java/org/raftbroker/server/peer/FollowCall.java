@@ -30,7 +30,7 @@ import org.raftbroker.time.SystemScheduler;
  * event loop.
  */
 final class FollowCall extends ServerCall.Listener<FollowRequest> {
-  static final long SIGN_OF_LIFE_MILLIS = 2_000;
+  static final long KEEPALIVE_MILLIS = 2_000;
 
   /** Maximum message bytes waiting for the peer's flow control. A busy stream needs a buffer. */
   private static final int MAX_UNSENT_BYTES = 256 * 1024;
@@ -61,7 +61,7 @@ final class FollowCall extends ServerCall.Listener<FollowRequest> {
     call.setOnReadyThreshold(MAX_UNSENT_BYTES);
     call.sendHeaders(new Metadata());
     call.request(1);
-    Duration period = Duration.ofMillis(SIGN_OF_LIFE_MILLIS);
+    Duration period = Duration.ofMillis(KEEPALIVE_MILLIS);
     signs = new SystemScheduler(loop).every(period, period, this::sendHeartbeat);
   }
 
@@ -70,9 +70,9 @@ final class FollowCall extends ServerCall.Listener<FollowRequest> {
     if (closed || followed == null) {
       return;
     }
-    if (!followed.servesHere()) {
+    if (!followed.servesLocally()) {
       end(Status.UNAVAILABLE.withDescription("this node's replica is no longer serving"));
-    } else if (followed.isInTouch() && call.isReady()) {
+    } else if (followed.hasLeaderContact() && call.isReady()) {
       call.sendMessage(FollowResponse.getDefaultInstance());
     }
   }
@@ -106,8 +106,8 @@ final class FollowCall extends ServerCall.Listener<FollowRequest> {
                   followed)
               .whenComplete(
                   (placed, failure) -> loop.execute(() -> onPlaced(followed, placed, failure)));
-    } catch (BrokerException refusal) {
-      end(Status.INVALID_ARGUMENT.withDescription(refusal.getMessage()));
+    } catch (BrokerException rejection) {
+      end(Status.INVALID_ARGUMENT.withDescription(rejection.getMessage()));
     }
   }
 

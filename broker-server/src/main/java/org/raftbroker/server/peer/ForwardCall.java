@@ -29,7 +29,7 @@ final class ForwardCall extends ServerCall.Listener<ForwardRequest> {
   private final EventExecutor loop;
   private final ForwardedSubmissions submissions;
   private final Consumer<ForwardCall> onEnd;
-  private long underWay;
+  private long inProgress;
   private @Nullable Status end;
   private boolean closed;
 
@@ -54,18 +54,18 @@ final class ForwardCall extends ServerCall.Listener<ForwardRequest> {
     if (end != null) {
       return; // the call closes as soon as the earlier submissions have responses
     }
-    underWay++;
+    inProgress++;
     var unused =
         submit(request)
             .whenComplete(
                 (outcomes, failure) ->
-                    loop.execute(() -> answer(response(request.getCall(), outcomes, failure))));
+                    loop.execute(() -> reply(response(request.getCall(), outcomes, failure))));
     call.request(1);
   }
 
   @Override
   public void onHalfClose() {
-    endWhenAnswered(Status.OK);
+    endWhenComplete(Status.OK);
   }
 
   /**
@@ -73,14 +73,14 @@ final class ForwardCall extends ServerCall.Listener<ForwardRequest> {
    * requests to another node. Thread-safe.
    */
   void end(Status status) {
-    loop.execute(() -> endWhenAnswered(status));
+    loop.execute(() -> endWhenComplete(status));
   }
 
-  private void endWhenAnswered(Status status) {
+  private void endWhenComplete(Status status) {
     if (end == null) {
       end = status;
     }
-    closeIfAnswered();
+    closeIfComplete();
   }
 
   @Override
@@ -113,8 +113,8 @@ final class ForwardCall extends ServerCall.Listener<ForwardRequest> {
       return response.setOutcomes(CommandCodec.outcomesToProto(outcomes)).build();
     }
     Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
-    if (cause instanceof BrokerException refusal && Peers.isPublishError(refusal)) {
-      return response.setNoPublishes(refusal.toProto()).build();
+    if (cause instanceof BrokerException rejection && Peers.isPublishError(rejection)) {
+      return response.setNoPublishes(rejection.toProto()).build();
     }
     if (cause instanceof NotLeaderException elsewhere) {
       response.setLeaderId(elsewhere.leaderId());
@@ -122,16 +122,16 @@ final class ForwardCall extends ServerCall.Listener<ForwardRequest> {
     return response.setRefusal(String.valueOf(cause)).build();
   }
 
-  private void answer(ForwardResponse response) {
-    underWay--;
+  private void reply(ForwardResponse response) {
+    inProgress--;
     if (!closed) {
       call.sendMessage(response);
-      closeIfAnswered();
+      closeIfComplete();
     }
   }
 
-  private void closeIfAnswered() {
-    if (end != null && underWay == 0 && !closed) {
+  private void closeIfComplete() {
+    if (end != null && inProgress == 0 && !closed) {
       closed = true;
       call.close(end, new Metadata());
     }

@@ -33,12 +33,12 @@ final class ForwardStream extends ClientCall.Listener<ForwardResponse> {
   private final Duration timeout;
 
   // Guarded by this.
-  private final Map<Long, Unanswered> unanswered = new LinkedHashMap<>();
+  private final Map<Long, InFlight> inFlight = new LinkedHashMap<>();
   private long lastCall;
   private boolean watching;
   private @Nullable PeerException ended;
 
-  private record Unanswered(long sentNanos, CompletableFuture<List<Outcome>> outcomes) {}
+  private record InFlight(long sentNanos, CompletableFuture<List<Outcome>> outcomes) {}
 
   ForwardStream(
       String peer,
@@ -72,7 +72,7 @@ final class ForwardStream extends ClientCall.Listener<ForwardResponse> {
         return CompletableFuture.failedFuture(ended);
       }
       long number = ++lastCall;
-      unanswered.put(number, new Unanswered(System.nanoTime(), outcomes));
+      inFlight.put(number, new InFlight(System.nanoTime(), outcomes));
       call.sendMessage(
           ForwardRequest.newBuilder()
               .setCall(number)
@@ -101,19 +101,19 @@ final class ForwardStream extends ClientCall.Listener<ForwardResponse> {
 
   @Override
   public void onMessage(ForwardResponse response) {
-    Unanswered answered;
+    InFlight responded;
     synchronized (this) {
-      answered = unanswered.remove(response.getCall());
+      responded = inFlight.remove(response.getCall());
     }
-    if (answered == null) {
+    if (responded == null) {
       return; // already abandoned
     }
     if (response.hasNoPublishes()) {
-      answered.outcomes.completeExceptionally(BrokerException.of(response.getNoPublishes()));
+      responded.outcomes.completeExceptionally(BrokerException.of(response.getNoPublishes()));
     } else if (response.getRefusal().isEmpty()) {
-      answered.outcomes.complete(CommandCodec.outcomesFromProto(response.getOutcomes()));
+      responded.outcomes.complete(CommandCodec.outcomesFromProto(response.getOutcomes()));
     } else {
-      answered.outcomes.completeExceptionally(
+      responded.outcomes.completeExceptionally(
           response.getLeaderId().isEmpty()
               ? new PeerException(
                   "peer " + peer + " rejected the request: " + response.getRefusal())
@@ -127,13 +127,13 @@ final class ForwardStream extends ClientCall.Listener<ForwardResponse> {
         new PeerException(
             "forwarding to peer %s ended: %s %s"
                 .formatted(peer, status.getCode(), status.getDescription()));
-    List<Unanswered> failed;
+    List<InFlight> failed;
     synchronized (this) {
       if (ended == null) {
         ended = failure;
       }
-      failed = List.copyOf(unanswered.values());
-      unanswered.clear();
+      failed = List.copyOf(inFlight.values());
+      inFlight.clear();
     }
     failed.forEach(call -> call.outcomes.completeExceptionally(failure));
   }
@@ -152,10 +152,10 @@ final class ForwardStream extends ClientCall.Listener<ForwardResponse> {
   private void giveUpIfLate() {
     synchronized (this) {
       watching = false;
-      if (unanswered.isEmpty()) {
+      if (inFlight.isEmpty()) {
         return;
       }
-      Unanswered oldest = unanswered.values().iterator().next();
+      InFlight oldest = inFlight.values().iterator().next();
       long left = oldest.sentNanos + timeout.toNanos() - System.nanoTime();
       if (left > 0) {
         watch(left);

@@ -9,7 +9,7 @@ import java.util.Map;
 import java.util.function.Consumer;
 import org.raftbroker.engine.queue.dispatch.Dispatchers;
 import org.raftbroker.engine.queue.dispatch.Link;
-import org.raftbroker.engine.subscription.pattern.Matches;
+import org.raftbroker.engine.subscription.pattern.PatternReader;
 import org.raftbroker.proto.peer.LinkRequest;
 import org.raftbroker.proto.peer.LinkResponse;
 
@@ -18,7 +18,7 @@ final class LinkCall extends ServerCall.Listener<LinkRequest> {
   private final ServerCall<LinkRequest, LinkResponse> call;
   private final EventExecutor loop;
   private final Dispatchers dispatchers;
-  private final Matches matches;
+  private final PatternReader matches;
   private final Consumer<LinkCall> onEnd;
   private final Map<Long, Link> links = new HashMap<>();
   private boolean closed;
@@ -27,7 +27,7 @@ final class LinkCall extends ServerCall.Listener<LinkRequest> {
       ServerCall<LinkRequest, LinkResponse> call,
       EventExecutor loop,
       Dispatchers dispatchers,
-      Matches matches,
+      PatternReader matches,
       Consumer<LinkCall> onEnd) {
     this.call = call;
     this.loop = loop;
@@ -58,7 +58,8 @@ final class LinkCall extends ServerCall.Listener<LinkRequest> {
       var unused =
           matches
               .read(request.getMatch())
-              .thenAccept(answer -> send(LinkResponse.newBuilder().setKey(key).setMatch(answer)));
+              .thenAccept(
+                  response -> send(LinkResponse.newBuilder().setKey(key).setMatch(response)));
     } else if (link != null && request.hasDispatch()) {
       link.send(request.getDispatch());
     } else if (link != null) {

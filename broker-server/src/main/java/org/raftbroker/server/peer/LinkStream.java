@@ -12,7 +12,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.engine.queue.dispatch.Dispatcher;
 import org.raftbroker.engine.queue.dispatch.Link;
-import org.raftbroker.engine.subscription.pattern.Matches;
+import org.raftbroker.engine.subscription.pattern.PatternReader;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.proto.peer.Attach;
@@ -82,35 +82,35 @@ public final class LinkStream {
     };
   }
 
-  /** Reads as {@link Matches#read} does; fails if the peer does not respond in time. */
+  /** Reads as {@link PatternReader#read} does; fails if the peer does not respond in time. */
   public CompletableFuture<MatchResponse> match(MatchRequest query) {
-    CompletableFuture<MatchResponse> answer = new CompletableFuture<>();
+    CompletableFuture<MatchResponse> response = new CompletableFuture<>();
     long key =
         open(
             LinkRequest.newBuilder().setMatch(query),
             frame ->
-                answer.complete(
+                response.complete(
                     frame.hasMatch()
                         ? frame.getMatch()
                         : MatchResponse.newBuilder()
                             .setRefusal(frame.getDispatch().getRefusal())
                             .build()));
-    return answer
+    return response
         .orTimeout(MATCH_TIMEOUT_SECONDS, TimeUnit.SECONDS)
         .whenComplete((done, failure) -> forget(key));
   }
 
   private long open(LinkRequest.Builder first, Consumer<LinkResponse> receiver) {
-    BrokerException refusal;
+    BrokerException rejection;
     synchronized (this) {
-      refusal = ended;
-      if (refusal == null) {
+      rejection = ended;
+      if (rejection == null) {
         receivers.put(++lastKey, receiver);
         send(first.setKey(lastKey));
         return first.getKey();
       }
     }
-    receiver.accept(last(refusal));
+    receiver.accept(last(rejection));
     return 0;
   }
 
@@ -125,22 +125,22 @@ public final class LinkStream {
   }
 
   private void end(String why) {
-    BrokerException refusal =
+    BrokerException rejection =
         new BrokerException(
             Reason.REPLICA_UNAVAILABLE,
             "the connection to " + peer + " was closed: " + why + "; retry later");
     List<Consumer<LinkResponse>> open;
     synchronized (this) {
-      ended = refusal;
+      ended = rejection;
       open = List.copyOf(receivers.values());
       receivers.clear();
     }
-    open.forEach(receiver -> receiver.accept(last(refusal)));
+    open.forEach(receiver -> receiver.accept(last(rejection)));
   }
 
-  private static LinkResponse last(BrokerException refusal) {
+  private static LinkResponse last(BrokerException rejection) {
     return LinkResponse.newBuilder()
-        .setDispatch(DispatchResponse.newBuilder().setRefusal(refusal.toProto()))
+        .setDispatch(DispatchResponse.newBuilder().setRefusal(rejection.toProto()))
         .build();
   }
 

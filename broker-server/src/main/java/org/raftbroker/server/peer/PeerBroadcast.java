@@ -53,7 +53,7 @@ public record PeerBroadcast(
   }
 
   /** Delivers a peer's message to this node's subscriptions; returns how many received it. */
-  int deliverHere(PublishRequest hop) {
+  int deliverLocally(PublishRequest hop) {
     return deliver(
         new NewMessage(
             new Subject(hop.getSubject()),

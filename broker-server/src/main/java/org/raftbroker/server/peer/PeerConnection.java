@@ -117,9 +117,9 @@ final class PeerConnection {
 
   /** Calls a unary method. Fails if the response does not arrive in time. */
   <Q, A> CompletableFuture<A> ask(MethodDescriptor<Q, A> method, Q query, CallOptions options) {
-    CompletableFuture<A> answer = new CompletableFuture<>();
-    ClientCalls.asyncUnaryCall(call(method, options), query, new Answered<>(answer));
-    return answer;
+    CompletableFuture<A> response = new CompletableFuture<>();
+    ClientCalls.asyncUnaryCall(call(method, options), query, new Completed<>(response));
+    return response;
   }
 
   void close() {
@@ -152,10 +152,10 @@ final class PeerConnection {
     }
   }
 
-  private record Answered<A>(CompletableFuture<A> future) implements StreamObserver<A> {
+  private record Completed<A>(CompletableFuture<A> future) implements StreamObserver<A> {
     @Override
-    public void onNext(A answer) {
-      future.complete(answer);
+    public void onNext(A response) {
+      future.complete(response);
     }
 
     @Override

@@ -41,7 +41,7 @@ import org.raftbroker.storage.Outcome;
 /** This node's connections to the other members. Thread-safe and non-blocking. */
 public final class PeerConnections implements Peers, RemoteDispatchers {
   /** The timeout for queries that a peer serves without waiting. */
-  private static final Duration ANSWER_TIMEOUT = Duration.ofSeconds(1);
+  private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(1);
 
   /** The peer responds within 5 s; the rest is for connecting. */
   private static final Duration AWAIT_MAP_TIMEOUT = Duration.ofSeconds(8);
@@ -78,14 +78,14 @@ public final class PeerConnections implements Peers, RemoteDispatchers {
       String memberId, int shard, List<Submission> submissions) {
     PeerConnection connection = to(memberId);
     return connection == null
-        ? CompletableFuture.failedFuture(noWayTo(memberId))
+        ? CompletableFuture.failedFuture(unreachable(memberId))
         : connection.forward(shard, submissions);
   }
 
   @Override
   public ShardQueries replica(String memberId, int shard) {
     if (to(memberId) == null) {
-      throw noWayTo(memberId);
+      throw unreachable(memberId);
     }
     return new PeerReplica(
         shard,
@@ -149,7 +149,7 @@ public final class PeerConnections implements Peers, RemoteDispatchers {
 
   /** Delivers an ephemeral message to a peer's subscriptions and returns how many received it. */
   CompletableFuture<Integer> deliver(String memberId, PublishRequest message) {
-    return ask(memberId, PeerGrpc.getDeliverBroadcastMethod(), message, ANSWER_TIMEOUT)
+    return ask(memberId, PeerGrpc.getDeliverBroadcastMethod(), message, RESPONSE_TIMEOUT)
         .thenApply(BroadcastResponse::getReached);
   }
 
@@ -159,7 +159,7 @@ public final class PeerConnections implements Peers, RemoteDispatchers {
         memberId,
         ClusterGrpc.getBootstrapMethod(),
         BootstrapRequest.getDefaultInstance(),
-        ANSWER_TIMEOUT);
+        RESPONSE_TIMEOUT);
   }
 
   /** Tells a member that this node has data, and where to reach it. */
@@ -168,7 +168,7 @@ public final class PeerConnections implements Peers, RemoteDispatchers {
         memberId,
         ClusterGrpc.getBootstrapMethod(),
         BootstrapRequest.newBuilder().putAllMember(membership.self().toTexts()).build(),
-        ANSWER_TIMEOUT);
+        RESPONSE_TIMEOUT);
   }
 
   /**
@@ -201,7 +201,7 @@ public final class PeerConnections implements Peers, RemoteDispatchers {
         memberId,
         ClusterGrpc.getReadClockMethod(),
         ReadClockRequest.getDefaultInstance(),
-        ANSWER_TIMEOUT);
+        RESPONSE_TIMEOUT);
   }
 
   private <Q, A> CompletableFuture<A> ask(
@@ -214,11 +214,11 @@ public final class PeerConnections implements Peers, RemoteDispatchers {
       String memberId, MethodDescriptor<Q, A> method, Q query, CallOptions options) {
     PeerConnection connection = to(memberId);
     return connection == null
-        ? CompletableFuture.failedFuture(noWayTo(memberId))
+        ? CompletableFuture.failedFuture(unreachable(memberId))
         : connection.ask(method, query, options);
   }
 
-  private PeerException noWayTo(String memberId) {
+  private PeerException unreachable(String memberId) {
     return new PeerException("no route to member " + memberId + (closed ? ": stopping" : ""));
   }
 

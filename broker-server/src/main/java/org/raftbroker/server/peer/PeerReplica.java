@@ -34,7 +34,7 @@ record PeerReplica(int shard, Function<ReplicaQuery, CompletableFuture<ReplicaRe
   public CompletableFuture<StoredMessage> fetch(Subject subject, long id) {
     return ask(
         query().setFetch(FetchQuery.newBuilder().setSubject(subject.name()).setId(id)),
-        answer -> ReplicaFormat.message(subject, answer.getMessage()));
+        response -> ReplicaFormat.message(subject, response.getMessage()));
   }
 
   @Override
@@ -48,7 +48,7 @@ record PeerReplica(int shard, Function<ReplicaQuery, CompletableFuture<ReplicaRe
                     .setFromId(fromId)
                     .setMaxBytes(maxBytes)
                     .setKnownHead(knownHead)),
-        answer -> ReplicaFormat.run(subject, answer.getRun()));
+        response -> ReplicaFormat.run(subject, response.getRun()));
   }
 
   @Override
@@ -56,7 +56,7 @@ record PeerReplica(int shard, Function<ReplicaQuery, CompletableFuture<ReplicaRe
     return ask(
         query()
             .setBounds(BoundsQuery.newBuilder().setSubject(subject.name()).setUpToDate(upToDate)),
-        answer -> ReplicaFormat.bounds(answer.getBounds()));
+        response -> ReplicaFormat.bounds(response.getBounds()));
   }
 
   @Override
@@ -72,7 +72,8 @@ record PeerReplica(int shard, Function<ReplicaQuery, CompletableFuture<ReplicaRe
   public CompletableFuture<@Nullable KnownSubject> describe(Subject subject) {
     return ask(
         query().setDescribe(subject.name()),
-        answer -> ReplicaFormat.subjects(answer.getSubjects()).stream().findFirst().orElse(null));
+        response ->
+            ReplicaFormat.subjects(response.getSubjects()).stream().findFirst().orElse(null));
   }
 
   @Override
@@ -82,34 +83,34 @@ record PeerReplica(int shard, Function<ReplicaQuery, CompletableFuture<ReplicaRe
         query()
             .setSubjects(
                 ListQuery.newBuilder().setPrefix(prefix).setAfterName(afterName).setLimit(limit)),
-        answer -> ReplicaFormat.subjects(answer.getSubjects()));
+        response -> ReplicaFormat.subjects(response.getSubjects()));
   }
 
   @Override
   public CompletableFuture<SubjectSettings> readSettings(Subject subject) {
     return ask(
         query().setSettings(subject.name()),
-        answer -> ReplicaFormat.settings(answer.getSettings()));
+        response -> ReplicaFormat.settings(response.getSettings()));
   }
 
   @Override
   public CompletableFuture<ArchiveState> readArchiveState() {
     return ask(
         query().setArchive(ArchiveQuery.getDefaultInstance()),
-        answer -> ReplicaFormat.archive(answer.getArchive()));
+        response -> ReplicaFormat.archive(response.getArchive()));
   }
 
   @Override
   public CompletableFuture<Void> readBarrier() {
     return peer.apply(query().setBarrier(BarrierQuery.getDefaultInstance()).build())
-        .thenAccept(PeerReplica::refuse);
+        .thenAccept(PeerReplica::reject);
   }
 
   @Override
   public CompletableFuture<RaftState> raftState() {
     return ask(
         query().setRaftState(RaftStateQuery.getDefaultInstance()),
-        answer -> ReplicaFormat.raftState(answer.getRaftState()));
+        response -> ReplicaFormat.raftState(response.getRaftState()));
   }
 
   private ReplicaQuery.Builder query() {
@@ -120,18 +121,18 @@ record PeerReplica(int shard, Function<ReplicaQuery, CompletableFuture<ReplicaRe
       ReplicaQuery.Builder query, Function<ReplicaResult, T> value) {
     return peer.apply(query.build())
         .thenApply(
-            answer -> {
-              refuse(answer);
-              if (answer.getResultCase() == ReplicaResult.ResultCase.RESULT_NOT_SET) {
+            response -> {
+              reject(response);
+              if (response.getResultCase() == ReplicaResult.ResultCase.RESULT_NOT_SET) {
                 throw new PeerException("a peer sent an unrecognized response");
               }
-              return value.apply(answer);
+              return value.apply(response);
             });
   }
 
-  private static void refuse(ReplicaResult answer) {
-    if (answer.hasRefusal()) {
-      throw ReplicaFormat.refusal(answer.getRefusal());
+  private static void reject(ReplicaResult response) {
+    if (response.hasRefusal()) {
+      throw ReplicaFormat.rejection(response.getRefusal());
     }
   }
 }

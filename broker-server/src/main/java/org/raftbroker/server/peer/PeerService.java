@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.raftbroker.engine.queue.dispatch.Dispatchers;
-import org.raftbroker.engine.subscription.pattern.Matches;
+import org.raftbroker.engine.subscription.pattern.PatternReader;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.proto.BroadcastResponse;
 import org.raftbroker.proto.PublishRequest;
@@ -43,11 +43,11 @@ public final class PeerService {
   private static final Logger log = LoggerFactory.getLogger(PeerService.class);
 
   private final ForwardedSubmissions submissions;
-  private final ReplicaQueryHandler answers;
+  private final ReplicaQueryHandler responses;
   private final Shards shards;
   private final PeerBroadcast broadcast;
   private final Dispatchers dispatchers;
-  private final Matches matches;
+  private final PatternReader matches;
   private final EventLoops loops;
   private final Set<LinkCall> linked = ConcurrentHashMap.newKeySet();
   private final Set<ForwardCall> forwarding = ConcurrentHashMap.newKeySet();
@@ -59,12 +59,12 @@ public final class PeerService {
       Shards shards,
       PeerBroadcast broadcast,
       Dispatchers dispatchers,
-      Matches matches,
+      PatternReader matches,
       EventLoops loops) {
     this.dispatchers = dispatchers;
     this.matches = matches;
     this.submissions = submissions;
-    this.answers = new ReplicaQueryHandler(replicas, shards);
+    this.responses = new ReplicaQueryHandler(replicas, shards);
     this.shards = shards;
     this.broadcast = broadcast;
     this.loops = loops;
@@ -128,20 +128,20 @@ public final class PeerService {
             .get(query.getShard())
             .ask(query)
             .thenAccept(
-                answer -> {
-                  response.onNext(answer);
+                reply -> {
+                  response.onNext(reply);
                   response.onCompleted();
                 });
   }
 
   private void ask(ReplicaQuery query, StreamObserver<ReplicaResult> response) {
     var unused =
-        answers
-            .answer(query)
+        responses
+            .reply(query)
             .whenComplete(
-                (answer, failure) -> {
+                (reply, failure) -> {
                   if (failure == null) {
-                    response.onNext(answer);
+                    response.onNext(reply);
                     response.onCompleted();
                   } else {
                     log.atError().setCause(failure).log("a peer's request failed unexpectedly");
@@ -168,12 +168,12 @@ public final class PeerService {
       response.onNext(
           BroadcastResponse.newBuilder()
               .setAck(true)
-              .setReached(broadcast.deliverHere(hop))
+              .setReached(broadcast.deliverLocally(hop))
               .build());
       response.onCompleted();
-    } catch (BrokerException refusal) {
+    } catch (BrokerException rejection) {
       response.onError(
-          Status.INVALID_ARGUMENT.withDescription(refusal.getMessage()).asRuntimeException());
+          Status.INVALID_ARGUMENT.withDescription(rejection.getMessage()).asRuntimeException());
     }
   }
 }

@@ -34,19 +34,19 @@ import org.raftbroker.storage.SubjectState;
 final class ReplicaFormat {
   private ReplicaFormat() {}
 
-  static ReplicaResult refusal(BrokerException refusal) {
-    return ReplicaResult.newBuilder().setRefusal(refusal.toProto()).build();
+  static ReplicaResult rejection(BrokerException rejection) {
+    return ReplicaResult.newBuilder().setRefusal(rejection.toProto()).build();
   }
 
   /** Decodes a rejection. A reason that only newer versions know becomes a failed call. */
-  static RuntimeException refusal(PeerRefusal refusal) {
+  static RuntimeException rejection(PeerRefusal rejection) {
     for (Reason reason : Reason.values()) {
-      if (reason.name().equals(refusal.getReason())) {
-        return new BrokerException(reason, refusal.getText());
+      if (reason.name().equals(rejection.getReason())) {
+        return new BrokerException(reason, rejection.getText());
       }
     }
     return new PeerException(
-        "a peer rejected the request: " + refusal.getReason() + " " + refusal.getText());
+        "a peer rejected the request: " + rejection.getReason() + " " + rejection.getText());
   }
 
   static ReplicaResult message(StoredMessage message) {
@@ -116,17 +116,17 @@ final class ReplicaFormat {
   }
 
   static ReplicaResult subjects(List<KnownSubject> subjects) {
-    SubjectsResult.Builder answer = SubjectsResult.newBuilder();
-    subjects.forEach(subject -> answer.addSubjects(subject(subject)));
-    return ReplicaResult.newBuilder().setSubjects(answer).build();
+    SubjectsResult.Builder response = SubjectsResult.newBuilder();
+    subjects.forEach(subject -> response.addSubjects(subject(subject)));
+    return ReplicaResult.newBuilder().setSubjects(response).build();
   }
 
   static ReplicaResult known(@Nullable KnownSubject subject) {
     return subjects(subject == null ? List.of() : List.of(subject));
   }
 
-  static List<KnownSubject> subjects(SubjectsResult answer) {
-    return answer.getSubjectsList().stream().map(ReplicaFormat::subject).toList();
+  static List<KnownSubject> subjects(SubjectsResult response) {
+    return response.getSubjectsList().stream().map(ReplicaFormat::subject).toList();
   }
 
   private static PeerSubject subject(KnownSubject described) {

@@ -28,20 +28,20 @@ record ReplicaQueryHandler(List<? extends ShardQueries> replicas, Shards shards)
 
   private static final int MAX_SUBJECTS = 1000;
 
-  CompletableFuture<ReplicaResult> answer(ReplicaQuery query) {
-    CompletableFuture<ReplicaResult> answer;
+  CompletableFuture<ReplicaResult> reply(ReplicaQuery query) {
+    CompletableFuture<ReplicaResult> reply;
     try {
-      answer = ask(Shards.get(replicas, query.getShard()), query);
-    } catch (BrokerException refusal) {
-      answer = CompletableFuture.failedFuture(refusal);
+      reply = ask(Shards.get(replicas, query.getShard()), query);
+    } catch (BrokerException rejection) {
+      reply = CompletableFuture.failedFuture(rejection);
     }
-    return answer
+    return reply
         .exceptionallyCompose(
             failure -> {
               Throwable cause =
                   failure instanceof CompletionException ? failure.getCause() : failure;
-              return cause instanceof BrokerException refusal
-                  ? CompletableFuture.completedFuture(ReplicaFormat.refusal(refusal))
+              return cause instanceof BrokerException rejection
+                  ? CompletableFuture.completedFuture(ReplicaFormat.rejection(rejection))
                   : CompletableFuture.failedFuture(failure);
             })
         .thenApply(result -> result.toBuilder().setShards(shards.layout().count()).build());

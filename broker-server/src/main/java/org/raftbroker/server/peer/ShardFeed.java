@@ -40,7 +40,7 @@ final class ShardFeed {
 
   /** Three heartbeat intervals. */
   private static final long MAX_SILENCE_NANOS =
-      TimeUnit.MILLISECONDS.toNanos(3 * FollowCall.SIGN_OF_LIFE_MILLIS);
+      TimeUnit.MILLISECONDS.toNanos(3 * FollowCall.KEEPALIVE_MILLIS);
 
   private static final long FIRST_PAUSE_MILLIS = 20;
   private static final long MAX_PAUSE_MILLIS = 1_000;
@@ -88,7 +88,7 @@ final class ShardFeed {
   void check() {
     Stream silent;
     synchronized (this) {
-      if (stream == null || System.nanoTime() - stream.lastHeardNanos < MAX_SILENCE_NANOS) {
+      if (stream == null || System.nanoTime() - stream.lastContactNanos < MAX_SILENCE_NANOS) {
         return;
       }
       silent = stream;
@@ -188,7 +188,7 @@ final class ShardFeed {
       if (stream != from) {
         return;
       }
-      from.lastHeardNanos = System.nanoTime();
+      from.lastContactNanos = System.nanoTime();
       pauseMillis = FIRST_PAUSE_MILLIS;
       followed = followedByKey.get(frame.getKey());
       if (followed != null && frame.getMessagesCount() > 0) {
@@ -256,7 +256,7 @@ final class ShardFeed {
     private final ClientCall<FollowRequest, FollowResponse> call;
 
     // Guarded by the ShardFeed.
-    private long lastHeardNanos = System.nanoTime();
+    private long lastContactNanos = System.nanoTime();
 
     Stream(String member, ClientCall<FollowRequest, FollowResponse> call) {
       this.member = member;

@@ -170,7 +170,7 @@ public final class ClusterRecovery {
             selfId,
             IntStream.range(0, layout.count())
                 .boxed()
-                .filter(shard -> isStagedHere(RecoveryPlans.sourceOf(plan, layout, shard)))
+                .filter(shard -> isStagedLocally(RecoveryPlans.sourceOf(plan, layout, shard)))
                 .collect(Collectors.toSet()));
         log.atWarn().addKeyValue("clusterId", data.clusterId()).log("recovery plan applied");
       }
@@ -179,7 +179,7 @@ public final class ClusterRecovery {
     }
   }
 
-  private boolean isStagedHere(ShardRecovery shard) {
+  private boolean isStagedLocally(ShardRecovery shard) {
     return shard.getSource() != Source.QUORUM && shard.getMembersList().contains(selfId);
   }
 
@@ -190,9 +190,9 @@ public final class ClusterRecovery {
       for (int shard = 0; shard < planned.count(); shard++) {
         ShardRecovery source = plan.getShards(shard);
         progress = "restoring shard " + shard + " from " + RecoveryPlans.source(source);
-        if (isStagedHere(source) && source.getSource() == Source.REPLICA) {
+        if (isStagedLocally(source) && source.getSource() == Source.REPLICA) {
           disk.stage(data, stores, shard, shards);
-        } else if (isStagedHere(source) && source.getSource() == Source.DATABASES) {
+        } else if (isStagedLocally(source) && source.getSource() == Source.DATABASES) {
           databases().stage(plan, planned.range(shard), shards.addEmpty(shard));
         }
       }
@@ -213,7 +213,7 @@ public final class ClusterRecovery {
             .filter(
                 shard ->
                     shard.getSource() == Source.BACKUP
-                        && (isStagedHere(shard) || plan.getClusterId().isEmpty()))
+                        && (isStagedLocally(shard) || plan.getClusterId().isEmpty()))
             .findFirst();
     if (point.isPresent() && config.from().isEmpty()) {
       throw new BackupException(

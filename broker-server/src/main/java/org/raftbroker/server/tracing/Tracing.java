@@ -116,7 +116,7 @@ public final class Tracing implements MessageTracer, AutoCloseable {
         String why = String.valueOf(failure == null ? null : failure.getMessage());
         whole.setStatus(StatusCode.ERROR, why);
         commit.setStatus(StatusCode.ERROR, why);
-      } else if (outcome.isRefused(i)) {
+      } else if (outcome.isDenied(i)) {
         whole.setStatus(
             StatusCode.ERROR,
             (outcome.isKeyReused(i) ? Reason.IDEMPOTENCY_KEY_REUSED : Reason.UNEXPECTED_LAST_ID)

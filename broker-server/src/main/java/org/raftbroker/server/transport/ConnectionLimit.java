@@ -48,7 +48,7 @@ public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
   private final int maxConnections;
   private final String limit;
   private final Predicate<Channel> isIdle;
-  private final LongAdder refused = new LongAdder();
+  private final LongAdder rejected = new LongAdder();
 
   // Guarded by this. Oldest first.
   private final Set<Channel> open = new LinkedHashSet<>();
@@ -96,7 +96,7 @@ public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
       warnOnce();
       Channel evicted = chooseEviction();
       open.remove(evicted);
-      refused.increment();
+      rejected.increment();
       // Bypasses the handlers, whose graceful shutdown would wait for the client.
       evicted.eventLoop().execute(() -> evicted.unsafe().close(evicted.voidPromise()));
     }
@@ -169,7 +169,7 @@ public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
   }
 
   /** Returns how many connections have been closed because of the limit since startup. */
-  public long refused() {
-    return refused.sum();
+  public long rejected() {
+    return rejected.sum();
   }
 }

@@ -26,16 +26,16 @@ class BootstrapTest {
 
   @Test
   void bootstrapsWhenAllMembersAreEmpty() {
-    assertThat(decide(answers(empty("n2", "d2"), empty("n3", "d3"))))
+    assertThat(decide(responses(empty("n2", "d2"), empty("n3", "d3"))))
         .isEqualTo(begin(Map.of("n1", "d1", "n2", "d2", "n3", "d3")));
   }
 
   @Test
   void waitsForAnUnreachableMemberThatMayHaveData() {
-    SortedMap<String, @Nullable BootstrapResponse> answers = answers(empty("n2", "d2"));
-    answers.put("n3", null);
+    SortedMap<String, @Nullable BootstrapResponse> responses = responses(empty("n2", "d2"));
+    responses.put("n3", null);
 
-    assertThat(decide(answers))
+    assertThat(decide(responses))
         .isInstanceOfSatisfying(
             Wait.class, wait -> assertThat(wait.why()).contains("n3 does not respond"));
   }
@@ -43,30 +43,30 @@ class BootstrapTest {
   @Test
   void bootstrapsWhenAFasterMemberListsThisDisk() {
     Map<String, String> disks = Map.of("n1", "d1", "n2", "d2", "n3", "d3");
-    SortedMap<String, @Nullable BootstrapResponse> answers =
-        answers(answer("n2", "d2", SHARDS, true, disks));
-    answers.put("n3", null);
+    SortedMap<String, @Nullable BootstrapResponse> responses =
+        responses(response("n2", "d2", SHARDS, true, disks));
+    responses.put("n3", null);
 
-    assertThat(decide(answers)).isEqualTo(begin(disks));
+    assertThat(decide(responses)).isEqualTo(begin(disks));
   }
 
   @Test
   void treatsADiskUnknownToInitialMembersAsAReplacement() {
     Map<String, String> disks = Map.of("n1", "the-lost-one", "n2", "d2", "n3", "d3");
 
-    assertThat(decide(answers(empty("n3", "d3"), answer("n2", "d2", SHARDS, true, disks))))
+    assertThat(decide(responses(empty("n3", "d3"), response("n2", "d2", SHARDS, true, disks))))
         .isInstanceOf(Join.class);
   }
 
   @Test
   void joinsWhenAMemberHasDataButNoInitialDiskList() {
-    assertThat(decide(answers(empty("n3", "d3"), answer("n2", "d2", SHARDS, true, Map.of()))))
+    assertThat(decide(responses(empty("n3", "d3"), response("n2", "d2", SHARDS, true, Map.of()))))
         .isInstanceOf(Join.class);
   }
 
   @Test
   void waitsAndReportsConflictingClusterSettings() {
-    assertThat(decide(answers(answer("n2", "d2", 5, false, Map.of()))))
+    assertThat(decide(responses(response("n2", "d2", 5, false, Map.of()))))
         .isInstanceOfSatisfying(
             Wait.class,
             wait -> assertThat(wait.why()).contains("n2", "cluster.shards is 5 there and 3 here"));
@@ -83,7 +83,7 @@ class BootstrapTest {
             .addFirstMembers("n1")
             .build();
 
-    assertThat(decide(answers(joining)))
+    assertThat(decide(responses(joining)))
         .isInstanceOfSatisfying(
             Wait.class, wait -> assertThat(wait.why()).contains("cluster.members is [n1] there"));
   }
@@ -92,17 +92,17 @@ class BootstrapTest {
   void initialMembersMustSupportTheSameFeatureLevel() {
     BootstrapResponse newer = empty("n2", "d2").toBuilder().setSupportedLevel(2).build();
 
-    assertThat(decide(answers(newer)))
+    assertThat(decide(responses(newer)))
         .isInstanceOfSatisfying(
             Wait.class, wait -> assertThat(wait.why()).contains("feature level is 2 there"));
   }
 
   @Test
   void detectsWrongAddress() {
-    SortedMap<String, @Nullable BootstrapResponse> answers = answers();
-    answers.put("n2", empty("n3", "d3"));
+    SortedMap<String, @Nullable BootstrapResponse> responses = responses();
+    responses.put("n2", empty("n3", "d3"));
 
-    assertThat(decide(answers))
+    assertThat(decide(responses))
         .isInstanceOfSatisfying(
             Wait.class,
             wait -> assertThat(wait.why()).contains("address of n2", "identifies itself as n3"));
@@ -113,7 +113,7 @@ class BootstrapTest {
    */
   @Test
   void joinsALaterMemberWithDataAlthoughAllInitialMembersAreEmpty() {
-    for (var initial : List.of(answers(), answers(empty("n2", "d2"), empty("n3", "d3")))) {
+    for (var initial : List.of(responses(), responses(empty("n2", "d2"), empty("n3", "d3")))) {
       assertThat(
               Bootstrap.decide(
                   empty("n1", "d1"), initial, found(Set.of("n4"), Set.of("n5"), false)))
@@ -123,13 +123,14 @@ class BootstrapTest {
 
   @Test
   void waitsForALaterMemberThatIsDown() {
-    assertThat(Bootstrap.decide(empty("n1", "d1"), answers(), found(Set.of(), Set.of("n4"), true)))
+    assertThat(
+            Bootstrap.decide(empty("n1", "d1"), responses(), found(Set.of(), Set.of("n4"), true)))
         .isInstanceOfSatisfying(Wait.class, wait -> assertThat(wait.why()).contains("n4"));
   }
 
   @Test
   void waitsUntilDiscoveryIsComplete() {
-    assertThat(Bootstrap.decide(empty("n1", "d1"), answers(), found(Set.of(), Set.of(), false)))
+    assertThat(Bootstrap.decide(empty("n1", "d1"), responses(), found(Set.of(), Set.of(), false)))
         .isInstanceOf(Wait.class);
   }
 
@@ -140,7 +141,7 @@ class BootstrapTest {
     assertThat(
             Bootstrap.decide(
                 empty("n1", "d1"),
-                answers(answer("n2", "d2", SHARDS, true, disks)),
+                responses(response("n2", "d2", SHARDS, true, disks)),
                 found(Set.of("n4"), Set.of(), false)))
         .isEqualTo(begin(disks));
   }
@@ -150,11 +151,11 @@ class BootstrapTest {
     return new Bootstrap.Discovery(new TreeSet<>(withData), new TreeSet<>(unreachable), isComplete);
   }
 
-  private static Decision decide(SortedMap<String, @Nullable BootstrapResponse> answers) {
-    return Bootstrap.decide(empty("n1", "d1"), answers, found(Set.of(), Set.of(), true));
+  private static Decision decide(SortedMap<String, @Nullable BootstrapResponse> responses) {
+    return Bootstrap.decide(empty("n1", "d1"), responses, found(Set.of(), Set.of(), true));
   }
 
-  private static BootstrapResponse answer(
+  private static BootstrapResponse response(
       String id, String disk, int shards, boolean bootstrapped, Map<String, String> firstDisks) {
     return BootstrapResponse.newBuilder()
         .setMemberId(id)
@@ -166,15 +167,16 @@ class BootstrapTest {
   }
 
   private static BootstrapResponse empty(String id, String disk) {
-    return answer(id, disk, SHARDS, false, Map.of());
+    return response(id, disk, SHARDS, false, Map.of());
   }
 
-  private static SortedMap<String, @Nullable BootstrapResponse> answers(BootstrapResponse... all) {
-    SortedMap<String, @Nullable BootstrapResponse> answers = new TreeMap<>();
-    for (BootstrapResponse answer : all) {
-      answers.put(answer.getMemberId(), answer);
+  private static SortedMap<String, @Nullable BootstrapResponse> responses(
+      BootstrapResponse... all) {
+    SortedMap<String, @Nullable BootstrapResponse> responses = new TreeMap<>();
+    for (BootstrapResponse response : all) {
+      responses.put(response.getMemberId(), response);
     }
-    return answers;
+    return responses;
   }
 
   private static Begin begin(Map<String, String> disks) {

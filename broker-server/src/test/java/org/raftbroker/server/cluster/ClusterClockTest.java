@@ -29,12 +29,12 @@ class ClusterClockTest {
             () -> Instant.ofEpochMilli(ownMillis),
             () -> nanos,
             () -> List.of("n2", "n3"),
-            peer -> answer(others.get(peer.equals("n2") ? 0 : 1)),
+            peer -> response(others.get(peer.equals("n2") ? 0 : 1)),
             () -> START,
             directory.resolve("time"));
   }
 
-  private static CompletableFuture<ClockReading> answer(long millis) {
+  private static CompletableFuture<ClockReading> response(long millis) {
     return millis < 0
         ? CompletableFuture.failedFuture(new IllegalStateException("down"))
         : CompletableFuture.completedFuture(
@@ -89,7 +89,7 @@ class ClusterClockTest {
             () -> Instant.ofEpochMilli(ownMillis),
             () -> nanos,
             List::of,
-            peer -> answer(-1),
+            peer -> response(-1),
             () -> logMillis[0],
             directory.resolve("time"));
     alone.compare();

@@ -30,12 +30,12 @@ class ClusterServiceTest {
 
   @Test
   void returnsTheNewMapToACallerWithAnOlderVersion() throws Exception {
-    CompletableFuture<MapVersion> answer = ask(6);
-    assertThat(answer).as("no news yet").isNotDone();
+    CompletableFuture<MapVersion> response = ask(6);
+    assertThat(response).as("no news yet").isNotDone();
 
     current.offer(7, MAP);
 
-    MapVersion news = answer.get(1, TimeUnit.SECONDS);
+    MapVersion news = response.get(1, TimeUnit.SECONDS);
     assertThat(news.getVersion()).isEqualTo(7);
     assertThat(ClusterMapCodec.fromProto(news.getMap())).isEqualTo(MAP);
   }
@@ -59,23 +59,23 @@ class ClusterServiceTest {
   }
 
   private CompletableFuture<MapVersion> ask(long afterVersion) {
-    CompletableFuture<MapVersion> answer = new CompletableFuture<>();
+    CompletableFuture<MapVersion> response = new CompletableFuture<>();
     service.awaitMap(
         AwaitMapRequest.newBuilder().setAfterVersion(afterVersion).build(),
         new StreamObserver<>() {
           @Override
           public void onNext(MapVersion value) {
-            answer.complete(value);
+            response.complete(value);
           }
 
           @Override
           public void onError(Throwable failure) {
-            answer.completeExceptionally(failure);
+            response.completeExceptionally(failure);
           }
 
           @Override
           public void onCompleted() {}
         });
-    return answer;
+    return response;
   }
 }

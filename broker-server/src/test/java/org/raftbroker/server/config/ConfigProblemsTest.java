@@ -464,14 +464,14 @@ class ConfigProblemsTest {
   void missingFileErrorIncludesThePath() {
     Path file = directory.resolve("a").resolve("..").resolve("absent.yaml");
 
-    assertThat(refusal(file, Map.of()))
+    assertThat(rejection(file, Map.of()))
         .containsExactly(
             "the file does not exist (resolved to " + directory.resolve("absent.yaml") + ")");
   }
 
   @Test
   void rejectsADirectory() {
-    assertThat(refusal(directory, Map.of()))
+    assertThat(rejection(directory, Map.of()))
         .containsExactly("this is a directory; specify a configuration file");
   }
 
@@ -481,7 +481,7 @@ class ConfigProblemsTest {
     Files.setPosixFilePermissions(file, Set.of());
     assumeFalse(Files.isReadable(file), "this user may read everything");
 
-    assertThat(refusal(file, Map.of()))
+    assertThat(rejection(file, Map.of()))
         .containsExactly(
             "the file cannot be read by the user "
                 + System.getProperty("user.name")
@@ -495,12 +495,12 @@ class ConfigProblemsTest {
             directory.resolve("latin.yaml"),
             "cluster: {name: k\u00f6ln}\n".getBytes(StandardCharsets.ISO_8859_1));
 
-    assertThat(refusal(file, Map.of())).containsExactly("the file is not UTF-8 text");
+    assertThat(rejection(file, Map.of())).containsExactly("the file is not UTF-8 text");
   }
 
   @Test
   void rejectsAHugeFileWithoutReadingItFully() {
-    assertThat(refusal(Path.of("/dev/zero"), Map.of()))
+    assertThat(rejection(Path.of("/dev/zero"), Map.of()))
         .containsExactly("the file is larger than 1MiB, the limit for a configuration file");
   }
 
@@ -512,14 +512,14 @@ class ConfigProblemsTest {
   }
 
   private List<String> problems(String yaml, Map<String, String> environment) throws IOException {
-    return refusal(Files.writeString(directory.resolve("broker.yaml"), yaml), environment);
+    return rejection(Files.writeString(directory.resolve("broker.yaml"), yaml), environment);
   }
 
   /** Returns one line for each problem. */
-  private static List<String> refusal(Path file, Map<String, String> environment) {
-    ConfigException refusal =
+  private static List<String> rejection(Path file, Map<String, String> environment) {
+    ConfigException rejection =
         catchThrowableOfType(ConfigException.class, () -> NodeConfig.load(file, environment));
-    return String.valueOf(refusal.getMessage())
+    return String.valueOf(rejection.getMessage())
         .lines()
         .skip(1)
         .map(line -> line.substring(2))

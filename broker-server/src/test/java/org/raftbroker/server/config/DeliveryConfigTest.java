@@ -46,7 +46,7 @@ final class DeliveryConfigTest {
   }
 
   private DeliveryConfig read(String section) throws IOException {
-    Path file = SmallestNode.with(directory, section);
+    Path file = MinimalConfig.with(directory, section);
     return NodeConfig.load(file, Map.of()).delivery();
   }
 }

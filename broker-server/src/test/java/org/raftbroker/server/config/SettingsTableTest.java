@@ -26,7 +26,7 @@ class SettingsTableTest {
 
   @Test
   void hasEveryKeyAndItsDefault() throws IOException {
-    Path file = SmallestNode.with(directory, "");
+    Path file = MinimalConfig.with(directory, "");
     List<Setting> settings = NodeConfig.settings(file, Map.of());
 
     List<String> rows = new ArrayList<>();

@@ -11,8 +11,8 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.raftbroker.server.config.ConfigException;
+import org.raftbroker.server.config.MinimalConfig;
 import org.raftbroker.server.config.NodeConfig;
-import org.raftbroker.server.config.SmallestNode;
 
 final class ConsoleConfigTest {
 
@@ -55,6 +55,6 @@ final class ConsoleConfigTest {
   }
 
   private Path file(String sections) throws IOException {
-    return SmallestNode.with(directory, sections);
+    return MinimalConfig.with(directory, sections);
   }
 }

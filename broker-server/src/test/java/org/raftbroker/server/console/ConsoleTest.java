@@ -256,10 +256,10 @@ final class ConsoleTest {
     "/api/publish,                              405, METHOD_NOT_ALLOWED"
   })
   void rejectsInvalidQueryWithAReason(String path, int status, String reason) throws Exception {
-    JsonNode refusal = json(get(path), status);
+    JsonNode rejection = json(get(path), status);
 
-    assertThat(refusal.at("/reason").asString()).isEqualTo(reason);
-    assertThat(refusal.at("/message").asString()).isNotEmpty();
+    assertThat(rejection.at("/reason").asString()).isEqualTo(reason);
+    assertThat(rejection.at("/message").asString()).isNotEmpty();
   }
 
   @ParameterizedTest
@@ -274,17 +274,17 @@ final class ConsoleTest {
           {"subject": "s", "expirationSeconds": -1}    | 400 | EXPIRATION_INVALID
           """)
   void rejectsInvalidPublishWithAReason(String body, int status, String reason) throws Exception {
-    JsonNode refusal = json(post(body), status);
+    JsonNode rejection = json(post(body), status);
 
-    assertThat(refusal.at("/reason").asString()).isEqualTo(reason);
+    assertThat(rejection.at("/reason").asString()).isEqualTo(reason);
   }
 
   @Test
   void rejectsOversizedRequest() throws Exception {
-    JsonNode refusal = json(post("x".repeat(1024 * 1024 + 1)), 413);
+    JsonNode rejection = json(post("x".repeat(1024 * 1024 + 1)), 413);
 
-    assertThat(refusal.at("/reason").asString()).isEqualTo("REQUEST_TOO_LARGE");
-    assertThat(refusal.at("/message").asString()).contains("65536");
+    assertThat(rejection.at("/reason").asString()).isEqualTo("REQUEST_TOO_LARGE");
+    assertThat(rejection.at("/message").asString()).contains("65536");
   }
 
   @Test
@@ -319,9 +319,9 @@ final class ConsoleTest {
   void reportsAnUnresponsiveNode() throws Exception {
     node.server.close(Duration.ZERO);
 
-    JsonNode refusal = json(get("/api/overview"), 503);
+    JsonNode rejection = json(get("/api/overview"), 503);
 
-    assertThat(refusal.at("/reason").asString()).isEqualTo("UNAVAILABLE");
+    assertThat(rejection.at("/reason").asString()).isEqualTo("UNAVAILABLE");
   }
 
   private Address open() throws IOException {

@@ -17,10 +17,10 @@ final class JsonTest {
     String json = "{\"headers\":" + "[".repeat(30_000) + "]".repeat(30_000) + "}";
 
     assertThatThrownBy(() -> Json.read(json, PublishRequest.newBuilder()))
-        .isInstanceOf(Refusal.class);
+        .isInstanceOf(Rejection.class);
   }
 
-  /** The only permitted failure is a {@link Refusal}. {@code testing/fuzz} runs Jazzer. */
+  /** The only permitted failure is a {@link Rejection}. {@code testing/fuzz} runs Jazzer. */
   @Tag("slow")
   @EnabledIfEnvironmentVariable(
       named = "JAZZER_FUZZ",
@@ -34,7 +34,7 @@ final class JsonTest {
     try {
       assertThat(Json.write(Json.read(String.valueOf(json), PublishRequest.newBuilder())))
           .contains("subject");
-    } catch (Refusal e) {
+    } catch (Rejection e) {
       assertThat(e.status()).isEqualTo(400);
     }
   }

@@ -105,10 +105,10 @@ final class AttacksTest {
         client.call(2 * i + 1, "/broker.Broker/Publish", 0);
       }
 
-      RawHttp2.Frame refused = client.await(frame -> frame.type() == RawHttp2.RST_STREAM);
+      RawHttp2.Frame rejected = client.await(frame -> frame.type() == RawHttp2.RST_STREAM);
 
-      assertThat(refused.stream()).isEqualTo(2 * MAX_CALLS + 1);
-      assertThat(refused.errorCode()).isEqualTo(RawHttp2.REFUSED_STREAM);
+      assertThat(rejected.stream()).isEqualTo(2 * MAX_CALLS + 1);
+      assertThat(rejected.errorCode()).isEqualTo(RawHttp2.REJECTED_STREAM);
     }
   }
 
@@ -165,7 +165,7 @@ final class AttacksTest {
           .atMost(10, TimeUnit.SECONDS)
           .until(() -> node.delivery.subscriptions() == MAX_STREAMS);
 
-      Refusal third = Refusal.of(subscribe(channel).end());
+      Rejection third = Rejection.of(subscribe(channel).end());
 
       assertThat(third.code()).isEqualTo(Code.RESOURCE_EXHAUSTED);
       assertThat(third.reason()).isEqualTo("TOO_MANY_STREAMS");

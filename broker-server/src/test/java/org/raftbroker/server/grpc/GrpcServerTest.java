@@ -55,12 +55,12 @@ final class GrpcServerTest {
 
   @Test
   void reflectionExposesThePublicApi() throws Exception {
-    Received<ServerReflectionRequest, ServerReflectionResponse> answers = Received.all();
+    Received<ServerReflectionRequest, ServerReflectionResponse> responses = Received.all();
     StreamObserver<ServerReflectionRequest> requests =
-        ServerReflectionGrpc.newStub(node.channel()).serverReflectionInfo(answers);
+        ServerReflectionGrpc.newStub(node.channel()).serverReflectionInfo(responses);
 
     requests.onNext(ServerReflectionRequest.newBuilder().setListServices("").build());
-    assertThat(answers.next().getListServicesResponse().getServiceList())
+    assertThat(responses.next().getListServicesResponse().getServiceList())
         .extracting(ServiceResponse::getName)
         .contains(
             "broker.Broker",
@@ -71,10 +71,11 @@ final class GrpcServerTest {
         ServerReflectionRequest.newBuilder()
             .setFileContainingSymbol("broker.Broker.SubscribeBatches")
             .build());
-    assertThat(answers.next().getFileDescriptorResponse().getFileDescriptorProto(0).toStringUtf8())
+    assertThat(
+            responses.next().getFileDescriptorResponse().getFileDescriptorProto(0).toStringUtf8())
         .contains("broker.proto", "SubscribeBatches");
     requests.onCompleted();
-    assertThat(answers.end()).isNull();
+    assertThat(responses.end()).isNull();
   }
 
   @Test
@@ -115,13 +116,13 @@ final class GrpcServerTest {
 
   @Test
   void peerCallsRequireTheClusterName() {
-    Refusal missing = Refusal.of(() -> deliverBroadcast(node.channel()));
+    Rejection missing = Rejection.of(() -> deliverBroadcast(node.channel()));
     assertThat(missing.code()).isEqualTo(Code.PERMISSION_DENIED);
     assertThat(missing.reason()).isEqualTo("NOT_A_PEER");
     Metadata wrong = new Metadata();
     wrong.put(PeerCredentials.NAME, "raftbroker://other/nodes/n2");
-    Refusal denied =
-        Refusal.of(
+    Rejection denied =
+        Rejection.of(
             () ->
                 deliverBroadcast(
                     ClientInterceptors.intercept(
@@ -141,7 +142,7 @@ final class GrpcServerTest {
     assertThat(subscriber.hasEnded()).isFalse();
     node.delivery.endAll(new BrokerException(Reason.SHUTTING_DOWN, "this node is stopping"));
 
-    Refusal end = Refusal.of(subscriber.end());
+    Rejection end = Rejection.of(subscriber.end());
     assertThat(end.code()).isEqualTo(Code.UNAVAILABLE);
     assertThat(end.reason()).isEqualTo("SHUTTING_DOWN");
     assertThat(end.retryMillis()).isEqualTo(1000);
@@ -157,7 +158,7 @@ final class GrpcServerTest {
 
     assertThat(node.server.close(Duration.ofMillis(50))).isFalse();
 
-    assertThat(Refusal.of(subscriber.end()).code()).isIn(Code.UNAVAILABLE, Code.CANCELLED);
+    assertThat(Rejection.of(subscriber.end()).code()).isIn(Code.UNAVAILABLE, Code.CANCELLED);
     Awaitility.await().atMost(10, TimeUnit.SECONDS).until(() -> node.delivery.subscriptions() == 0);
   }
 

@@ -11,13 +11,13 @@ import org.jspecify.annotations.Nullable;
 public final class Received<Q, A> implements ClientResponseObserver<Q, A> {
   private static final int SECONDS = 20;
 
-  private final boolean bySlowHand;
+  private final boolean manualFlowControl;
   private final LinkedBlockingQueue<A> queue = new LinkedBlockingQueue<>();
   private final CompletableFuture<Void> end = new CompletableFuture<>();
   private @Nullable ClientCallStreamObserver<Q> call;
 
-  private Received(boolean bySlowHand) {
-    this.bySlowHand = bySlowHand;
+  private Received(boolean manualFlowControl) {
+    this.manualFlowControl = manualFlowControl;
   }
 
   public static <Q, A> Received<Q, A> all() {
@@ -25,21 +25,21 @@ public final class Received<Q, A> implements ClientResponseObserver<Q, A> {
   }
 
   /** Returns a client that reads only as many messages as {@link #request} allows. */
-  public static <Q, A> Received<Q, A> byHand() {
+  public static <Q, A> Received<Q, A> manual() {
     return new Received<>(true);
   }
 
   @Override
   public void beforeStart(ClientCallStreamObserver<Q> call) {
     this.call = call;
-    if (bySlowHand) {
+    if (manualFlowControl) {
       call.disableAutoRequestWithInitial(0);
     }
   }
 
   @Override
-  public void onNext(A answer) {
-    queue.add(answer);
+  public void onNext(A response) {
+    queue.add(response);
   }
 
   @Override

@@ -14,15 +14,15 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.raftbroker.config.Address;
 import org.raftbroker.engine.TestShard;
-import org.raftbroker.engine.queue.Groups;
-import org.raftbroker.engine.queue.Leaders;
+import org.raftbroker.engine.queue.GroupService;
+import org.raftbroker.engine.queue.LeaderRouter;
 import org.raftbroker.engine.queue.dispatch.Dispatchers;
 import org.raftbroker.engine.quota.Quotas;
 import org.raftbroker.engine.retention.RetentionPolicies;
 import org.raftbroker.engine.subscription.CursorDelivery;
 import org.raftbroker.engine.subscription.DeliveryConfig;
-import org.raftbroker.engine.subscription.pattern.Matches;
 import org.raftbroker.engine.subscription.pattern.PatternDelivery;
+import org.raftbroker.engine.subscription.pattern.PatternReader;
 import org.raftbroker.localservers.PortBlock;
 import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.admin.Activity;
@@ -121,9 +121,9 @@ public final class TestNode implements AutoCloseable {
     // Groups and patterns need replicated shards, so here only their requests are checked.
     var scheduler = new SystemScheduler(loops.next());
     var dispatchers = new Dispatchers(unused.shards, InstantSource.system(), scheduler, 1 << 20);
-    var matches = new Matches(unused.shards, scheduler);
-    var leaders = new Leaders(id, shards, dispatchers, peers, scheduler);
-    var groups = new Groups(leaders, InstantSource.system());
+    var matches = new PatternReader(unused.shards, scheduler);
+    var leaders = new LeaderRouter(id, shards, dispatchers, peers, scheduler);
+    var groups = new GroupService(leaders, InstantSource.system());
     var patterns =
         new PatternDelivery(
             shards,

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 @Execution(ExecutionMode.CONCURRENT)
 public abstract class DynamicMembershipTest {
   /** Serf needs 6 s to report a failed agent, and this machine may be busy. */
-  protected static final Duration BOUND = Duration.ofSeconds(30);
+  protected static final Duration TIMEOUT = Duration.ofSeconds(30);
 
   private Fleet fleet;
 
@@ -146,7 +146,7 @@ public abstract class DynamicMembershipTest {
 
   protected static void awaitUp(Membership at, Member... members) {
     Awaitility.await("members are up at " + at.self().id())
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .untilAsserted(
             () -> {
               for (Member member : members) {
@@ -166,7 +166,7 @@ public abstract class DynamicMembershipTest {
 
   protected static void awaitPresence(Membership at, String id, Presence presence) {
     Awaitility.await(id + " is " + presence + " at " + at.self().id())
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .untilAsserted(
             () ->
                 assertThat(at.members())

@@ -52,13 +52,13 @@ final class FollowingTest {
       List.of(TestNode.member("n1"), TestNode.member("n2"), TestNode.member("n3"));
   private TestNode first;
   private TestNode second;
-  private OutsideNode outside;
+  private NodeWithoutReplicas outside;
 
   @BeforeEach
   void start() {
     first = TestNode.of(directory, "n1", members, PeerConfig.DEFAULT);
     second = TestNode.of(directory, "n2", members, PeerConfig.DEFAULT);
-    outside = new OutsideNode(directory, "n3", members, List.of("n1", "n2"), SHARDS);
+    outside = new NodeWithoutReplicas(directory, "n3", members, List.of("n1", "n2"), SHARDS);
   }
 
   @AfterEach
@@ -248,7 +248,7 @@ final class FollowingTest {
     close(second);
 
     assertThat(shard.fetch(ORDERS, 1))
-        .failsWithin(Duration.ofMillis(3 * OutsideNode.TIMEOUT_MILLIS))
+        .failsWithin(Duration.ofMillis(3 * NodeWithoutReplicas.TIMEOUT_MILLIS))
         .withThrowableThat()
         .withCauseInstanceOf(BrokerException.class)
         .withMessageContaining("no replica of shard " + shard.number() + " responded");
@@ -315,12 +315,12 @@ final class FollowingTest {
     return LongStream.rangeClosed(1, to).toArray();
   }
 
-  private static Reason reason(Runnable refused) {
+  private static Reason reason(Runnable rejected) {
     try {
-      refused.run();
+      rejected.run();
     } catch (CompletionException e) {
-      if (e.getCause() instanceof BrokerException refusal) {
-        return refusal.reason();
+      if (e.getCause() instanceof BrokerException rejection) {
+        return rejection.reason();
       }
       throw e;
     }

@@ -39,7 +39,7 @@ import org.raftbroker.storage.Outcome;
 @Tag("integration")
 final class PeerConnectionsTest {
   private static final Subject ORDERS = new Subject("orders");
-  private static final PeerConfig IMPATIENT =
+  private static final PeerConfig SHORT_TIMEOUTS =
       new PeerConfig(Duration.ofMillis(50), Duration.ofMillis(300), Duration.ofMillis(300));
 
   @TempDir Path directory;
@@ -63,13 +63,13 @@ final class PeerConnectionsTest {
   @Test
   void forwardedSubmissionsCompleteInOrder() throws Exception {
     start("n2", PeerConfig.DEFAULT);
-    List<CompletableFuture<List<Outcome>>> answers = new ArrayList<>();
+    List<CompletableFuture<List<Outcome>>> responses = new ArrayList<>();
     for (int i = 0; i < 1000; i++) {
-      answers.add(here.peers.forward("n2", 0, List.of(submission("a" + i), submission("b" + i))));
+      responses.add(here.peers.forward("n2", 0, List.of(submission("a" + i), submission("b" + i))));
     }
 
     for (int i = 0; i < 1000; i++) {
-      List<Outcome> outcomes = get(answers.get(i));
+      List<Outcome> outcomes = get(responses.get(i));
       assertThat(outcomes)
           .extracting(outcome -> outcome.id(0))
           .containsExactly(2L * i + 1, 2L * i + 2);
@@ -91,10 +91,10 @@ final class PeerConnectionsTest {
   void peerRejectionFailsOnlyThatCall() throws Exception {
     start("n2", PeerConfig.DEFAULT);
     CompletableFuture<List<Outcome>> bad = here.peers.forward("n2", 99, List.of(submission("a")));
-    CompletableFuture<List<Outcome>> good = here.peers.forward("n2", 0, List.of(submission("a")));
+    CompletableFuture<List<Outcome>> valid = here.peers.forward("n2", 0, List.of(submission("a")));
 
     assertThatThrownBy(() -> get(bad)).hasMessageContaining("peer n2 rejected");
-    assertThat(get(good).get(0).id(0)).isEqualTo(1);
+    assertThat(get(valid).get(0).id(0)).isEqualTo(1);
   }
 
   @Test
@@ -140,11 +140,11 @@ final class PeerConnectionsTest {
    */
   @Test
   void callsRacingWithStreamCancellationFailLikeOtherCalls() throws Exception {
-    TestNode impatient = start("n2", IMPATIENT);
+    TestNode impatient = start("n2", SHORT_TIMEOUTS);
     here.close();
     nodes.remove(here);
     here = start("n1", PeerConfig.DEFAULT).holdPublishes();
-    long end = System.nanoTime() + 3 * IMPATIENT.forwardTimeout().toNanos();
+    long end = System.nanoTime() + 3 * SHORT_TIMEOUTS.forwardTimeout().toNanos();
     List<CompletableFuture<List<Outcome>>> calls = new ArrayList<>();
     while (System.nanoTime() < end) {
       calls.add(impatient.peers.forward("n1", 0, List.of(submission("a"))));
@@ -157,7 +157,7 @@ final class PeerConnectionsTest {
 
   @Test
   void timesOutUnresponsivePeer() throws Exception {
-    TestNode impatient = start("n2", IMPATIENT);
+    TestNode impatient = start("n2", SHORT_TIMEOUTS);
     here.close();
     nodes.remove(here);
     here = start("n1", PeerConfig.DEFAULT).holdPublishes();

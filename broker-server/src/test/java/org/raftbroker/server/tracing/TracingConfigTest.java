@@ -13,8 +13,8 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.raftbroker.server.config.ConfigException;
+import org.raftbroker.server.config.MinimalConfig;
 import org.raftbroker.server.config.NodeConfig;
-import org.raftbroker.server.config.SmallestNode;
 
 final class TracingConfigTest {
   @TempDir private Path directory;
@@ -41,7 +41,7 @@ final class TracingConfigTest {
   }
 
   private TracingConfig read(String section) throws IOException {
-    Path file = SmallestNode.with(directory, section);
+    Path file = MinimalConfig.with(directory, section);
     return NodeConfig.load(file, Map.of()).tracing();
   }
 }

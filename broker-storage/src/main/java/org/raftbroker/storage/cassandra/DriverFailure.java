@@ -34,10 +34,10 @@ record DriverFailure(CassandraConfig config) {
         return known;
       }
     }
-    return new ArchiveException(config.where() + " " + said(what, cause), cause);
+    return new ArchiveException(config.where() + " " + output(what, cause), cause);
   }
 
-  private String said(String what, Throwable cause) {
+  private String output(String what, Throwable cause) {
     if (cause instanceof DriverTimeoutException) {
       return String.format(
           "did not respond to %s within %s s; check that it is running and not overloaded,"

@@ -218,7 +218,7 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
                           }
                           return page.isEmpty() && usesIndex
                               ? skipTo(bucket + 1)
-                              : goTo(bucket + 1);
+                              : advanceTo(bucket + 1);
                         });
               });
     }
@@ -273,7 +273,7 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
       nextId = message.id() + 1;
     }
 
-    private CompletableFuture<MessageRange> goTo(long bucket) {
+    private CompletableFuture<MessageRange> advanceTo(long bucket) {
       nextId = Buckets.firstId(bucket);
       return next();
     }
@@ -281,14 +281,14 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
     private CompletableFuture<MessageRange> skipTo(long bucket) {
       for (long known : knownBuckets) {
         if (known >= bucket) {
-          return goTo(known);
+          return advanceTo(known);
         }
       }
       return nextBuckets(subject, bucket, Buckets.bucket(toId), INDEX_ROWS)
           .thenCompose(
               next -> {
                 knownBuckets = next;
-                return goTo(next.isEmpty() ? Buckets.bucket(toId) + 1 : next.get(0));
+                return advanceTo(next.isEmpty() ? Buckets.bucket(toId) + 1 : next.get(0));
               });
     }
   }

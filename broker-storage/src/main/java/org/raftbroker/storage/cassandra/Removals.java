@@ -112,12 +112,12 @@ record Removals(Requests requests, Reads reads) {
     }
 
     private CompletableFuture<Void> removeRows(long bucket) {
-      boolean isWhole = toId >= Buckets.lastId(bucket);
+      boolean isComplete = toId >= Buckets.lastId(bucket);
       CompletableFuture<Void> removed =
-          isWhole
+          isComplete
               ? send(Cql.DELETE_BUCKET, micros, subject.name(), bucket)
               : send(Cql.DELETE_MESSAGES, micros, subject.name(), bucket, toId);
-      if (!indexed.contains(bucket) || !(isWhole || dropsIndex)) {
+      if (!indexed.contains(bucket) || !(isComplete || dropsIndex)) {
         return removed;
       }
       // A deletion wins a timestamp tie, and no index row has a later timestamp.

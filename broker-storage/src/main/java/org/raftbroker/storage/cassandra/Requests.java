@@ -33,7 +33,7 @@ final class Requests {
   private final Outage outage;
 
   private final Queue<Request> waiting = new LinkedBlockingQueue<>(MAX_WAITING);
-  private final AtomicInteger underWay = new AtomicInteger();
+  private final AtomicInteger inProgress = new AtomicInteger();
 
   // How often sendWaiting() was called since the sending thread began; 0 if no thread is sending.
   private final AtomicInteger sendCalls = new AtomicInteger();
@@ -90,7 +90,7 @@ final class Requests {
                   + " requests are queued; try again later"));
     }
     sendWaiting();
-    return request.answer;
+    return request.response;
   }
 
   /**
@@ -121,12 +121,12 @@ final class Requests {
     }
     int seen = 1;
     do {
-      while (underWay.get() < MAX_IN_FLIGHT) {
+      while (inProgress.get() < MAX_IN_FLIGHT) {
         Request next = waiting.poll();
         if (next == null) {
           break;
         }
-        underWay.incrementAndGet();
+        inProgress.incrementAndGet();
         send(next);
       }
       seen = sendCalls.addAndGet(-seen);
@@ -136,7 +136,7 @@ final class Requests {
   private void send(Request request) {
     Duration left = config.requestTimeout().minusNanos(System.nanoTime() - request.sinceNanos);
     if (left.toMillis() < 1) {
-      answered(
+      responded(
           request,
           null,
           new ArchiveException(
@@ -151,20 +151,20 @@ final class Requests {
           .connected
           .session()
           .executeAsync(request.statement.setTimeout(left))
-          .whenComplete((rows, failure) -> answered(request, rows, failure));
+          .whenComplete((rows, failure) -> responded(request, rows, failure));
     } catch (RuntimeException e) {
-      answered(request, null, e);
+      responded(request, null, e);
     }
   }
 
-  private void answered(
+  private void responded(
       Request request, @Nullable AsyncResultSet rows, @Nullable Throwable thrown) {
-    underWay.decrementAndGet();
+    inProgress.decrementAndGet();
     // Send the next request before running the caller's callbacks.
     sendWaiting();
     if (thrown == null && rows != null) {
       outage.succeeded();
-      request.answer.complete(rows);
+      request.response.complete(rows);
     } else {
       ArchiveException failure =
           failures.of(
@@ -173,7 +173,7 @@ final class Requests {
                   ? thrown
                   : new IllegalStateException("the driver returned no response"));
       outage.failed(failure);
-      request.answer.completeExceptionally(failure);
+      request.response.completeExceptionally(failure);
     }
   }
 
@@ -182,7 +182,7 @@ final class Requests {
       Connected connected,
       Statement<?> statement,
       long sinceNanos,
-      CompletableFuture<AsyncResultSet> answer) {}
+      CompletableFuture<AsyncResultSet> response) {}
 
   /**
    * A set of statements that is sent over several concurrent lanes, sequentially within each lane.
@@ -192,7 +192,7 @@ final class Requests {
     private final List<T> items;
     private final BiFunction<Connected, T, Statement<?>> statement;
     private final AtomicInteger next = new AtomicInteger();
-    private final AtomicInteger answered = new AtomicInteger();
+    private final AtomicInteger responded = new AtomicInteger();
     private final CompletableFuture<Void> done = new CompletableFuture<>();
 
     Many(String what, List<T> items, BiFunction<Connected, T, Statement<?>> statement) {
@@ -212,7 +212,7 @@ final class Requests {
                   (rows, failure) -> {
                     if (failure != null) {
                       done.completeExceptionally(failure);
-                    } else if (answered.incrementAndGet() == items.size()) {
+                    } else if (responded.incrementAndGet() == items.size()) {
                       done.complete(null);
                     } else {
                       sendNext();

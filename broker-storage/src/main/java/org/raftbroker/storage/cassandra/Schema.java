@@ -213,7 +213,7 @@ record Schema(CassandraConfig config, CqlSession session) {
     }
     Set<String> tables = tables();
     if (!tables.contains(VERSION_TABLE)) {
-      requireNoneOfOurs(tables);
+      requireNoBrokerTables(tables);
     } else if (isComplete(tables) && version() != 0) {
       return;
     }
@@ -253,7 +253,7 @@ record Schema(CassandraConfig config, CqlSession session) {
     }
   }
 
-  private void requireNoneOfOurs(Set<String> tables) {
+  private void requireNoBrokerTables(Set<String> tables) {
     for (Table table : TABLES) {
       if (tables.contains(table.name())) {
         throw new ArchiveException(

@@ -144,9 +144,9 @@ final class CatalogDatabase implements AutoCloseable {
       return attempt.get();
     } catch (ExecutionException e) {
       Throwable cause = e.getCause();
-      if (cause instanceof ArchiveException refusal) {
+      if (cause instanceof ArchiveException rejection) {
         // The exception is shared with other threads, so each gets its own copy.
-        throw noteDown(new ArchiveException(String.valueOf(refusal.getMessage()), refusal));
+        throw noteDown(new ArchiveException(String.valueOf(rejection.getMessage()), rejection));
       }
       if (cause instanceof SQLException || cause instanceof FlywayException) {
         throw noteDown(failures.of(cause));

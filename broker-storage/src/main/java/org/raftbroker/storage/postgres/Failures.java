@@ -35,53 +35,53 @@ record Failures(PostgresConfig config) {
   }
 
   /** Returns what an SQLSTATE means; see PostgreSQL's documentation, appendix A. */
-  private String meaning(String state, String said) {
+  private String meaning(String state, String output) {
     String user = config.username();
     return switch (state) {
       case "28P01", "08004" -> // reported by the driver if a required password is not set
           String.format(
               "rejected the password of user \"%s\"; set postgres.username and"
                   + " postgres.password (BROKER_POSTGRES_PASSWORD): %s",
-              user, said);
+              user, output);
       case "28000" ->
           String.format(
               "denied access to user \"%s\" from this host; check pg_hba.conf and the"
                   + " user's privileges: %s",
-              user, said);
+              user, output);
       case "3D000" ->
           String.format(
               "has no such database; create it (CREATE DATABASE ... OWNER %s ENCODING 'UTF8'), or"
                   + " set postgres.url: %s",
-              user, said);
+              user, output);
       case "42501" ->
           String.format(
               "denied user \"%1$s\" a privilege that the catalog requires; allow the user"
                   + " to create the schema (GRANT CREATE ON DATABASE ... TO %1$s), or create it"
                   + " (CREATE SCHEMA %2$s AUTHORIZATION %1$s): %3$s",
-              user, config.schema(), said);
+              user, config.schema(), output);
       case "53300" ->
           String.format(
               "has no free connections; raise max_connections (each node uses up to %s): %s",
-              CatalogDatabase.MAX_CONNECTIONS, said);
-      case "53100" -> "has no disk space left; free some space: " + said;
-      case "25006" -> "is read-only; set postgres.url to the primary: " + said;
+              CatalogDatabase.MAX_CONNECTIONS, output);
+      case "53100" -> "has no disk space left; free some space: " + output;
+      case "25006" -> "is read-only; set postgres.url to the primary: " + output;
       case "57014" ->
           String.format(
               "timed out after %s s; check for lock contention and high load: %s",
-              config.queryTimeout().toSeconds(), said);
+              config.queryTimeout().toSeconds(), output);
       case "42P01", "3F000" ->
           String.format(
               "lost the tables of schema \"%s\"; restore them, or restart the nodes to create empty"
                   + " ones: %s",
-              config.schema(), said);
+              config.schema(), output);
       default ->
           state.startsWith("08") || state.startsWith("57P") || state.isEmpty()
-              ? unreachable(said)
-              : "rejected the request (SQLSTATE " + state + "): " + said;
+              ? unreachable(output)
+              : "rejected the request (SQLSTATE " + state + "): " + output;
     };
   }
 
-  private String unreachable(String said) {
+  private String unreachable(String output) {
     return String.format(
         "cannot be reached or is not responding, or all %s connections of this node are"
             + " busy; check that it is running and that postgres.url is correct (connection"
@@ -89,6 +89,6 @@ record Failures(PostgresConfig config) {
         CatalogDatabase.MAX_CONNECTIONS,
         config.connectTimeout().toSeconds(),
         config.queryTimeout().toSeconds(),
-        said);
+        output);
   }
 }

@@ -71,7 +71,7 @@ public final class RocksShardStore implements AutoCloseable {
   final PendingRows pending;
   final Journal journal;
   final TierRows tier;
-  private final Garbage garbage;
+  private final GarbageTracker garbage;
   final Map<Long, OriginState> origins = new HashMap<>();
 
   final SettingsRows settings;
@@ -101,7 +101,7 @@ public final class RocksShardStore implements AutoCloseable {
     byte[] lastSplit = db.get(Rows.numbers(Rows.SPLIT));
     this.split = lastSplit == null ? SplitState.NONE : Rows.split(lastSplit);
     this.groups = new GroupRows(db);
-    this.garbage = new Garbage(db);
+    this.garbage = new GarbageTracker(db);
     this.tier = new TierRows(db);
     this.cursors =
         new DeltaRows(
@@ -457,8 +457,8 @@ public final class RocksShardStore implements AutoCloseable {
       return; // size marks stay while the archive has their messages
     }
     // The marks of a pruned subject also cover what is in the archive.
-    boolean isWhole = kept.forgotten().contains(run.subject());
-    if ((isWhole ? state.kept().publishedBytes() : run.bytes()) >= MIN_RANGE_MARKED_BYTES) {
+    boolean isComplete = kept.forgotten().contains(run.subject());
+    if ((isComplete ? state.kept().publishedBytes() : run.bytes()) >= MIN_RANGE_MARKED_BYTES) {
       batch.deleteRange(
           Rows.numbers(Rows.SIZE_MARK, run.subjectNumber(), run.fromId()),
           Rows.numbers(Rows.SIZE_MARK, run.subjectNumber(), run.toId() + 1));

@@ -69,7 +69,7 @@ import org.raftbroker.storage.VersionedMap;
  * F groupId subject 0 id               its body and headers
  * p                                    retention policies, and the floors of forgotten subjects
  * h                                    the last split: shard, modulus, log index, confirmed, pruning progress
- * Z                                    deleted data that awaits compaction: {@link Garbage}
+ * Z                                    deleted data that awaits compaction: {@link GarbageTracker}
  * </pre>
  */
 final class Rows {

@@ -91,10 +91,10 @@ final class CassandraServer implements AutoCloseable {
   }
 
   static void awaitResponse(CassandraArchive archive) {
-    await().atMost(SLOW).until(() -> answers(archive));
+    await().atMost(SLOW).until(() -> responses(archive));
   }
 
-  private static boolean answers(CassandraArchive archive) throws InterruptedException {
+  private static boolean responses(CassandraArchive archive) throws InterruptedException {
     try {
       archive.message(new Subject("nothing"), 1).get();
       return true;

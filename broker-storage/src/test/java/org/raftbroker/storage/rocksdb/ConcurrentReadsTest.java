@@ -34,16 +34,16 @@ final class ConcurrentReadsTest {
   void readersSeeAllAppliedEntriesUntilStoreIsClosed() throws Exception {
     ExecutorService readers = Executors.newFixedThreadPool(4);
     AtomicLong applied = new AtomicLong();
-    CountDownLatch readersUnderWay = new CountDownLatch(4);
+    CountDownLatch activeReaders = new CountDownLatch(4);
     try (RocksStores stores = new RocksStores(new StoreConfig(4 << 20, 8 << 20), 1)) {
       RocksShardStore store = stores.open(directory.resolve("store"));
       entry(store, 1_000).append(ORDERS, new byte[1]).write();
       applied.set(1);
       List<Future<Long>> reads = new ArrayList<>();
       for (int i = 0; i < 4; i++) {
-        reads.add(readers.submit(() -> readUntilClosed(store, applied, readersUnderWay)));
+        reads.add(readers.submit(() -> readUntilClosed(store, applied, activeReaders)));
       }
-      readersUnderWay.await();
+      activeReaders.await();
 
       for (int i = 0; i < ENTRIES; i++) {
         EntryWriter next = entry(store, 2_000 + i);
@@ -67,7 +67,7 @@ final class ConcurrentReadsTest {
 
   /** Reads until the store reports that it is closed, and returns the number of rounds. */
   private static long readUntilClosed(
-      RocksShardStore store, AtomicLong applied, CountDownLatch underWay) {
+      RocksShardStore store, AtomicLong applied, CountDownLatch inProgress) {
     ShardReader reader = store.reader();
     for (long round = 1; ; round++) {
       try {
@@ -91,7 +91,7 @@ final class ConcurrentReadsTest {
         assertThat(e).hasMessageContaining("is closed");
         return round;
       }
-      underWay.countDown();
+      inProgress.countDown();
     }
   }
 }

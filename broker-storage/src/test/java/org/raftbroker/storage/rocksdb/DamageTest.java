@@ -53,7 +53,7 @@ final class DamageTest {
   void readsAreCorrectOrFailAfterAnySstByteFlip() throws IOException {
     List<StoredMessage> expected = readAll();
     Random random = new Random(2);
-    int refused = 0;
+    int rejected = 0;
 
     for (int round = 0; round < 60; round++) {
       byte[] damaged = whole.clone();
@@ -67,14 +67,14 @@ final class DamageTest {
             .usingRecursiveFieldByFieldElementComparator()
             .isEqualTo(expected);
       } catch (StoreException e) {
-        refused++;
+        rejected++;
         assertThat(e.isDamage()).as("byte %d flipped: %s", at, e.getMessage()).isTrue();
         assertThat(e).hasMessageContaining(store.toString()).hasMessageContaining("is corrupt");
       }
     }
 
     // Only a few bytes, such as statistics, are not needed by any read of this store.
-    assertThat(refused).isGreaterThan(50);
+    assertThat(rejected).isGreaterThan(50);
   }
 
   @Test
@@ -92,10 +92,10 @@ final class DamageTest {
   }
 
   private void assertIsDamage() {
-    StoreException refusal = catchThrowableOfType(StoreException.class, this::readAll);
+    StoreException rejection = catchThrowableOfType(StoreException.class, this::readAll);
 
-    assertThat(refusal.isDamage()).as("%s", refusal.getMessage()).isTrue();
-    assertThat(refusal).hasMessageContaining(store.toString());
+    assertThat(rejection.isDamage()).as("%s", rejection.getMessage()).isTrue();
+    assertThat(rejection).hasMessageContaining(store.toString());
   }
 
   /** Reads all messages, with a scan and one by one. The caches start cold. */

@@ -115,7 +115,7 @@ final class EntryWriter {
     return this;
   }
 
-  EntryWriter answer(long origin, Outcome outcome) {
+  EntryWriter response(long origin, Outcome outcome) {
     OriginState before = origins.getOrDefault(origin, store.view().origins().get(origin));
     OriginState state = before == null ? OriginState.NEW : before;
     origins.put(origin, state.applied(state.lastSequence() + 1, timeMillis, outcome));

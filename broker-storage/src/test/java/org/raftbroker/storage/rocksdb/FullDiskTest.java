@@ -42,7 +42,7 @@ final class FullDiskTest {
     StoreConfig small = new StoreConfig(4 << 20, 8 << 20);
     try (RocksStores stores = new RocksStores(small, 1);
         RocksShardStore store = stores.open(directory)) {
-      StoreException refusal =
+      StoreException rejection =
           catchThrowableOfType(
               StoreException.class,
               () -> {
@@ -50,9 +50,9 @@ final class FullDiskTest {
                   write(store, i);
                 }
               });
-      assertThat(refusal).as("24 MiB cannot take 50 MB").isNotNull();
-      assertThat(refusal.isDamage()).isFalse();
-      assertThat(refusal).hasMessageContaining(directory.toString());
+      assertThat(rejection).as("24 MiB cannot take 50 MB").isNotNull();
+      assertThat(rejection.isDamage()).isFalse();
+      assertThat(rejection).hasMessageContaining(directory.toString());
       long applied = store.appliedIndex();
 
       StoreException again =

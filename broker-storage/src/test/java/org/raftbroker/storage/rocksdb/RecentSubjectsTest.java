@@ -25,19 +25,19 @@ class RecentSubjectsTest {
    */
   private static long remembered(int nameBytes) {
     RecentSubjects recent = new RecentSubjects(() -> 1 << 20);
-    long most = 0;
+    long maximum = 0;
     for (int i = 0; i < 5_000; i++) {
       recent.putAll(Map.of(subject(i, nameBytes), SubjectState.first(i + 1, 1)));
       if (i % 500 == 0) {
-        most =
+        maximum =
             Math.max(
-                most,
+                maximum,
                 IntStream.rangeClosed(0, i)
                     .filter(known -> recent.get(subject(known, nameBytes)) != null)
                     .count());
       }
     }
-    return most;
+    return maximum;
   }
 
   private static Subject subject(int number, int nameBytes) {

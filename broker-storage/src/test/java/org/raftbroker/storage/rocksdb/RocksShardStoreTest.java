@@ -339,9 +339,9 @@ final class RocksShardStoreTest {
     for (int i = 1; i <= 20; i++) {
       entry(store, 1_000 + i)
           .append(ORDERS, text("x"))
-          .answer(-5, new Outcome(new long[] {i, 2L * i}, new int[] {1}))
-          .answer(-5, Outcome.NO_IDS)
-          .answer(i, Outcome.NO_IDS)
+          .response(-5, new Outcome(new long[] {i, 2L * i}, new int[] {1}))
+          .response(-5, Outcome.NO_IDS)
+          .response(i, Outcome.NO_IDS)
           .write();
     }
     var before = Map.copyOf(store.view().origins());
@@ -365,10 +365,10 @@ final class RocksShardStoreTest {
   @Test
   void resetsOriginThatIsDroppedAndRecreatedInSameEntry() {
     for (int i = 0; i < 5; i++) {
-      entry(store, 1_000).answer(7, Outcome.NO_IDS).write();
+      entry(store, 1_000).response(7, Outcome.NO_IDS).write();
     }
     entry(store, 2_000).forget(7).write();
-    entry(store, 3_000).answer(7, new Outcome(new long[] {9}, new int[0])).write();
+    entry(store, 3_000).response(7, new Outcome(new long[] {9}, new int[0])).write();
     var before = Map.copyOf(store.view().origins());
 
     reopen();

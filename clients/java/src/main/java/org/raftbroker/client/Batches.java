@@ -32,7 +32,7 @@ final class Batches {
    */
   private static final int MAX_FRAME_SETTLEMENTS = 1000;
 
-  private static final long LONGEST_TICK = TimeUnit.MILLISECONDS.toNanos(250);
+  private static final long MAX_TICK = TimeUnit.MILLISECONDS.toNanos(250);
 
   /**
    * How long before its deadline the worker starts trying other nodes, each for {@link
@@ -49,11 +49,11 @@ final class Batches {
 
   // The batches whose next message is waiting for a free handler.
   private final Deque<Held> waiting = new ArrayDeque<>();
-  private final Deque<Unanswered> unsent = new ArrayDeque<>();
+  private final Deque<InFlight> unsent = new ArrayDeque<>();
   private int running;
   private int stuck;
   private boolean draining;
-  private long tickNanos = LONGEST_TICK;
+  private long tickNanos = MAX_TICK;
 
   // After this time, the batches may be reassigned to another worker.
   private OptionalLong deadline = OptionalLong.empty();
@@ -65,11 +65,11 @@ final class Batches {
   private boolean sentDrain;
 
   /** A settlement that has no result yet. */
-  static final class Unanswered {
+  static final class InFlight {
     final Settlement settlement;
     int sends;
 
-    private Unanswered(Settlement settlement) {
+    private InFlight(Settlement settlement) {
       this.settlement = settlement;
     }
   }
@@ -106,7 +106,7 @@ final class Batches {
 
   private static final class Held {
     final Deque<LeasedMessage> left;
-    final Deque<Unanswered> unanswered = new ArrayDeque<>(1);
+    final Deque<InFlight> inFlight = new ArrayDeque<>(1);
     final long leaseNanos;
     long renewedAt;
     @Nullable Run run;
@@ -129,7 +129,7 @@ final class Batches {
      * message on every new stream.
      */
     boolean isAtRisk() {
-      return current() != null || (!lost && unanswered.stream().anyMatch(next -> next.sends <= 1));
+      return current() != null || (!lost && inFlight.stream().anyMatch(next -> next.sends <= 1));
     }
   }
 
@@ -183,9 +183,9 @@ final class Batches {
   }
 
   /** Returns the handler's or worker's settlement that a result belongs to, if any. */
-  @Nullable Unanswered answer(SettleResult result, long now) {
+  @Nullable InFlight response(SettleResult result, long now) {
     Held batch = byToken.get(result.getToken());
-    Unanswered sent = batch == null ? null : remove(batch.unanswered, result.getId());
+    InFlight sent = batch == null ? null : remove(batch.inFlight, result.getId());
     if (batch == null || sent == null) {
       return null;
     }
@@ -201,15 +201,15 @@ final class Batches {
     if (result.hasError() && sent.sends == 1 && action != Action.RELEASE) {
       warnings.add(Warnings.LOST, sent.settlement.getLease(), now);
     }
-    if (batch.unanswered.isEmpty() && batch.run == null && batch.left.isEmpty()) {
+    if (batch.inFlight.isEmpty() && batch.run == null && batch.left.isEmpty()) {
       byToken.remove(result.getToken());
     }
     return sent;
   }
 
-  private static @Nullable Unanswered remove(Deque<Unanswered> unanswered, long id) {
-    for (Iterator<Unanswered> all = unanswered.iterator(); all.hasNext(); ) {
-      Unanswered next = all.next();
+  private static @Nullable InFlight remove(Deque<InFlight> inFlight, long id) {
+    for (Iterator<InFlight> all = inFlight.iterator(); all.hasNext(); ) {
+      InFlight next = all.next();
       if (next.settlement.getLease().getId() == id) {
         all.remove();
         return next;
@@ -339,7 +339,7 @@ final class Batches {
     sentStuck = stuck;
     sentDrain = draining;
     while (!unsent.isEmpty() && frame.getSettlementsCount() < MAX_FRAME_SETTLEMENTS) {
-      Unanswered next = unsent.remove();
+      InFlight next = unsent.remove();
       next.sends++;
       frame.addSettlements(next.settlement);
     }
@@ -362,11 +362,11 @@ final class Batches {
     unsent.clear();
     List<Lease> held = new ArrayList<>();
     for (Held batch : byToken.values()) {
-      unsent.addAll(batch.unanswered);
+      unsent.addAll(batch.inFlight);
       if (batch.lost) {
         continue;
       }
-      batch.unanswered.stream()
+      batch.inFlight.stream()
           .filter(next -> next.settlement.getAction() != Action.START)
           .forEach(next -> held.add(next.settlement.getLease()));
       if (batch.run != null) {
@@ -383,7 +383,7 @@ final class Batches {
 
   private void renew(Held batch, Lease current, long now) {
     batch.renewedAt = now;
-    unsent.add(new Unanswered(Settlements.of(current, Action.EXTEND)));
+    unsent.add(new InFlight(Settlements.of(current, Action.EXTEND)));
   }
 
   /** Settles a message without waiting for its handler. */
@@ -413,9 +413,9 @@ final class Batches {
   }
 
   private void settle(Held batch, Settlement settlement) {
-    Unanswered unanswered = new Unanswered(settlement);
-    batch.unanswered.add(unanswered);
-    unsent.add(unanswered);
+    InFlight inFlight = new InFlight(settlement);
+    batch.inFlight.add(inFlight);
+    unsent.add(inFlight);
     if (settlement.getAction() != Action.ACK && settlement.getAction() != Action.START) {
       batch.left.clear();
     }

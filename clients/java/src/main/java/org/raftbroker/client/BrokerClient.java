@@ -73,7 +73,7 @@ public final class BrokerClient implements AutoCloseable {
           "loadBalancingConfig", List.of(Map.of("pick_first", Map.of("shuffleAddressList", true))));
 
   private final Nodes nodes;
-  private final Times times;
+  private final Timeouts times;
   private final UnaryOperator<PublishRequest> inject;
   private final Set<Publisher> publishers;
   private final Set<Worker> workers;
@@ -85,7 +85,7 @@ public final class BrokerClient implements AutoCloseable {
 
   private BrokerClient(
       Nodes nodes,
-      Times times,
+      Timeouts times,
       UnaryOperator<PublishRequest> inject,
       Set<Publisher> publishers,
       Set<Worker> workers,
@@ -291,10 +291,10 @@ public final class BrokerClient implements AutoCloseable {
 
   private <Q, A> CompletableFuture<A> call(
       Supplier<String> node, MethodDescriptor<Q, A> method, Q request, RetryPolicy retryPolicy) {
-    CompletableFuture<A> answer = new CompletableFuture<>();
-    Search search = new Search(nodes, times);
-    new UnaryCall<>(nodes, node, thread, method, request, retryPolicy, search, answer).attempt();
-    return callbacks.handOver(answer);
+    CompletableFuture<A> reply = new CompletableFuture<>();
+    Failover search = new Failover(nodes, times);
+    new UnaryCall<>(nodes, node, thread, method, request, retryPolicy, search, reply).attempt();
+    return callbacks.handOver(reply);
   }
 
   /**
@@ -439,7 +439,7 @@ public final class BrokerClient implements AutoCloseable {
       Duration retryTime = retryFor == null ? timeout : retryFor;
       return new BrokerClient(
           new Nodes(addresses, this::connect, observer),
-          new Times(timeout, retryTime, attemptTimeout),
+          new Timeouts(timeout, retryTime, attemptTimeout),
           inject,
           ConcurrentHashMap.newKeySet(),
           ConcurrentHashMap.newKeySet(),

@@ -74,10 +74,10 @@ public final class BrokerClientException extends RuntimeException {
   }
 
   /** Converts the error status of a single message on a stream. */
-  public static BrokerClientException of(com.google.rpc.Status refusal, String node) {
-    Code code = Status.fromCodeValue(refusal.getCode()).getCode();
-    String message = node + ": " + code + ": " + refusal.getMessage();
-    return new BrokerClientException(message, code, node, refusal.getMessage(), refusal, null);
+  public static BrokerClientException of(com.google.rpc.Status rejection, String node) {
+    Code code = Status.fromCodeValue(rejection.getCode()).getCode();
+    String message = node + ": " + code + ": " + rejection.getMessage();
+    return new BrokerClientException(message, code, node, rejection.getMessage(), rejection, null);
   }
 
   /** Returns the exception for a call that timed out. */

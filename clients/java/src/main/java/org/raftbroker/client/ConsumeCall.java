@@ -20,7 +20,7 @@ final class ConsumeCall {
    * Nodes send a status every 2 s, but a large message on a slow link takes longer. Keepalive,
    * which works at the byte level, detects a dead connection sooner.
    */
-  private static final Duration LONGEST_SILENCE = Duration.ofSeconds(25);
+  private static final Duration MAX_SILENCE = Duration.ofSeconds(25);
 
   private final String node;
   private final ClientCall<ConsumeRequest, ConsumeResponse> call;
@@ -68,7 +68,7 @@ final class ConsumeCall {
    * Records that a frame has arrived, and allows at least the client's timeout for the next frame.
    */
   void heard(Duration timeout) {
-    deadlineNanos = System.nanoTime() + Math.max(LONGEST_SILENCE.toNanos(), timeout.toNanos());
+    deadlineNanos = System.nanoTime() + Math.max(MAX_SILENCE.toNanos(), timeout.toNanos());
   }
 
   boolean isSilent() {

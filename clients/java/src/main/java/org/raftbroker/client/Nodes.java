@@ -22,7 +22,7 @@ final class Nodes implements AutoCloseable {
   private final Function<String, Connection> connect;
   private final Map<String, Connection> connections = new HashMap<>();
   private final Consumer<ClientEvent> observer;
-  private volatile boolean answered;
+  private volatile boolean responded;
   private @Nullable String leader;
   private boolean closed;
 
@@ -36,15 +36,15 @@ final class Nodes implements AutoCloseable {
   }
 
   /** Returns whether any node has ever responded, which confirms that the addresses are correct. */
-  boolean haveAnswered() {
-    return answered;
+  boolean haveResponded() {
+    return responded;
   }
 
   /** Updates the node state from an event and passes the event to the observer. */
   void report(ClientEvent event) {
     BrokerClientException failure = event.failure();
     if (failure == null || !failure.reason().isEmpty()) {
-      answered = true;
+      responded = true;
     }
     observer.accept(event);
   }

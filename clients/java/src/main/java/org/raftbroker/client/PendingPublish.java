@@ -11,7 +11,7 @@ import org.raftbroker.proto.PublishRequest;
  */
 record PendingPublish(
     PublishRequest request, long retryUntilNanos, long deadlineNanos, CompletableFuture<Long> id) {
-  PendingPublish(PublishRequest request, long nowNanos, Times times) {
+  PendingPublish(PublishRequest request, long nowNanos, Timeouts times) {
     this(
         request,
         nowNanos + times.retryFor().toNanos(),

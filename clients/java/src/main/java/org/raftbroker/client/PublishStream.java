@@ -45,8 +45,8 @@ final class PublishStream {
   private final AtomicBoolean drainDue = new AtomicBoolean();
 
   // In-flight messages, in the order sent on the current call. Responses arrive in the same order.
-  private final Deque<PendingPublish> unanswered = new ArrayDeque<>();
-  private final Rounds rounds;
+  private final Deque<PendingPublish> inFlight = new ArrayDeque<>();
+  private final RetryRounds rounds;
   private @Nullable Attempt attempt;
   private boolean pausing;
   private long lastProgressNanos;
@@ -54,7 +54,7 @@ final class PublishStream {
   PublishStream(Nodes nodes, ScheduledExecutorService thread, Duration attemptTimeout) {
     this.nodes = nodes;
     this.thread = thread;
-    this.rounds = new Rounds(nodes);
+    this.rounds = new RetryRounds(nodes);
     this.attemptTimeout = attemptTimeout;
     this.ticks =
         thread.scheduleWithFixedDelay(
@@ -85,7 +85,7 @@ final class PublishStream {
 
   private void drain() {
     drainDue.set(false); // before polling: a message that arrives now starts another drain
-    if (unanswered.isEmpty()) {
+    if (inFlight.isEmpty()) {
       lastProgressNanos = System.nanoTime(); // an idle stream was not waiting for responses
     }
     List<PendingPublish> fresh = drainTaken();
@@ -101,14 +101,14 @@ final class PublishStream {
     for (PendingPublish next = taken.poll(); next != null; next = taken.poll()) {
       fresh.add(next);
     }
-    unanswered.addAll(fresh);
+    inFlight.addAll(fresh);
     return fresh;
   }
 
   private void open() {
     // Drop messages that have timed out in the meantime.
-    unanswered.removeIf(message -> message.id().isDone());
-    if (pausing || unanswered.isEmpty()) {
+    inFlight.removeIf(message -> message.id().isDone());
+    if (pausing || inFlight.isEmpty()) {
       return;
     }
     lastProgressNanos = System.nanoTime();
@@ -119,7 +119,7 @@ final class PublishStream {
       failAll(closed(e));
       return;
     }
-    attempt.send(unanswered);
+    attempt.send(inFlight);
   }
 
   private void onResults(Attempt from, PublishStreamResponse response) {
@@ -131,26 +131,26 @@ final class PublishStream {
     Deque<PendingPublish> elsewhere = new ArrayDeque<>();
     BrokerClientException outage = null;
     for (PublishResult result : response.getResultsList()) {
-      PendingPublish message = unanswered.remove();
+      PendingPublish message = inFlight.remove();
       if (!result.hasError()) {
         rounds.reset();
         message.id().complete(result.getId());
         continue;
       }
-      BrokerClientException refusal = BrokerClientException.of(result.getError(), from.node);
-      if (refusal.isOutage()) {
-        outage = refusal;
+      BrokerClientException rejection = BrokerClientException.of(result.getError(), from.node);
+      if (rejection.isOutage()) {
+        outage = rejection;
         elsewhere.push(message);
-      } else if (refusal.isSafeToRetry()) {
-        retryIfTimeRemains(message, refusal);
+      } else if (rejection.isSafeToRetry()) {
+        retryIfTimeRemains(message, rejection);
       } else {
-        message.id().completeExceptionally(refusal);
+        message.id().completeExceptionally(rejection);
       }
     }
     if (outage != null) {
       // This node cannot accept publishes now, but another node may. Preserve the order for the
       // retry.
-      elsewhere.forEach(unanswered::addFirst);
+      elsewhere.forEach(inFlight::addFirst);
       from.cancel("this node cannot publish at the moment");
       onBroken(from, outage);
     } else if (!response.getLeader().equals(from.node) && nodes.follow(response.getLeader())) {
@@ -160,10 +160,10 @@ final class PublishStream {
     }
   }
 
-  private void retryIfTimeRemains(PendingPublish message, BrokerClientException refusal) {
-    Duration wait = rounds.next(refusal);
+  private void retryIfTimeRemains(PendingPublish message, BrokerClientException rejection) {
+    Duration wait = rounds.next(rejection);
     if (message.isOutOfTime(System.nanoTime() + wait.toNanos())) {
-      message.id().completeExceptionally(refusal);
+      message.id().completeExceptionally(rejection);
     } else {
       later(() -> send(message), wait);
     }
@@ -210,7 +210,7 @@ final class PublishStream {
    * failed.
    */
   private void failOutOfTime(BrokerClientException why, long nextNanos) {
-    for (PendingPublish message : unanswered) {
+    for (PendingPublish message : inFlight) {
       if (message.isOutOfTime(nextNanos) || rounds.isHopeless()) {
         message.id().completeExceptionally(why);
       }
@@ -218,14 +218,14 @@ final class PublishStream {
   }
 
   private void failAll(RuntimeException why) {
-    unanswered.forEach(message -> message.id().completeExceptionally(why));
-    unanswered.clear();
+    inFlight.forEach(message -> message.id().completeExceptionally(why));
+    inFlight.clear();
   }
 
   private void tick() {
     long now = System.nanoTime();
     String node = attempt == null ? nodes.toPublishAt() : attempt.node;
-    for (PendingPublish message : unanswered) {
+    for (PendingPublish message : inFlight) {
       if (message.late(now)) {
         // The message keeps its place in the queue, because its response may still arrive.
         message
@@ -241,7 +241,7 @@ final class PublishStream {
     }
     Attempt silent = attempt;
     if (silent != null
-        && !unanswered.isEmpty()
+        && !inFlight.isEmpty()
         && now - lastProgressNanos
             > rounds.allowance(attemptTimeout, silent.largestFrameBytes).toNanos()) {
       silent.cancel("request timed out");

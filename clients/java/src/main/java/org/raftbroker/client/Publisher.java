@@ -27,7 +27,7 @@ public final class Publisher implements AutoCloseable {
   private static final long MAX_IN_FLIGHT_BYTES = 16L * 1024 * 1024;
 
   private final PublishStream stream;
-  private final Times times;
+  private final Timeouts times;
   private final Callbacks callbacks;
   private final UnaryOperator<PublishRequest> inject;
   private final Consumer<Publisher> onClose;
@@ -35,14 +35,14 @@ public final class Publisher implements AutoCloseable {
 
   // Guarded by this. The callers' futures, starting with the oldest that may be incomplete.
   private final Deque<CompletableFuture<Long>> ids = new ArrayDeque<>();
-  private int unanswered;
+  private int inFlight;
   private long inFlightBytes;
   private boolean closed;
 
   Publisher(
       Nodes nodes,
       ScheduledExecutorService thread,
-      Times times,
+      Timeouts times,
       Callbacks callbacks,
       UnaryOperator<PublishRequest> inject,
       Consumer<Publisher> onClose) {
@@ -72,17 +72,17 @@ public final class Publisher implements AutoCloseable {
     synchronized (this) {
       long bytes = message.getBody().size();
       while (!closed
-          && unanswered > 0
-          && (unanswered >= MAX_IN_FLIGHT || inFlightBytes + bytes > MAX_IN_FLIGHT_BYTES)) {
+          && inFlight > 0
+          && (inFlight >= MAX_IN_FLIGHT || inFlightBytes + bytes > MAX_IN_FLIGHT_BYTES)) {
         wait();
       }
       if (closed) {
         throw new IllegalStateException("the publisher is closed");
       }
       PendingPublish pending = new PendingPublish(keys.keyed(request), System.nanoTime(), times);
-      unanswered++;
+      inFlight++;
       inFlightBytes += bytes;
-      var unused = pending.id().whenComplete((id, failure) -> answered(pending));
+      var unused = pending.id().whenComplete((id, failure) -> responded(pending));
       CompletableFuture<Long> id = callbacks.handOver(pending.id());
       while (!ids.isEmpty() && ids.peek().isDone()) {
         ids.remove();
@@ -96,25 +96,26 @@ public final class Publisher implements AutoCloseable {
 
   /** Blocks until all messages published so far have been acknowledged or have failed. */
   public void flush() throws InterruptedException {
-    awaitAnswers(Long.MAX_VALUE);
+    awaitResponses(Long.MAX_VALUE);
   }
 
-  private void awaitAnswers(long nanos) throws InterruptedException {
+  private void awaitResponses(long nanos) throws InterruptedException {
     CompletableFuture<?>[] open;
     synchronized (this) {
       open = ids.toArray(CompletableFuture<?>[]::new);
     }
-    CountDownLatch answered = new CountDownLatch(1);
-    var unused = CompletableFuture.allOf(open).whenComplete((all, failure) -> answered.countDown());
-    var unusedInTime = answered.await(nanos, TimeUnit.NANOSECONDS);
+    CountDownLatch responded = new CountDownLatch(1);
+    var unused =
+        CompletableFuture.allOf(open).whenComplete((all, failure) -> responded.countDown());
+    var unusedInTime = responded.await(nanos, TimeUnit.NANOSECONDS);
   }
 
   /** Stops accepting messages and waits for in-flight messages, up to the client's timeout. */
   @Override
   public void close() {
-    refuseNewMessages();
+    rejectNewMessages();
     try {
-      awaitAnswers(times.timeout().toNanos());
+      awaitResponses(times.timeout().toNanos());
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
@@ -124,17 +125,17 @@ public final class Publisher implements AutoCloseable {
 
   /** Closes the stream immediately and fails all in-flight messages. */
   void abort() {
-    refuseNewMessages();
+    rejectNewMessages();
     stream.close();
   }
 
-  private synchronized void refuseNewMessages() {
+  private synchronized void rejectNewMessages() {
     closed = true;
     notifyAll();
   }
 
-  private synchronized void answered(PendingPublish pending) {
-    unanswered--;
+  private synchronized void responded(PendingPublish pending) {
+    inFlight--;
     inFlightBytes -= pending.bodyBytes();
     notifyAll();
   }

@@ -31,12 +31,12 @@ final class Receive {
   private static final Duration LINGER = Duration.ofMillis(50);
 
   /** Nodes send a status at least every 2 s, but a large message takes longer. */
-  private static final Duration LONGEST_SILENCE = Duration.ofSeconds(25);
+  private static final Duration MAX_SILENCE = Duration.ofSeconds(25);
 
   private static final Duration RELEASE_TIMEOUT = Duration.ofSeconds(3);
 
   private final Nodes nodes;
-  private final Times times;
+  private final Timeouts times;
   private final org.raftbroker.proto.Worker.Builder self;
   private final int max;
   private final List<LeasedMessage> messages = new ArrayList<>();
@@ -45,9 +45,9 @@ final class Receive {
   private boolean accepted;
   private long beganNanos;
   private Duration wait;
-  private @Nullable Search search;
+  private @Nullable Failover search;
 
-  Receive(Nodes nodes, Times times, String group, int max, Duration wait) {
+  Receive(Nodes nodes, Timeouts times, String group, int max, Duration wait) {
     if (max < 1) {
       throw new IllegalArgumentException("max is " + max + "; the minimum is 1");
     }
@@ -86,9 +86,9 @@ final class Receive {
     }
   }
 
-  private Search search() {
+  private Failover search() {
     if (search == null) {
-      search = new Search(nodes, times);
+      search = new Failover(nodes, times);
     }
     return search;
   }
@@ -103,7 +103,7 @@ final class Receive {
 
   private void receiveAt(String node, Duration firstFrame) throws InterruptedException {
     try (Frames frames = new Frames(node, BrokerGrpc.getReceiveMethod(), nextSelf())) {
-      for (Duration limit = firstFrame; !isDone(); limit = LONGEST_SILENCE) {
+      for (Duration limit = firstFrame; !isDone(); limit = MAX_SILENCE) {
         ConsumeResponse frame =
             frames.next(accepted && left().compareTo(limit) < 0 ? left() : limit);
         if (frame != null) {

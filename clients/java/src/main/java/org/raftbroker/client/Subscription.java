@@ -27,7 +27,7 @@ public final class Subscription implements AutoCloseable {
 
   private final Nodes nodes;
   private final SubscriptionOptions options;
-  private final Times times;
+  private final Timeouts times;
   private long nextId;
   private ByteString position = ByteString.EMPTY;
   // See SubscribeRequest.last_received_millis.
@@ -36,7 +36,7 @@ public final class Subscription implements AutoCloseable {
   private volatile @Nullable MessageStream stream;
   private volatile boolean closed;
 
-  Subscription(Nodes nodes, SubscriptionOptions options, Times times) {
+  Subscription(Nodes nodes, SubscriptionOptions options, Timeouts times) {
     this.nodes = nodes;
     this.options = options;
     this.times = times;
@@ -133,8 +133,8 @@ public final class Subscription implements AutoCloseable {
     options.listener().resumed(node, nextId);
   }
 
-  private void connect(Times within) throws InterruptedException {
-    Search search = new Search(nodes, within);
+  private void connect(Timeouts within) throws InterruptedException {
+    Failover search = new Failover(nodes, within);
     while (true) {
       String candidate = nodes.current();
       try {

@@ -26,18 +26,18 @@ record UnaryCall<Q, A>(
     MethodDescriptor<Q, A> method,
     Q request,
     RetryPolicy retryPolicy,
-    Search search,
-    CompletableFuture<A> answer) {
+    Failover search,
+    CompletableFuture<A> response) {
   /** Converts a response. Unlike with {@code thenApply}, cancelling the result cancels the call. */
-  static <A, R> CompletableFuture<R> map(CompletableFuture<A> answer, Function<A, R> convert) {
-    CompletableFuture<R> result = answer.thenApply(convert);
-    var unused = result.whenComplete((value, failure) -> answer.cancel(false));
+  static <A, R> CompletableFuture<R> map(CompletableFuture<A> response, Function<A, R> convert) {
+    CompletableFuture<R> result = response.thenApply(convert);
+    var unused = result.whenComplete((value, failure) -> response.cancel(false));
     return result;
   }
 
-  /** Sends the request to {@code node}; {@code answer} completes now or after later attempts. */
+  /** Sends the request to {@code node}; {@code response} completes now or after later attempts. */
   void attempt() {
-    if (answer.isDone()) {
+    if (response.isDone()) {
       return; // cancelled
     }
     String to = node.get();
@@ -48,16 +48,16 @@ record UnaryCall<Q, A>(
         CallOptions.DEFAULT.withDeadlineAfter(Math.max(1, share.toNanos()), TimeUnit.NANOSECONDS);
     try {
       ClientCall<Q, A> call = nodes.channel(to).newCall(method, options);
-      ClientCalls.asyncUnaryCall(call, request, new Answer(to));
+      ClientCalls.asyncUnaryCall(call, request, new Response(to));
       var unused =
-          answer.whenComplete(
+          response.whenComplete(
               (value, failure) -> {
                 if (failure != null) {
                   call.cancel("the caller is no longer waiting", null);
                 }
               });
     } catch (RuntimeException e) {
-      answer.completeExceptionally(e); // for example, because the client is closed
+      response.completeExceptionally(e); // for example, because the client is closed
     }
   }
 
@@ -68,7 +68,7 @@ record UnaryCall<Q, A>(
       if (failure.isOutage()) {
         nodes.failed(failure.node()); // so that the next call uses another node
       }
-      answer.completeExceptionally(failure);
+      response.completeExceptionally(failure);
       return;
     }
     try {
@@ -76,18 +76,18 @@ record UnaryCall<Q, A>(
       // If the attempt throws, it fails the response future.
       var unused = timer.schedule(this::attempt, wait.toNanos(), TimeUnit.NANOSECONDS);
     } catch (BrokerClientException e) {
-      answer.completeExceptionally(e);
+      response.completeExceptionally(e);
     } catch (RejectedExecutionException e) {
-      answer.completeExceptionally(failure); // the client was closed meanwhile
+      response.completeExceptionally(failure); // the client was closed meanwhile
     }
   }
 
-  private final class Answer implements StreamObserver<A> {
+  private final class Response implements StreamObserver<A> {
     private final String node;
     private final long startNanos = System.nanoTime();
     private @Nullable A value;
 
-    Answer(String node) {
+    Response(String node) {
       this.node = node;
     }
 
@@ -98,7 +98,7 @@ record UnaryCall<Q, A>(
 
     @Override
     public void onError(Throwable cause) {
-      if (!answer.isDone()) {
+      if (!response.isDone()) {
         BrokerClientException failure = BrokerClientException.of(cause, node);
         report(0, failure);
         failed(failure);
@@ -108,7 +108,7 @@ record UnaryCall<Q, A>(
     @Override
     public void onCompleted() {
       report(1, null);
-      answer.complete(value); // gRPC has checked that there is a value
+      response.complete(value); // gRPC has checked that there is a value
     }
 
     private void report(int count, @Nullable BrokerClientException failure) {

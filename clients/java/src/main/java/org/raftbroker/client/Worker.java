@@ -35,7 +35,7 @@ public final class Worker implements AutoCloseable {
   private static final String METHOD = "Consume";
   private static final Set<Code> FATAL =
       Set.of(Code.INVALID_ARGUMENT, Code.NOT_FOUND, Code.PERMISSION_DENIED, Code.UNAUTHENTICATED);
-  private static final Duration FOR_EVER = Duration.ofDays(36_500);
+  private static final Duration FOREVER = Duration.ofDays(36_500);
   private static final int MAX_HOST_CHARS = 100;
 
   /**
@@ -48,7 +48,7 @@ public final class Worker implements AutoCloseable {
 
   private final Nodes nodes;
   private final ScheduledExecutorService timer;
-  private final Times times;
+  private final Timeouts times;
   private final WorkerOptions options;
   private final MessageHandler handler;
   private final Consumer<Worker> onEnd;
@@ -63,7 +63,7 @@ public final class Worker implements AutoCloseable {
   // Guarded by this.
   private final Batches batches;
   private @Nullable ConsumeCall call;
-  private @Nullable Search search;
+  private @Nullable Failover search;
   private int reconnects;
   private long tickNanos;
   private boolean threadDue;
@@ -74,7 +74,7 @@ public final class Worker implements AutoCloseable {
   Worker(
       Nodes nodes,
       ScheduledExecutorService timer,
-      Times times,
+      Timeouts times,
       WorkerOptions options,
       MessageHandler handler,
       Consumer<Worker> onEnd) {
@@ -187,9 +187,9 @@ public final class Worker implements AutoCloseable {
     flush();
   }
 
-  private Search search() {
+  private Failover search() {
     if (search == null) {
-      search = new Search(nodes, opened.getCount() > 0 ? times : times.resumingFor(FOR_EVER));
+      search = new Failover(nodes, opened.getCount() > 0 ? times : times.resumingFor(FOREVER));
     }
     return search;
   }
@@ -205,11 +205,11 @@ public final class Worker implements AutoCloseable {
       long now = System.nanoTime();
       batches.receive(frame, now);
       for (SettleResult result : frame.getResultsList()) {
-        Batches.Unanswered sent = batches.answer(result, now);
+        Batches.InFlight sent = batches.response(result, now);
         if (sent != null) {
           boolean repeated = sent.sends > 1;
-          BrokerClientException refusal = refusal(result, from.node());
-          reports.add(() -> options.listener().settled(sent.settlement, refusal, repeated));
+          BrokerClientException rejection = rejection(result, from.node());
+          reports.add(() -> options.listener().settled(sent.settlement, rejection, repeated));
         }
       }
       if (batches.hasUnsent()) {
@@ -229,13 +229,13 @@ public final class Worker implements AutoCloseable {
     opened.countDown();
   }
 
-  private @Nullable BrokerClientException refusal(SettleResult result, String node) {
+  private @Nullable BrokerClientException rejection(SettleResult result, String node) {
     if (!result.hasError()) {
       return null;
     }
-    BrokerClientException refusal = BrokerClientException.of(result.getError(), node);
-    nodes.report(ClientEvent.broken("Settle", refusal));
-    return refusal;
+    BrokerClientException rejection = BrokerClientException.of(result.getError(), node);
+    nodes.report(ClientEvent.broken("Settle", rejection));
+    return rejection;
   }
 
   private synchronized void onEnd(ConsumeCall from, BrokerClientException why) {

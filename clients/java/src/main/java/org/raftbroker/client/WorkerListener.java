@@ -16,12 +16,12 @@ public interface WorkerListener {
   /**
    * Called with the result of each settlement that ends an attempt.
    *
-   * @param refusal the error, or null if the settlement took effect
+   * @param rejection the error, or null if the settlement took effect
    * @param repeated whether the settlement was sent more than once; if so, {@code LEASE_LOST} may
    *     also mean that an earlier copy took effect
    */
   default void settled(
-      Settlement settlement, @Nullable BrokerClientException refusal, boolean repeated) {}
+      Settlement settlement, @Nullable BrokerClientException rejection, boolean repeated) {}
 
   /**
    * Called when the worker has to abandon a message, at most ten times per 10 s. The warning

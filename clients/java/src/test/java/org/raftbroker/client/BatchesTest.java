@@ -38,7 +38,7 @@ class BatchesTest {
 
     assertThat(batches.canStart(now)).isFalse();
     assertThat(sent()).containsExactly(settlement(1, RETRY));
-    batches.answer(result(1), now);
+    batches.response(result(1), now);
     assertThat(batches.isEmpty()).isTrue();
   }
 
@@ -49,11 +49,11 @@ class BatchesTest {
     process(ACK);
     start();
     sent();
-    batches.answer(result(1), now);
+    batches.response(result(1), now);
 
     assertThat(batches.resume(now)).containsExactly(lease(2), lease(3), lease(4));
     assertThat(sent()).containsExactly(settlement(2, ACK), settlement(3, EXTEND));
-    assertThat(Objects.requireNonNull(batches.answer(refusal(2), now)).sends).isEqualTo(2);
+    assertThat(Objects.requireNonNull(batches.response(rejection(2), now)).sends).isEqualTo(2);
     assertThat(warnings).as("the first copy may have taken effect").isEmpty();
   }
 
@@ -87,7 +87,7 @@ class BatchesTest {
     assertThat(signals).isEqualTo(1);
     assertThat(warnings).singleElement().asString().contains("handlerTimeout", "subject=a id=1");
 
-    batches.answer(result(1), now);
+    batches.response(result(1), now);
     batches.resume(now);
     assertThat(batches.nextFrame().getStuckHandlers()).as("on a new stream").isEqualTo(1);
 
@@ -107,7 +107,7 @@ class BatchesTest {
     assertThat(run.isStopped()).isTrue();
     assertThat(batches.resume(now)).isEmpty();
     assertThat(sent()).containsExactly(settlement(1, RELEASE));
-    batches.answer(refusal(1), now);
+    batches.response(rejection(1), now);
     assertThat(warnings).hasSize(1);
     assertThat(batches.isEmpty()).isTrue();
   }
@@ -129,7 +129,7 @@ class BatchesTest {
     start();
     lose();
     sent();
-    batches.answer(refusal(1), now);
+    batches.response(rejection(1), now);
 
     receive(batch(1));
     pass(1);
@@ -146,9 +146,9 @@ class BatchesTest {
     sent();
 
     for (int id = 1; id < 1000; id++) {
-      batches.answer(refusal(id), now);
+      batches.response(rejection(id), now);
     }
-    batches.answer(refusal(1000), now + 10 * SECOND);
+    batches.response(rejection(1000), now + 10 * SECOND);
 
     assertThat(warnings).hasSize(11).last().asString().endsWith("id=1000 suppressed=989");
   }
@@ -199,7 +199,7 @@ class BatchesTest {
     assertThat(sent()).startsWith(settlement(1, START));
     assertThat(batches.canStart(now)).isFalse();
 
-    batches.answer(result(1), now);
+    batches.response(result(1), now);
     assertThat(batches.canStart(now)).isTrue();
   }
 
@@ -208,7 +208,7 @@ class BatchesTest {
     receive(batch(1).setAlone(true));
     sent();
 
-    batches.answer(refusal(1), now);
+    batches.response(rejection(1), now);
 
     assertThat(batches.canStart(now)).isFalse();
     assertThat(sent()).containsExactly(settlement(1, RELEASE));
@@ -277,7 +277,7 @@ class BatchesTest {
     return SettleResult.newBuilder().setToken(TOKEN).setId(id).build();
   }
 
-  private static SettleResult refusal(long id) {
+  private static SettleResult rejection(long id) {
     return result(id).toBuilder().setError(Status.getDefaultInstance()).build();
   }
 }

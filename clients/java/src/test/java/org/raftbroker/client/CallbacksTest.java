@@ -36,12 +36,12 @@ class CallbacksTest {
   @Test
   void blockedCallbacksDelayNoOtherFuture() throws Exception {
     Callbacks callbacks = new Callbacks();
-    CompletableFuture<Long> answer = new CompletableFuture<>();
+    CompletableFuture<Long> response = new CompletableFuture<>();
     Semaphore running = new Semaphore(0);
     CompletableFuture<Void> end = new CompletableFuture<>();
     var blocked =
         IntStream.range(0, 20)
-            .mapToObj(i -> callbacks.handOver(answer.copy()))
+            .mapToObj(i -> callbacks.handOver(response.copy()))
             .map(
                 copy ->
                     copy.thenRun(
@@ -51,7 +51,7 @@ class CallbacksTest {
                         }))
             .toList();
 
-    answer.complete(1L);
+    response.complete(1L);
 
     running.acquire(blocked.size());
     end.complete(null);

@@ -37,10 +37,10 @@ import org.raftbroker.proto.SubscribeRequest;
  */
 final class FailingNode extends BrokerGrpc.BrokerImplBase implements AutoCloseable {
   static final com.google.rpc.Status NO_QUORUM =
-      refusal(Code.UNAVAILABLE, info("NO_QUORUM")).build();
+      rejection(Code.UNAVAILABLE, info("NO_QUORUM")).build();
   static final int PAUSE_MILLIS = 300;
   static final com.google.rpc.Status TOO_MANY_PENDING =
-      refusal(
+      rejection(
               Code.RESOURCE_EXHAUSTED,
               info("TOO_MANY_PENDING"),
               RetryInfo.newBuilder()
@@ -67,7 +67,7 @@ final class FailingNode extends BrokerGrpc.BrokerImplBase implements AutoCloseab
 
   /** Returns an UNAVAILABLE status with RetryInfo, as a real node would. */
   static com.google.rpc.Status unavailable(String reason) {
-    return refusal(
+    return rejection(
             Code.UNAVAILABLE,
             info(reason),
             RetryInfo.newBuilder().setRetryDelay(Duration.newBuilder().setNanos(1_000_000)).build())
@@ -111,17 +111,17 @@ final class FailingNode extends BrokerGrpc.BrokerImplBase implements AutoCloseab
   @Override
   public void publish(PublishRequest request, StreamObserver<PublishResponse> response) {
     keys.add(request.getIdempotencyKey());
-    answer(response, PublishResponse.newBuilder().setId(1).build());
+    reply(response, PublishResponse.newBuilder().setId(1).build());
   }
 
   @Override
   public void fetch(FetchRequest request, StreamObserver<MessageResponse> response) {
-    answer(response, message(request.getSubject()));
+    reply(response, message(request.getSubject()));
   }
 
   @Override
   public void incIdx(IncIdxRequest request, StreamObserver<IncIdxResponse> response) {
-    answer(response, IncIdxResponse.newBuilder().setNewIdx(request.getCount()).build());
+    reply(response, IncIdxResponse.newBuilder().setNewIdx(request.getCount()).build());
   }
 
   @Override
@@ -170,11 +170,11 @@ final class FailingNode extends BrokerGrpc.BrokerImplBase implements AutoCloseab
     return failuresLeft.getAndUpdate(left -> Math.max(0, left - 1)) > 0;
   }
 
-  private <A> void answer(StreamObserver<A> response, A answer) {
+  private <A> void reply(StreamObserver<A> response, A reply) {
     if (fails()) {
       response.onError(StatusProto.toStatusRuntimeException(failure));
     } else {
-      response.onNext(answer);
+      response.onNext(reply);
       response.onCompleted();
     }
   }
@@ -191,7 +191,7 @@ final class FailingNode extends BrokerGrpc.BrokerImplBase implements AutoCloseab
     return ErrorInfo.newBuilder().setDomain("raftbroker").setReason(reason).build();
   }
 
-  private static com.google.rpc.Status.Builder refusal(Code code, Message... details) {
+  private static com.google.rpc.Status.Builder rejection(Code code, Message... details) {
     com.google.rpc.Status.Builder status =
         com.google.rpc.Status.newBuilder().setCode(code.value()).setMessage("not at the moment");
     for (Message detail : details) {

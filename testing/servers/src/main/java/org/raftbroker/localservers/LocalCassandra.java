@@ -140,7 +140,7 @@ public final class LocalCassandra implements AutoCloseable {
   void awaitResponse() {
     long deadline = System.nanoTime() + START_LIMIT.toNanos();
     try {
-      while (!answers()) {
+      while (!responses()) {
         if (process.waitFor(POLL.toMillis(), TimeUnit.MILLISECONDS)) {
           detach();
           throw new IllegalStateException(
@@ -165,7 +165,7 @@ public final class LocalCassandra implements AutoCloseable {
     }
   }
 
-  private boolean answers() {
+  private boolean responses() {
     try (Socket socket = new Socket()) {
       int limitMillis = (int) Duration.ofSeconds(2).toMillis();
       socket.connect(

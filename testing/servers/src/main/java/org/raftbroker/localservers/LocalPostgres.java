@@ -172,7 +172,7 @@ public final class LocalPostgres implements AutoCloseable {
     if (!Files.isDirectory(data)) {
       initialise(data, binaries, user);
     }
-    refuseOtherVersion(data, binaries);
+    rejectOtherVersion(data, binaries);
     Files.writeString(
         data.resolve("local.conf"),
         "listen_addresses = '127.0.0.1'\nport = "
@@ -234,7 +234,7 @@ public final class LocalPostgres implements AutoCloseable {
     Files.move(part, data, StandardCopyOption.ATOMIC_MOVE);
   }
 
-  private static void refuseOtherVersion(Path data, PostgresBinaries binaries) throws IOException {
+  private static void rejectOtherVersion(Path data, PostgresBinaries binaries) throws IOException {
     String version = Files.readString(data.resolve("PG_VERSION")).strip();
     if (!version.equals(Integer.toString(binaries.majorVersion()))) {
       throw new IOException(
@@ -330,7 +330,7 @@ public final class LocalPostgres implements AutoCloseable {
     }
     OrdinaryUser user = OrdinaryUser.find();
     PostgresBinaries binaries = PostgresBinaries.find(directory, user);
-    ShellCommand.Answer answer =
+    ShellCommand.Response response =
         ShellCommand.run(
             user.command(
                 List.of(
@@ -342,7 +342,7 @@ public final class LocalPostgres implements AutoCloseable {
                     "--pgdata=" + data(directory))),
             "",
             STOP_LIMIT.plus(END_LIMIT));
-    if (answer.status() != 0) {
+    if (response.status() != 0) {
       kill();
       return;
     }

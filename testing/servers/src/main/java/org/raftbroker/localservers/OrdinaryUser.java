@@ -32,9 +32,9 @@ enum OrdinaryUser {
     if (!"root".equals(System.getProperty("user.name"))) {
       return SELF;
     }
-    for (OrdinaryUser way : List.of(NAMESPACE, NOBODY)) {
-      if (way.works()) {
-        return way;
+    for (OrdinaryUser mode : List.of(NAMESPACE, NOBODY)) {
+      if (mode.works()) {
+        return mode;
       }
     }
     throw new IOException(

@@ -123,10 +123,10 @@ record PostgresBinaries(Path directory, int majorVersion) {
       return Optional.empty();
     }
     List<String> command = List.of(directory.resolve("postgres").toString(), "--version");
-    ShellCommand.Answer answer = ShellCommand.run(user.command(command), "", LIMIT);
-    Matcher version = VERSION.matcher(answer.output());
+    ShellCommand.Response response = ShellCommand.run(user.command(command), "", LIMIT);
+    Matcher version = VERSION.matcher(response.output());
     // A binary built for another libc exists and is executable, but does not run.
-    return answer.status() == 0 && version.find()
+    return response.status() == 0 && version.find()
         ? Optional.of(new PostgresBinaries(directory, Integer.parseInt(version.group(1))))
         : Optional.empty();
   }

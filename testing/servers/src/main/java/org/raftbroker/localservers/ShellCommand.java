@@ -18,7 +18,7 @@ final class ShellCommand {
    *
    * @param output standard output and standard error, interleaved as they were written
    */
-  record Answer(int status, String output) {}
+  record Response(int status, String output) {}
 
   /**
    * Runs a program with {@code input} as its standard input. Its messages are in English, and it
@@ -26,7 +26,7 @@ final class ShellCommand {
    *
    * @throws IOException if the program is missing, or runs for longer than {@code limit}
    */
-  static Answer run(List<String> command, String input, Duration limit) throws IOException {
+  static Response run(List<String> command, String input, Duration limit) throws IOException {
     // Files, not pipes: a server that the program starts would keep a pipe open.
     Path in = Files.createTempFile("command", ".in");
     Path out = Files.createTempFile("command", ".out");
@@ -45,7 +45,7 @@ final class ShellCommand {
         throw new IOException(
             "timed out after " + limit + ": " + String.join(" ", command) + "\n" + text(out));
       }
-      return new Answer(process.exitValue(), text(out));
+      return new Response(process.exitValue(), text(out));
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new InterruptedIOException("interrupted: " + String.join(" ", command));
@@ -61,17 +61,17 @@ final class ShellCommand {
    * @throws IOException also if the program fails; the message has its output
    */
   static String require(List<String> command, String input, Duration limit) throws IOException {
-    Answer answer = run(command, input, limit);
-    if (answer.status() != 0) {
+    Response response = run(command, input, limit);
+    if (response.status() != 0) {
       throw new IOException(
           "failed with status "
-              + answer.status()
+              + response.status()
               + ": "
               + String.join(" ", command)
               + "\n"
-              + answer.output().strip());
+              + response.output().strip());
     }
-    return answer.output();
+    return response.output();
   }
 
   private static String text(Path file) throws IOException {

@@ -32,12 +32,12 @@ final class ServerContainer implements TestServer {
       """;
 
   private final GenericContainer<?> container;
-  private final WaitStrategy answers;
+  private final WaitStrategy responses;
   private final int port;
 
-  private ServerContainer(GenericContainer<?> container, WaitStrategy answers, int port) {
+  private ServerContainer(GenericContainer<?> container, WaitStrategy responses, int port) {
     this.container = container;
-    this.answers = answers;
+    this.responses = responses;
     this.port = port;
   }
 
@@ -92,19 +92,19 @@ final class ServerContainer implements TestServer {
   private static ServerContainer start(
       String image,
       int serverPort,
-      String succeedsWhenItAnswers,
+      String succeedsWhenTheNodeResponds,
       UnaryOperator<GenericContainer<?>> configure) {
     int port = PortBlock.onePort();
-    WaitStrategy answers =
-        Wait.forSuccessfulCommand(succeedsWhenItAnswers).withStartupTimeout(START_LIMIT);
+    WaitStrategy responses =
+        Wait.forSuccessfulCommand(succeedsWhenTheNodeResponds).withStartupTimeout(START_LIMIT);
     GenericContainer<?> container =
         configure.apply(
             new GenericContainer<>(DockerImageName.parse(image))
                 .withExposedPorts(serverPort)
-                .waitingFor(answers));
+                .waitingFor(responses));
     container.setPortBindings(List.of("127.0.0.1:" + port + ":" + serverPort));
     container.start();
-    return new ServerContainer(container, answers, port);
+    return new ServerContainer(container, responses, port);
   }
 
   @Override
@@ -121,7 +121,7 @@ final class ServerContainer implements TestServer {
   @Override
   public void start() {
     docker().startContainerCmd(container.getContainerId()).exec();
-    answers.waitUntilReady(container);
+    responses.waitUntilReady(container);
   }
 
   @Override

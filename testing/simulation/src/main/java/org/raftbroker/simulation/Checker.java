@@ -382,7 +382,7 @@ final class Checker {
   }
 
   /** Checks the ID of the {@code call}-th publish that a process has handed to its shards. */
-  void answered(SimulatedProcess process, long call, Subject subject, long id) {
+  void responded(SimulatedProcess process, long call, Subject subject, long id) {
     NavigableMap<Long, Long> ids =
         idsByCall.computeIfAbsent(List.of(process, subject), absent -> new TreeMap<>());
     ids.put(call, id);
@@ -400,7 +400,7 @@ final class Checker {
     purgedIds.merge(subject, upToId, Math::max);
   }
 
-  /** Records that a worker has received a lease, and relies on it until {@link #lettingGo}. */
+  /** Records that a worker has received a lease, and relies on it until {@link #releasing}. */
   void holding(String group, String worker, Lease lease) {
     Grant own = grant(lease.getToken());
     if (own.violation != null) {
@@ -431,7 +431,7 @@ final class Checker {
     return message == null ? id < firstIds.getOrDefault(subject, 0L) : mayBeRemoved(message);
   }
 
-  void lettingGo(String group, String worker, Lease lease) {
+  void releasing(String group, String worker, Lease lease) {
     holders.computeIfPresent(
         exclusive(group, lease),
         (key, holder) ->

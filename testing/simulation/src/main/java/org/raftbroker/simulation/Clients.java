@@ -199,15 +199,15 @@ final class Clients {
         world.chance(0.1)
             ? engine.shards.get(engine.firstLayout.shardOf(message.subject()))
             : engine.shards.of(message.subject());
-    CompletableFuture<Outcome> answer = shard.publish(List.of(message));
+    CompletableFuture<Outcome> reply = shard.publish(List.of(message));
     var unused =
-        answer.thenAccept(
+        reply.thenAccept(
             outcome ->
                 operator.main.execute(
                     () ->
-                        cluster.checker.answered(
+                        cluster.checker.responded(
                             engine.process, call, message.subject(), outcome.id(0))));
-    return answer;
+    return reply;
   }
 
   // -- faults

@@ -13,8 +13,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.engine.queue.Groups;
-import org.raftbroker.engine.queue.Leaders;
+import org.raftbroker.engine.queue.GroupService;
+import org.raftbroker.engine.queue.LeaderRouter;
 import org.raftbroker.engine.queue.dispatch.Dispatchers;
 import org.raftbroker.engine.queue.dispatch.GroupErrors;
 import org.raftbroker.engine.queue.dispatch.Link;
@@ -24,8 +24,8 @@ import org.raftbroker.engine.retention.Sweepers;
 import org.raftbroker.engine.subscription.CursorDelivery;
 import org.raftbroker.engine.subscription.DeliveryConfig;
 import org.raftbroker.engine.subscription.Feeds;
-import org.raftbroker.engine.subscription.pattern.Matches;
 import org.raftbroker.engine.subscription.pattern.PatternDelivery;
+import org.raftbroker.engine.subscription.pattern.PatternReader;
 import org.raftbroker.message.Layout;
 import org.raftbroker.proto.peer.Attach;
 import org.raftbroker.proto.peer.DispatchRequest;
@@ -59,7 +59,7 @@ final class Engine
   final SimulatedProcess process;
   final Layout firstLayout;
   final ReplicatedShards shards;
-  final Groups groups;
+  final GroupService groups;
   final RetentionPolicies retention;
   final CursorDelivery delivery;
   final PatternDelivery patterns;
@@ -67,7 +67,7 @@ final class Engine
   private final Cluster cluster;
   private final Node node;
   private final Dispatchers dispatchers;
-  private final Matches matches;
+  private final PatternReader matches;
   private final Sweepers sweepers;
 
   Engine(Cluster cluster, Node node) {
@@ -76,7 +76,7 @@ final class Engine
     this.process = node.process();
     Scheduler scheduler = process.main;
     var shared =
-        new ReplicatedShard.Shared(
+        new ReplicatedShard.Context(
             node.id,
             GroupCommitConfig.DEFAULT,
             this,
@@ -105,11 +105,11 @@ final class Engine
         new CursorDelivery(
             shards, feeds, DeliveryConfig.DEFAULT, node, scheduler, (messages, bytes) -> {});
     shards.afterSplits(delivery::onSplit);
-    matches = new Matches(shards, scheduler);
+    matches = new PatternReader(shards, scheduler);
     patterns = new PatternDelivery(shards, matches, this, node, scheduler, (messages, bytes) -> {});
     dispatchers = new Dispatchers(shards, node, scheduler, GROUP_HEAP_BYTES);
-    Leaders leaders = new Leaders(node.id, shards, dispatchers, this, scheduler);
-    groups = new Groups(leaders, node);
+    LeaderRouter leaders = new LeaderRouter(node.id, shards, dispatchers, this, scheduler);
+    groups = new GroupService(leaders, node);
     retention = new RetentionPolicies(node.id, shards, leaders::ask, scheduler);
     sweepers = new Sweepers(shards, node, scheduler);
   }
@@ -159,8 +159,8 @@ final class Engine
   }
 
   /** Returns leaders whose links all pass through {@link #attach}, where the checker sees them. */
-  Leaders observedLeaders() {
-    return new Leaders("a worker at " + node.id, shards, dispatchers, this, process.main);
+  LeaderRouter observedLeaders() {
+    return new LeaderRouter("a worker at " + node.id, shards, dispatchers, this, process.main);
   }
 
   @Override
@@ -233,21 +233,21 @@ final class Engine
             getClass().getClassLoader(),
             new Class<?>[] {ShardQueries.class},
             (proxy, method, arguments) ->
-                call(memberId, other -> other.answer(shard, method, arguments))
+                call(memberId, other -> other.response(shard, method, arguments))
                     .thenCompose(
-                        answer -> {
-                          shards.extendTo(answer.shards);
-                          return answer.result;
+                        response -> {
+                          shards.extendTo(response.shards);
+                          return response.result;
                         }));
   }
 
-  private record Answer(CompletableFuture<?> result, int shards) {}
+  private record Response(CompletableFuture<?> result, int shards) {}
 
-  private CompletableFuture<Answer> answer(int shard, Method query, Object[] arguments) {
+  private CompletableFuture<Response> response(int shard, Method query, Object[] arguments) {
     try {
       var result =
           (CompletableFuture<?>) query.invoke(Shards.get(shards.all(), shard).local(), arguments);
-      return result.handle((value, failure) -> new Answer(result, shards.layout().count()));
+      return result.handle((value, failure) -> new Response(result, shards.layout().count()));
     } catch (ReflectiveOperationException e) {
       throw new Violation("a query throws", e);
     }

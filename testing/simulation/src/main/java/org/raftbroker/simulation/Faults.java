@@ -11,7 +11,7 @@ import java.util.stream.Stream;
  */
 final class Faults {
   /** Every fault ends within this time. */
-  static final int LONGEST_MILLIS = 9_000;
+  static final int MAX_MILLIS = 9_000;
 
   private final Cluster cluster;
   private final Clients clients;
@@ -40,8 +40,8 @@ final class Faults {
         .forEach(kinds::add);
     if (cluster.tier != null) {
       SimulatedArchive archive = cluster.tier.archive;
-      kinds.add(() -> archive.fail(aWhile()));
-      kinds.add(() -> archive.loseRows(aWhile()));
+      kinds.add(() -> archive.fail(randomDuration()));
+      kinds.add(() -> archive.loseRows(randomDuration()));
     }
     if (world.chance(0.4)) {
       world.after(world.between(0, 8_000), this::split);
@@ -75,8 +75,8 @@ final class Faults {
     }
   }
 
-  private Duration aWhile() {
-    return world.between(50, world.chance(0.5) ? 2_000 : LONGEST_MILLIS);
+  private Duration randomDuration() {
+    return world.between(50, world.chance(0.5) ? 2_000 : MAX_MILLIS);
   }
 
   private void crash() {
@@ -85,7 +85,7 @@ final class Faults {
       world.trace(node.id, "crashes");
       cluster.network.kill(node.process());
       world.after(
-          aWhile(),
+          randomDuration(),
           () -> {
             world.trace(node.id, "starts");
             node.start();
@@ -95,7 +95,7 @@ final class Faults {
 
   private void pause() {
     Node node = world.anyOf(cluster.nodes);
-    Duration duration = aWhile();
+    Duration duration = randomDuration();
     world.trace(node.id, "stands still for", duration);
     node.process().pause(duration);
   }
@@ -103,7 +103,7 @@ final class Faults {
   /** Partitions a node from the other nodes, but not from its clients. */
   private void isolate() {
     String host = world.anyOf(Node.IDS);
-    Duration duration = aWhile();
+    Duration duration = randomDuration();
     for (String other : Node.IDS) {
       cut(host, other, duration);
       cut(other, host, duration);
@@ -111,13 +111,13 @@ final class Faults {
   }
 
   private void cutOneWay() {
-    cut(world.anyOf(Node.IDS), world.anyOf(Node.IDS), aWhile());
+    cut(world.anyOf(Node.IDS), world.anyOf(Node.IDS), randomDuration());
   }
 
   private void cutClient() {
     String client = world.anyOf(clients.hosts());
     boolean outward = world.chance(0.5);
-    Duration duration = world.between(50, LONGEST_MILLIS);
+    Duration duration = world.between(50, MAX_MILLIS);
     Node.IDS.forEach(node -> cut(outward ? client : node, outward ? node : client, duration));
     if (world.chance(0.5)) {
       transferLeadership();
@@ -138,7 +138,7 @@ final class Faults {
   }
 
   private void stall() {
-    Duration duration = aWhile();
+    Duration duration = randomDuration();
     world.trace("commits stall for", duration);
     world.anyOf(cluster.logs).stall(duration);
   }
@@ -156,6 +156,6 @@ final class Faults {
     Duration skew = world.between(-20_000, 20_000);
     world.trace(node.id, "clock is off by", skew);
     node.setClock(skew);
-    world.after(aWhile(), () -> node.setClock(Duration.ZERO));
+    world.after(randomDuration(), () -> node.setClock(Duration.ZERO));
   }
 }

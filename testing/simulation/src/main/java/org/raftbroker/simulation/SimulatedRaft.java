@@ -108,7 +108,7 @@ final class SimulatedRaft {
     private boolean leads;
     private @Nullable String leaderId;
     // When this replica last heard from a leader or, if it is the leader, from a majority.
-    private long heardNanos;
+    private long contactNanos;
     private long leaderlessSinceNanos;
 
     Replica(Node node) {
@@ -144,16 +144,16 @@ final class SimulatedRaft {
       listener = applied;
       leads = false;
       forgetLeader();
-      heardNanos = world.nanos();
+      contactNanos = world.nanos();
       awaited.clear();
       uncommitted.clear();
       thread.every(world.between(0, 250), HEARTBEAT, this::tick);
     }
 
     private void tick() {
-      long silentNanos = world.nanos() - heardNanos;
+      long silentNanos = world.nanos() - contactNanos;
       if (leads && hasMajority()) {
-        heardNanos = world.nanos();
+        contactNanos = world.nanos();
         commit();
         sendHeartbeats();
       } else if (leads && silentNanos > 2 * ELECTION_NANOS) {
@@ -165,7 +165,7 @@ final class SimulatedRaft {
                 voter ->
                     reaches(voter)
                         && !voter.leads
-                        && world.nanos() - voter.heardNanos > ELECTION_NANOS)
+                        && world.nanos() - voter.contactNanos > ELECTION_NANOS)
             .findFirst()
             .ifPresent(this::win);
       }
@@ -192,10 +192,10 @@ final class SimulatedRaft {
             world.between(1, 2_000), () -> survivor.outcomes.completeExceptionally(notLeading()));
       }
       voter.follow(++lastTerm);
-      voter.heardNanos = world.nanos();
+      voter.contactNanos = world.nanos();
       follow(lastTerm);
       elected = this;
-      heardNanos = world.nanos();
+      contactNanos = world.nanos();
       checker.elected(shard, node.id);
       long wonTerm = term;
       thread.execute(
@@ -239,7 +239,7 @@ final class SimulatedRaft {
       }
       if (leaderTerm == term) {
         leaderId = leader;
-        heardNanos = world.nanos();
+        contactNanos = world.nanos();
         applyUpTo(committedIndex);
       }
     }

@@ -91,7 +91,7 @@ final class SimulatedReceiver {
     process.main.schedule(
         world.between(0, 15_000),
         () -> {
-          cluster.checker.lettingGo(group, "receiver", lease);
+          cluster.checker.releasing(group, "receiver", lease);
           cluster.checker.settling(group, ack);
           var unused =
               cluster

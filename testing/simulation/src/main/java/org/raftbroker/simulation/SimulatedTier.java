@@ -97,7 +97,7 @@ final class SimulatedTier implements Catalog, Ownership, ArchiveObserver {
     long waitNanos = ofMillis(100).toNanos();
     if (process.isRunning() && shard.leads() && shard.reader().level() < FeatureLevel.ISOLATION) {
       var unused = shard.propose(new RaiseLevel(FeatureLevel.ISOLATION));
-    } else if (process.isRunning() && shard.servesHere()) {
+    } else if (process.isRunning() && shard.servesLocally()) {
       waitNanos = tier.step();
       var unused = Thread.interrupted(); // set when the simulated process was killed
     }

@@ -58,12 +58,12 @@ final class SimulatedWorker {
   // The fraction of messages that take several seconds to process.
   private final double slowShare;
   private final Map<Long, Batch> batches = new LinkedHashMap<>();
-  private final Map<Lease, Settlement> unanswered = new LinkedHashMap<>();
+  private final Map<Lease, Settlement> inFlight = new LinkedHashMap<>();
   private final Set<Long> lost = new HashSet<>();
   private @Nullable Call call;
   private int reconnects;
   private int stuckHandlers;
-  private long heardNanos;
+  private long contactNanos;
   private long heldUntilNanos;
 
   /** The unfinished part of a batch. */
@@ -119,13 +119,13 @@ final class SimulatedWorker {
   void kill() {
     world.trace(identity.getName(), "dies");
     cluster.network.kill(process);
-    batches.values().forEach(this::letGo);
+    batches.values().forEach(this::release);
   }
 
   /** Releases the worker's messages, closes its stream gracefully, and exits. */
   void leave() {
     world.trace(identity.getName(), "leaves");
-    batches.values().forEach(this::letGo);
+    batches.values().forEach(this::release);
     batches.clear();
     if (call != null) {
       call.send(Relay::leave);
@@ -135,7 +135,7 @@ final class SimulatedWorker {
   }
 
   private void tick() {
-    if (call == null || world.nanos() - heardNanos >= SILENCE_NANOS) {
+    if (call == null || world.nanos() - contactNanos >= SILENCE_NANOS) {
       reconnect();
     }
     for (Batch batch : List.copyOf(batches.values())) {
@@ -154,16 +154,16 @@ final class SimulatedWorker {
     }
     Worker.Builder stated = identity.toBuilder().setReconnects(reconnects++);
     Stream.concat(
-            unanswered.keySet().stream(),
+            inFlight.keySet().stream(),
             batches.values().stream()
                 .flatMap(batch -> batch.messages.stream())
                 .map(DispatchedMessage::getLease))
         .filter(lease -> !lost.contains(lease.getToken()))
         .distinct()
         .forEach(stated::addHeld);
-    heardNanos = world.nanos();
+    contactNanos = world.nanos();
     call = new Call(cluster.anyEngine(), stated.build());
-    List<Settlement> again = List.copyOf(unanswered.values());
+    List<Settlement> again = List.copyOf(inFlight.values());
     reportStuckHandlers();
     call.send(relay -> relay.settle(again));
   }
@@ -177,12 +177,12 @@ final class SimulatedWorker {
 
   private void receive(
       List<DispatchedBatch> received, List<Relay.Result> results, ConsumeResponse rest) {
-    heardNanos = world.nanos();
+    contactNanos = world.nanos();
     if (rest.getHeldMillis() > 0) {
-      heldUntilNanos = heardNanos + TimeUnit.MILLISECONDS.toNanos(rest.getHeldMillis());
+      heldUntilNanos = contactNanos + TimeUnit.MILLISECONDS.toNanos(rest.getHeldMillis());
     }
     for (DispatchedBatch each : received) {
-      Batch batch = new Batch(each, heardNanos);
+      Batch batch = new Batch(each, contactNanos);
       batches.put(batch.lease().getToken(), batch);
     }
     results.forEach(this::learn);
@@ -195,7 +195,7 @@ final class SimulatedWorker {
 
   private void learn(Relay.Result result) {
     Lease lease = result.lease();
-    Settlement settlement = unanswered.remove(lease);
+    Settlement settlement = inFlight.remove(lease);
     // The result of a START may arrive after its batch was lost and released.
     Violation.unless(
         settlement != null || lost.contains(lease.getToken()),
@@ -216,7 +216,7 @@ final class SimulatedWorker {
     if (batch.handler != null
         || !process.isAlive()
         || world.nanos() >= heldUntilNanos
-        || unanswered.containsKey(batch.lease())) {
+        || inFlight.containsKey(batch.lease())) {
       return;
     }
     if (batch.mustReportStart) {
@@ -277,7 +277,7 @@ final class SimulatedWorker {
   }
 
   private void settle(Batch batch, Settlement settlement) {
-    letGo(batch);
+    release(batch);
     batch.messages.remove();
     batch.handler = null;
     batch.renewedNanos = world.nanos();
@@ -289,10 +289,10 @@ final class SimulatedWorker {
     }
   }
 
-  private void letGo(Batch batch) {
+  private void release(Batch batch) {
     batch.messages.forEach(
         message ->
-            cluster.checker.lettingGo(identity.getGroup(), identity.getName(), message.getLease()));
+            cluster.checker.releasing(identity.getGroup(), identity.getName(), message.getLease()));
   }
 
   /** Sends a settlement, and resends it on each new stream until a result arrives. */
@@ -300,7 +300,7 @@ final class SimulatedWorker {
     Lease lease = settlement.getLease();
     world.trace(identity.getName(), settlement.getAction(), lease.getSubject(), lease.getId());
     cluster.checker.settling(identity.getGroup(), settlement);
-    unanswered.put(lease, settlement);
+    inFlight.put(lease, settlement);
     send(settlement);
   }
 

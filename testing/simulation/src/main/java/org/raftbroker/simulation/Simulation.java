@@ -125,7 +125,7 @@ final class Simulation {
     faults.end();
     clients.endFaults();
     // Wait out the longest fault, the requests that it has delayed, and an election.
-    world.run(ofMillis(Faults.LONGEST_MILLIS).plusSeconds(10));
+    world.run(ofMillis(Faults.MAX_MILLIS).plusSeconds(10));
     world.trace("faults are over");
   }
 
@@ -192,17 +192,17 @@ final class Simulation {
    * idle nodes also do background work.
    */
   private SortedMap<String, Integer> memory() {
-    SortedMap<String, Integer> least = null;
+    SortedMap<String, Integer> minimum = null;
     for (int moment = 0; moment < 3; moment++) {
       world.run(ofMillis(130));
       SortedMap<String, Integer> now =
           Heap.count(cluster.nodes.stream().map(node -> node.engine().parts()).toList());
       now.put("timers", cluster.nodes.stream().mapToInt(node -> node.process().tasks()).sum());
-      SortedMap<String, Integer> before = least;
+      SortedMap<String, Integer> before = minimum;
       now.replaceAll(
           (what, count) -> before == null ? count : Math.min(count, before.getOrDefault(what, 0)));
-      least = now;
+      minimum = now;
     }
-    return requireNonNull(least);
+    return requireNonNull(minimum);
   }
 }

@@ -34,15 +34,15 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 final class FailingGroup {
   private static final ByteString BODY = ByteString.copyFromUtf8("x");
   private static final String REASON = "the database is down".repeat(13);
-  private static final Duration BOUND = Duration.ofMinutes(2);
-  private static final int MESSAGES_A_SECOND = 5_000;
-  private static final int BASELINE_MESSAGES = 40 * MESSAGES_A_SECOND;
+  private static final Duration TIMEOUT = Duration.ofMinutes(2);
+  private static final int MESSAGES_PER_SECOND = 5_000;
+  private static final int BASELINE_MESSAGES = 40 * MESSAGES_PER_SECOND;
 
   /**
    * Close to the limit of unsettled messages per subject, so that cursors become as large as
    * possible.
    */
-  private static final int MESSAGES_A_SUBJECT = 1_000;
+  private static final int MESSAGES_PER_SUBJECT = 1_000;
 
   private static final long PROBE_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
@@ -93,7 +93,8 @@ final class FailingGroup {
 
   /** Waits until the new leader has read all cursors. */
   private long countedBacklog() throws TimeoutException {
-    for (long endNanos = System.nanoTime() + BOUND.toNanos(); System.nanoTime() - endNanos < 0; ) {
+    for (long endNanos = System.nanoTime() + TIMEOUT.toNanos();
+        System.nanoTime() - endNanos < 0; ) {
       var described = clients.get(0).groups().describe("failing").join();
       if (!described.getSearching()) {
         return described.getBacklog();
@@ -132,14 +133,14 @@ final class FailingGroup {
         new WorkerListener() {
           @Override
           public void settled(
-              Settlement settlement, @Nullable BrokerClientException refusal, boolean repeated) {
-            settled.addAndGet(refusal == null || repeated ? 1 : 0);
+              Settlement settlement, @Nullable BrokerClientException rejection, boolean repeated) {
+            settled.addAndGet(rejection == null || repeated ? 1 : 0);
           }
         };
     long beginNanos = System.nanoTime();
     Duration cpuBefore = cpuTime();
     long deadlineNanos =
-        beginNanos + BOUND.plusSeconds(2L * messages / MESSAGES_A_SECOND).toNanos();
+        beginNanos + TIMEOUT.plusSeconds(2L * messages / MESSAGES_PER_SECOND).toNanos();
     Worker worker =
         clients
             .get(1)
@@ -171,13 +172,13 @@ final class FailingGroup {
    * different cursor.
    */
   private void publish(String group, int messages) {
-    int subjects = (messages + MESSAGES_A_SUBJECT - 1) / MESSAGES_A_SUBJECT;
+    int subjects = (messages + MESSAGES_PER_SUBJECT - 1) / MESSAGES_PER_SUBJECT;
     long beginNanos = System.nanoTime();
     try (Publisher publisher = clients.get(2).publisher()) {
       for (int i = 0; i < messages; i++) {
         if (i % 50 == 0) {
           LockSupport.parkNanos(
-              beginNanos + TimeUnit.SECONDS.toNanos(i) / MESSAGES_A_SECOND - System.nanoTime());
+              beginNanos + TimeUnit.SECONDS.toNanos(i) / MESSAGES_PER_SECOND - System.nanoTime());
         }
         var unused = publisher.publish(group + "." + i % subjects, BODY);
       }
@@ -193,7 +194,7 @@ final class FailingGroup {
     do {
       long beginNanos = System.nanoTime();
       clients.get(3).publish("other." + probes++ % 100, BODY).join();
-      Long arrivedNanos = arrivals.poll(BOUND.toSeconds(), TimeUnit.SECONDS);
+      Long arrivedNanos = arrivals.poll(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
       if (arrivedNanos == null) {
         throw new TimeoutException("no message of the other group arrived");
       }

@@ -28,7 +28,7 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
  */
 record Reminders(LocalCluster cluster, BrokerClient client, PrintStream out) {
   private static final String GROUP = "reminders";
-  private static final Duration BOUND = Duration.ofMinutes(5);
+  private static final Duration TIMEOUT = Duration.ofMinutes(5);
   private static final int FAR = 150_000;
   private static final int NEAR = 12_000;
   private static final int WAITING = 1_000;
@@ -135,7 +135,7 @@ record Reminders(LocalCluster cluster, BrokerClient client, PrintStream out) {
 
   private static <T> T next(BlockingQueue<T> arrivals) throws InterruptedException {
     return Objects.requireNonNull(
-        arrivals.poll(BOUND.toSeconds(), TimeUnit.SECONDS), "no message arrived");
+        arrivals.poll(TIMEOUT.toSeconds(), TimeUnit.SECONDS), "no message arrived");
   }
 
   private static long millisSince(long nanos) {

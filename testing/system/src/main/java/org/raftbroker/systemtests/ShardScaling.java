@@ -33,7 +33,7 @@ import picocli.CommandLine.Option;
     sortOptions = false,
     description = "Measures throughput and capacity with three nodes per shard. Requires root.")
 public final class ShardScaling implements Callable<Integer> {
-  private static final int NODES_OF_A_SHARD = 3;
+  private static final int NODES_PER_SHARD = 3;
   private static final int WARM_UP_SECONDS = 15;
   private static final int FILL_BODY_BYTES = 16 << 10;
   private static final int FILL_WINDOW = 16;
@@ -138,7 +138,7 @@ public final class ShardScaling implements Callable<Integer> {
     List<Result> results = new ArrayList<>();
     for (int round = 1; round <= rounds; round++) {
       for (int shards : shardCounts) {
-        out.printf("%nround %d: %d nodes, %d shards%n", round, shards * NODES_OF_A_SHARD, shards);
+        out.printf("%nround %d: %d nodes, %d shards%n", round, shards * NODES_PER_SHARD, shards);
         results.add(run(shards));
       }
     }
@@ -150,7 +150,7 @@ public final class ShardScaling implements Callable<Integer> {
   private Result run(int shards) throws IOException, InterruptedException {
     Path directory = Files.createTempDirectory("raftbroker-shards");
     ClusterSpec spec =
-        new ClusterSpec(shards * NODES_OF_A_SHARD, shards, "placement: {maxMoves: 4}\n");
+        new ClusterSpec(shards * NODES_PER_SHARD, shards, "placement: {maxMoves: 4}\n");
     List<LoopDisk> disks = new ArrayList<>();
     Result result;
     try {
@@ -240,13 +240,13 @@ public final class ShardScaling implements Callable<Integer> {
     long bytes = 0;
     long more;
     do {
-      more = publishUntilRefused(cluster);
+      more = publishUntilRejected(cluster);
       bytes += more;
     } while (more > bytes / 100);
     return bytes;
   }
 
-  private static long publishUntilRefused(GrowingCluster cluster) {
+  private static long publishUntilRejected(GrowingCluster cluster) {
     try (Flood flood = Flood.start(cluster, FILL_BODY_BYTES, FILL_WINDOW)) {
       Throwable failure = flood.firstFailure().join();
       if (failure instanceof BrokerClientException e && e.reason().equals("DISK_FULL")) {
@@ -282,7 +282,7 @@ public final class ShardScaling implements Callable<Integer> {
       double acceptedMib = median(results, shards, Result::acceptedMib);
       out.printf(
           "%5d  %6d  %10.0f  %5.2f  %14.0f  %12.0f  %5.2f%n",
-          shards * NODES_OF_A_SHARD,
+          shards * NODES_PER_SHARD,
           shards,
           perSecond,
           perSecond / median(results, first, Result::perSecond),

@@ -61,12 +61,12 @@ final class AttachedWorker {
    */
   private final Set<Long> tokens = new LinkedHashSet<>();
 
-  private final Queue<SettleResults> unanswered = new ArrayDeque<>();
+  private final Queue<SettleResults> inFlight = new ArrayDeque<>();
   private DispatchResponse.@Nullable Builder frame;
   private long unreadBytes;
   private long sentNanos;
   private int lent;
-  private boolean knowsOfWork;
+  private boolean hasKnownWork;
   private boolean draining;
   private boolean leaving;
 
@@ -74,7 +74,7 @@ final class AttachedWorker {
   // Whether the worker was offered work and has not responded yet.
   private boolean isAsked;
   private int stuckHandlers;
-  private long heardNanos;
+  private long contactNanos;
   // The arrival time and the sender's timestamp of the last ping.
   private long pingedNanos;
   private OptionalLong ping = OptionalLong.empty();
@@ -87,7 +87,7 @@ final class AttachedWorker {
   AttachedWorker(Attach attach, Consumer<DispatchResponse> link, long nowNanos) {
     this.attach = attach.toBuilder().setWorker(attach.getWorker().toBuilder().clearHeld()).build();
     this.link = link;
-    this.heardNanos = nowNanos;
+    this.contactNanos = nowNanos;
     this.registration = attach.getDurable() ? Registration.DONE : Registration.NONE;
   }
 
@@ -123,12 +123,12 @@ final class AttachedWorker {
 
   /** Returns whether the worker has been out of contact long enough to lose its leases. */
   boolean hasTimedOut(long nowNanos) {
-    return nowNanos - heardNanos > LeaderTerm.SESSION_NANOS;
+    return nowNanos - contactNanos > LeaderTerm.SESSION_NANOS;
   }
 
   /** Extends the worker's timeout by the time that this node was paused. */
   void excuse(long pausedNanos) {
-    heardNanos += pausedNanos;
+    contactNanos += pausedNanos;
   }
 
   int messages() {
@@ -196,7 +196,7 @@ final class AttachedWorker {
 
   /** Processes a request, except for its settlements. */
   void received(DispatchRequest request, long nowNanos) {
-    heardNanos = nowNanos;
+    contactNanos = nowNanos;
     if (request.hasPingNanos()) {
       ping = OptionalLong.of(request.getPingNanos());
       pingedNanos = nowNanos;
@@ -261,7 +261,7 @@ final class AttachedWorker {
   }
 
   void expect(SettleResults results) {
-    unanswered.add(results);
+    inFlight.add(results);
   }
 
   /**
@@ -269,10 +269,10 @@ final class AttachedWorker {
    * cannot be asked or was already asked.
    */
   boolean offerWork() {
-    if (!attach.getBorrows() || knowsOfWork || isolated || !accepts()) {
+    if (!attach.getBorrows() || hasKnownWork || isolated || !accepts()) {
       return false;
     }
-    knowsOfWork = true;
+    hasKnownWork = true;
     isAsked = true;
     frame().setHasWork(true);
     return true;
@@ -295,7 +295,7 @@ final class AttachedWorker {
     if (lent > 0) {
       frame().setReturned(lent);
       lent = 0;
-      knowsOfWork = false;
+      hasKnownWork = false;
     }
   }
 
@@ -305,10 +305,10 @@ final class AttachedWorker {
    * @param heldUntilNanos the time before which no other leader will reassign the worker's batches
    */
   void flush(long heldUntilNanos) {
-    while (!unanswered.isEmpty() && unanswered.element().all.isDone()) {
-      frame().addAllSettleStatuses(unanswered.remove().all.join());
+    while (!inFlight.isEmpty() && inFlight.element().all.isDone()) {
+      frame().addAllSettleStatuses(inFlight.remove().all.join());
     }
-    boolean hasLeft = leaving && unanswered.isEmpty();
+    boolean hasLeft = leaving && inFlight.isEmpty();
     if (hasLeft) {
       frame().setLeft(true);
     }
@@ -333,7 +333,7 @@ final class AttachedWorker {
       link.accept(DispatchResponse.newBuilder().setRefusal(reason.toProto()).build());
     }
     link = null;
-    unanswered.clear();
+    inFlight.clear();
   }
 
   private DispatchResponse.Builder frame() {

@@ -172,7 +172,7 @@ final class BacklogAges {
     CompletableFuture<Long> firstId =
         cursor.isStarted()
             ? CompletableFuture.completedFuture(cursor.firstId())
-            : shard.firstIdHere(subject, group.startMillis());
+            : shard.localFirstId(subject, group.startMillis());
     return (firstId.isDone()
             ? firstId.thenCompose(id -> read(subject, id))
             : firstId.thenComposeAsync(id -> read(subject, id), threads))
@@ -194,6 +194,6 @@ final class BacklogAges {
     StoredMessage stored = shard.reader().message(subject, fromId);
     return stored != null
         ? CompletableFuture.completedFuture(List.of(stored))
-        : shard.readHere(subject, fromId, 1).thenApply(MessageRange::messages);
+        : shard.readLocal(subject, fromId, 1).thenApply(MessageRange::messages);
   }
 }

@@ -33,7 +33,7 @@ final class BatchReader {
   private static final int USUAL_BYTES = 1024;
 
   /** The number of messages at which one scan becomes cheaper than individual reads. */
-  private static final int WORTH_A_SCAN = 8;
+  private static final int SCAN_THRESHOLD = 8;
 
   /** The backoff for a subject whose messages could not be read. */
   private static final long PAUSE_MILLIS = 500;
@@ -83,7 +83,7 @@ final class BatchReader {
   /** Returns whether the node has memory for this group to read a message now. */
   boolean mayRead(SubjectQueue queue, long id) {
     return !payloads.isFull()
-        && (!archiveReads.isFull() || term.shard.isStoredHere(queue.subject, id));
+        && (!archiveReads.isFull() || term.shard.isStoredLocally(queue.subject, id));
   }
 
   /** Accounts for a read's memory until the dispatcher's thread takes its result. */
@@ -150,7 +150,7 @@ final class BatchReader {
       await(
           queue,
           next.id(),
-          term.shard.firstIdHere(queue.subject, startMillis),
+          term.shard.localFirstId(queue.subject, startMillis),
           startId -> {
             queue.begin();
             skip(queue, 1, startId - 1);
@@ -180,8 +180,8 @@ final class BatchReader {
     }
     StoredMessage read = term.reader.message(queue.subject, id);
     if (read != null
-        && queue.head() - id >= WORTH_A_SCAN
-        && read.frame().length <= ReadAhead.MAX_BYTES / WORTH_A_SCAN
+        && queue.head() - id >= SCAN_THRESHOLD
+        && read.frame().length <= ReadAhead.MAX_BYTES / SCAN_THRESHOLD
         && queue.ahead.isEmpty()
         && scheduler.mayReadAhead()) {
       // Reading past the head would need an iterator.
@@ -208,7 +208,7 @@ final class BatchReader {
     return counted(
             resent != null
                 ? completedFuture(new MessageRange(List.of(resent), id))
-                : term.shard.readHere(queue.subject, id, 1))
+                : term.shard.readLocal(queue.subject, id, 1))
         .thenApply(read -> read.messages().stream().filter(found -> found.id() == id).findFirst());
   }
 
@@ -273,7 +273,7 @@ final class BatchReader {
     await(
         queue,
         id,
-        counted(term.shard.readHere(queue.subject, id, maxBytes)),
+        counted(term.shard.readLocal(queue.subject, id, maxBytes)),
         read -> {
           long foundId =
               read.messages().isEmpty() ? read.completeTo() + 1 : read.messages().get(0).id();

@@ -148,15 +148,15 @@ public final class Dispatcher {
    * @param modulus the hash range modulus that the caller expects, or 0 to accept any
    */
   private void whileLeading(
-      int modulus, Consumer<GroupQueues> task, Consumer<BrokerException> refuse) {
+      int modulus, Consumer<GroupQueues> task, Consumer<BrokerException> reject) {
     thread.execute(
         () -> {
           GroupQueues served = current();
           if (served == null) {
-            refuse.accept(
+            reject.accept(
                 GroupErrors.noLeader(shard.number(), "the contacted node is not the leader"));
           } else if (modulus != 0 && modulus != served.term.range.modulus()) {
-            refuse.accept(GroupErrors.noLeader(shard.number(), "it has just been split"));
+            reject.accept(GroupErrors.noLeader(shard.number(), "it has just been split"));
           } else {
             served.term.run(() -> task.accept(served));
           }
@@ -201,8 +201,8 @@ public final class Dispatcher {
             served.queue(served.group(attach.getWorker().getGroup(), attach.getGroupId()));
         receiver = request -> served.term.run(() -> queue.receive(worker, request));
         queue.attach(worker, attach.getWorker().getHeldList());
-      } catch (BrokerException refusal) {
-        worker.close(refusal);
+      } catch (BrokerException rejection) {
+        worker.close(rejection);
       }
     }
 

@@ -56,8 +56,8 @@ record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
                           response.completeExceptionally(failure);
                           return null;
                         });
-          } catch (BrokerException refusal) {
-            response.completeExceptionally(refusal);
+          } catch (BrokerException rejection) {
+            response.completeExceptionally(rejection);
           }
         };
     // Settlements must be fast, and committing them already confirms the leadership.

@@ -69,7 +69,7 @@ final class Leases {
   private boolean readsContent;
 
   private record PendingLetter(
-      SubjectQueue queue, LogDeadLetter letter, Consumer<SettleStatus> answer) {}
+      SubjectQueue queue, LogDeadLetter letter, Consumer<SettleStatus> response) {}
 
   private int inFlight;
 
@@ -314,7 +314,7 @@ final class Leases {
     return results;
   }
 
-  private void settle(Settlement settlement, boolean mayClaim, Consumer<SettleStatus> answer) {
+  private void settle(Settlement settlement, boolean mayClaim, Consumer<SettleStatus> response) {
     Lease lease = settlement.getLease();
     HeldBatch known = batches.get(lease.getToken());
     HeldBatch batch = known == null ? claim(List.of(lease), mayClaim) : known;
@@ -323,21 +323,21 @@ final class Leases {
       end(batch); // the batch expired, and its handler is now known to be free
     }
     if (batch == null || !batch.leases.contains(lease)) {
-      answer.accept(SettleStatus.LEASE_LOST);
+      response.accept(SettleStatus.LEASE_LOST);
     } else if (isRenewal || settlement.getAction() == Settlement.Action.START) {
       batch.hasStarted |= !isRenewal;
       renew(batch, settlement.getLeaseMillis());
       if (batch.isDurable()) {
         log(
             batch,
-            applied -> answer.accept(applied ? SettleStatus.SETTLED : SettleStatus.LEASE_LOST));
+            applied -> response.accept(applied ? SettleStatus.SETTLED : SettleStatus.LEASE_LOST));
       } else {
-        answer.accept(SettleStatus.SETTLED);
+        response.accept(SettleStatus.SETTLED);
       }
     } else if (!lease.equals(batch.leases.element())) {
-      answer.accept(SettleStatus.OUT_OF_ORDER);
+      response.accept(SettleStatus.OUT_OF_ORDER);
     } else {
-      conclude(batch, settlement, answer);
+      conclude(batch, settlement, response);
       if (batch.leases.isEmpty()) {
         end(batch);
       } else {
@@ -351,7 +351,7 @@ final class Leases {
    * Ends the first lease of a batch. Any settlement other than an ACK also ends the remaining
    * leases.
    */
-  private void conclude(HeldBatch batch, Settlement settlement, Consumer<SettleStatus> answer) {
+  private void conclude(HeldBatch batch, Settlement settlement, Consumer<SettleStatus> response) {
     SubjectQueue queue = batch.queue();
     Subject subject = queue.subject;
     Lease lease = drop(batch);
@@ -359,19 +359,19 @@ final class Leases {
     int attempt = lease.getAttempt();
     long millis = settlement.getDelayMillis();
     switch (settlement.getAction()) {
-      case ACK -> propose(queue, Step.ack(subject, id, attempt), answer);
+      case ACK -> propose(queue, Step.ack(subject, id, attempt), response);
       case RELEASE ->
           propose(
               queue,
               Step.release(subject, id, attempt, millis == 0 ? 0 : dueMillis(batch, id, millis)),
-              answer);
+              response);
       case RETRY, DEAD_LETTER -> {
         if (settlement.getAction() == Settlement.Action.DEAD_LETTER || isLastAttempt(lease)) {
-          deadLetter(batch, queue, lease, settlement.getReason(), answer);
+          deadLetter(batch, queue, lease, settlement.getReason(), response);
         } else {
           long dueMillis = dueMillis(batch, id, millis == 0 ? backoffMillis(attempt) : millis);
           propose(
-              queue, Step.retry(subject, id, attempt, dueMillis, settlement.getReason()), answer);
+              queue, Step.retry(subject, id, attempt, dueMillis, settlement.getReason()), response);
         }
       }
       case EXTEND, START, ACTION_UNSPECIFIED, UNRECOGNIZED ->
@@ -428,7 +428,7 @@ final class Leases {
       SubjectQueue queue,
       Lease lease,
       String reason,
-      Consumer<SettleStatus> answer) {
+      Consumer<SettleStatus> response) {
     LogDeadLetter letter =
         LogDeadLetter.newBuilder()
             .setSubject(lease.getSubject())
@@ -438,7 +438,7 @@ final class Leases {
             .setWorker(batch.workerName())
             .build();
     cursors.scheduler.countLeases(queue.subject, 0, heapBytes(letter));
-    pendingLetters.add(new PendingLetter(queue, letter, answer));
+    pendingLetters.add(new PendingLetter(queue, letter, response));
     cursors.changed(queue);
   }
 
@@ -481,7 +481,7 @@ final class Leases {
   private void proposeWithinQuota(PendingLetter pending, Step step) {
     if (step.deadLetter() == null
         || resources.deadLetterQuota.test(step.subject(), step.weight())) {
-      propose(pending.queue, step, pending.answer);
+      propose(pending.queue, step, pending.response);
       return;
     }
     long dueMillis =
@@ -489,7 +489,7 @@ final class Leases {
     propose(
         pending.queue,
         Step.retry(step.subject(), step.id(), step.attempt(), dueMillis, OVER_QUOTA),
-        status -> pending.answer.accept(SettleStatus.LEASE_LOST));
+        status -> pending.response.accept(SettleStatus.LEASE_LOST));
   }
 
   /**
@@ -497,7 +497,7 @@ final class Leases {
    * closing.
    */
   void close() {
-    pendingLetters.forEach(waiting -> waiting.answer.accept(SettleStatus.LEASE_LOST));
+    pendingLetters.forEach(waiting -> waiting.response.accept(SettleStatus.LEASE_LOST));
     pendingLetters.clear();
   }
 
@@ -519,13 +519,13 @@ final class Leases {
   }
 
   /** Proposes the step of a taken ID, which stays taken until the step is committed. */
-  private void propose(SubjectQueue queue, Step step, Consumer<SettleStatus> answer) {
+  private void propose(SubjectQueue queue, Step step, Consumer<SettleStatus> response) {
     cursors.advance(
         queue,
         step,
         applied -> {
-          queue.giveBack(step.id());
-          answer.accept(applied ? SettleStatus.SETTLED : SettleStatus.LEASE_LOST);
+          queue.requeue(step.id());
+          response.accept(applied ? SettleStatus.SETTLED : SettleStatus.LEASE_LOST);
         });
   }
 
@@ -552,7 +552,7 @@ final class Leases {
         propose(
             queue, Step.release(queue.subject, lease.getId(), lease.getAttempt(), 0), result -> {});
       } else {
-        queue.giveBack(lease.getId());
+        queue.requeue(lease.getId());
       }
     }
     cursors.changed(queue);

@@ -137,7 +137,7 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
   }
 
   /** Releases a taken ID, whether or not it was settled. */
-  void giveBack(long id) {
+  void requeue(long id) {
     taken.remove(id);
   }
 

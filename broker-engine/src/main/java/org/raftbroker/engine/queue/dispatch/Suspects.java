@@ -59,7 +59,7 @@ final class Suspects {
           isReading = false;
           if (worker.isAlone() && mayLease.getAsBoolean()) {
             waiting.remove();
-            next.queue.giveBack(next.id);
+            next.queue.requeue(next.id);
             // Otherwise, the queue's next turn skips the message.
             read.filter(message -> !message.isExpiredAt(term.millis()))
                 .filter(

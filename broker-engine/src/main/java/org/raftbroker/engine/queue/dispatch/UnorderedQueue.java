@@ -114,8 +114,8 @@ final class UnorderedQueue extends SubjectQueue {
   }
 
   @Override
-  void giveBack(long id) {
-    super.giveBack(id);
+  void requeue(long id) {
+    super.requeue(id);
     if (id < newId && cursor.unsettled(id) != null) {
       returned.add(new Next(id, dueMillis(id)));
     }

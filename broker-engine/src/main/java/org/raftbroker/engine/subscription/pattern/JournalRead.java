@@ -21,16 +21,16 @@ record JournalRead(ReplicatedShard shard, JournalPage page) {
 
   boolean needsArchive() {
     return !page.ranges().stream()
-        .allMatch(range -> shard.isStoredHere(range.subject(), range.fromId()));
+        .allMatch(range -> shard.isStoredLocally(range.subject(), range.fromId()));
   }
 
   /**
-   * Reads the messages listed in the page, up to {@link Matches#MAX_BYTES}. Archived messages are
-   * read concurrently.
+   * Reads the messages listed in the page, up to {@link PatternReader#MAX_BYTES}. Archived messages
+   * are read concurrently.
    */
   CompletableFuture<MatchResponse> messages() {
     List<CompletableFuture<MessageRange>> reads = new ArrayList<>();
-    int left = Matches.MAX_BYTES;
+    int left = PatternReader.MAX_BYTES;
     for (int i = 0; i < Math.min(MAX_RANGES, page.ranges().size()) && left > 0; i++) {
       JournalPage.Range range = page.ranges().get(i);
       // A read of removed IDs returns the next message instead, which may be far larger than the
@@ -38,12 +38,12 @@ record JournalRead(ReplicatedShard shard, JournalPage page) {
       CompletableFuture<MessageRange> read =
           range.toId() < shard.reader().firstId(range.subject())
               ? CompletableFuture.completedFuture(new MessageRange(List.of(), range.toId()))
-              : shard.readHere(range.subject(), range.fromId(), Math.min(range.bytes(), left));
+              : shard.readLocal(range.subject(), range.fromId(), Math.min(range.bytes(), left));
       reads.add(read);
       left -= Math.max(range.bytes(), bytesSoFar(read));
     }
     return CompletableFuture.allOf(reads.toArray(CompletableFuture[]::new))
-        .thenApply(done -> answer(reads));
+        .thenApply(done -> response(reads));
   }
 
   private static int bytesSoFar(CompletableFuture<MessageRange> read) {
@@ -52,23 +52,25 @@ record JournalRead(ReplicatedShard shard, JournalPage page) {
         : 0;
   }
 
-  private MatchResponse answer(List<CompletableFuture<MessageRange>> reads) {
-    MatchResponse.Builder answer = MatchResponse.newBuilder();
+  private MatchResponse response(List<CompletableFuture<MessageRange>> reads) {
+    MatchResponse.Builder response = MatchResponse.newBuilder();
     for (int i = 0; i < reads.size(); i++) {
       JournalPage.Range range = page.ranges().get(i);
       MessageRange read = reads.get(i).join();
       for (StoredMessage message : read.messages()) {
         if (message.id() <= range.toId()) {
-          answer.addMessages(Matches.matched(message, after(range, message.id())));
+          response.addMessages(PatternReader.matched(message, after(range, message.id())));
         }
       }
       if (read.knownHead() < range.toId()) {
-        return answer.setNext(after(range, Math.max(read.knownHead(), range.fromId() - 1))).build();
+        return response
+            .setNext(after(range, Math.max(read.knownHead(), range.fromId() - 1)))
+            .build();
       }
     }
-    return answer
+    return response
         .setNext(
-            Matches.toProto(
+            PatternReader.toProto(
                 reads.size() < page.ranges().size()
                     ? page.ranges().get(reads.size()).position()
                     : page.next()))
@@ -76,6 +78,6 @@ record JournalRead(ReplicatedShard shard, JournalPage page) {
   }
 
   private static ShardPosition after(JournalPage.Range range, long id) {
-    return Matches.toProto(range.position().plus(id - range.fromId() + 1));
+    return PatternReader.toProto(range.position().plus(id - range.fromId() + 1));
   }
 }

@@ -56,7 +56,9 @@ public final class PatternDelivery {
     /** Returns the other members that have a replica of a shard. */
     List<String> members(int shard);
 
-    /** Calls {@link Matches#read} on a member; fails if the member does not respond in time. */
+    /**
+     * Calls {@link PatternReader#read} on a member; fails if the member does not respond in time.
+     */
     CompletableFuture<MatchResponse> read(String memberId, MatchRequest request);
   }
 
@@ -65,7 +67,7 @@ public final class PatternDelivery {
   final DeliveryObserver observer;
 
   final Shards shards;
-  private final Matches here;
+  private final PatternReader here;
   private final RemoteReplicas elsewhere;
 
   // Separate, so that a slow archive or peer does not delay reads of the local store.
@@ -84,7 +86,7 @@ public final class PatternDelivery {
   /** The clock decides which messages have expired. */
   public PatternDelivery(
       Shards shards,
-      Matches here,
+      PatternReader here,
       RemoteReplicas elsewhere,
       InstantSource clock,
       Scheduler scheduler,
@@ -133,7 +135,7 @@ public final class PatternDelivery {
       return newest();
     }
     ShardPosition atTime =
-        Matches.toProto(
+        PatternReader.toProto(
             JournalPosition.at(start instanceof Start.FromTime time ? time.millis() : 0));
     return completedFuture(
         PatternPosition.newBuilder()
@@ -221,12 +223,12 @@ public final class PatternDelivery {
    */
   CompletableFuture<Void> limit(
       SubjectPattern pattern, MatchRequest request, Supplier<CompletableFuture<Void>> delivery) {
-    if (!Matches.isRead(request.getMode())) {
+    if (!PatternReader.isRead(request.getMode())) {
       return delivery.get();
     }
     boolean isLocal =
         request.getMode() == MatchMode.MATCH_MODE_READ
-            && shards.get(request.getShard()).servesHere();
+            && shards.get(request.getShard()).servesLocally();
     return (isLocal ? localReads : slowReads).compose(here.tenantOf(pattern), delivery);
   }
 
@@ -234,16 +236,16 @@ public final class PatternDelivery {
   CompletableFuture<MatchResponse> read(MatchRequest request) {
     int shard = request.getShard();
     int turn = turns.get(shard);
-    List<String> members = shards.get(shard).servesHere() ? List.of() : elsewhere.members(shard);
+    List<String> members = shards.get(shard).servesLocally() ? List.of() : elsewhere.members(shard);
     return (members.isEmpty()
             ? here.read(request)
             : elsewhere.read(members.get(Math.floorMod(turn, members.size())), request))
         .thenCompose(
-            answer -> {
-              shards.extendTo(answer.getShards());
-              return answer.hasRefusal()
-                  ? failedFuture(BrokerException.of(answer.getRefusal()))
-                  : completedFuture(answer);
+            reply -> {
+              shards.extendTo(reply.getShards());
+              return reply.hasRefusal()
+                  ? failedFuture(BrokerException.of(reply.getRefusal()))
+                  : completedFuture(reply);
             })
         .whenComplete(
             (response, failure) -> {

@@ -155,9 +155,9 @@ public final class PatternSubscription {
     return new Layout(patterns.shards.layout().first(), position.getShardsCount()).range(shard);
   }
 
-  private void send(int shard, MatchResponse answer) {
-    if (answer.hasRecoveryPointMillis()) {
-      reportRollback(shard, answer.getRecoveryPointMillis());
+  private void send(int shard, MatchResponse reply) {
+    if (reply.hasRecoveryPointMillis()) {
+      reportRollback(shard, reply.getRecoveryPointMillis());
       return;
     }
     checked.set(shard);
@@ -165,7 +165,7 @@ public final class PatternSubscription {
     int sent = 0;
     long bytes = 0;
     boolean isCut = false;
-    for (MatchedMessage matched : answer.getMessagesList()) {
+    for (MatchedMessage matched : reply.getMessagesList()) {
       ShardPosition before = position.getShards(shard);
       ShardPosition after =
           withReceived(
@@ -192,10 +192,10 @@ public final class PatternSubscription {
       hidden.remove(shard);
     }
     if (!isCut) {
-      advance(shard, answer.getNext());
+      advance(shard, reply.getNext());
     }
-    if (Matches.isRead(answer.getNextMode())) {
-      nextModes.put(shard, answer.getNextMode());
+    if (PatternReader.isRead(reply.getNextMode())) {
+      nextModes.put(shard, reply.getNextMode());
     }
     if (sent > 0) {
       sentNanos = patterns.scheduler.nanoTime();

@@ -25,8 +25,8 @@ final class ScanRead {
   private final SubjectPattern pattern;
   private final HashRange range;
   private final ShardPosition.Builder position;
-  private final MatchResponse.Builder answer = MatchResponse.newBuilder();
-  private int left = Matches.MAX_BYTES;
+  private final MatchResponse.Builder response = MatchResponse.newBuilder();
+  private int left = PatternReader.MAX_BYTES;
 
   ScanRead(ReplicatedShard shard, SubjectPattern pattern, HashRange range, ShardPosition from) {
     this.shard = shard;
@@ -72,11 +72,11 @@ final class ScanRead {
       Subject subject = page.get(i).subject();
       position.setSubject(subject.name()).setNextId(0);
       if (isWanted(subject)) {
-        read(subject, shard.firstIdHere(subject, position.getTimeMillis()).join());
+        read(subject, shard.localFirstId(subject, position.getTimeMillis()).join());
       }
     }
     boolean isOver = left > 0 && page.size() < PAGE;
-    return answer.setNext(isOver ? Matches.toProto(end()) : position.build()).build();
+    return response.setNext(isOver ? PatternReader.toProto(end()) : position.build()).build();
   }
 
   private boolean isWanted(Subject subject) {
@@ -87,13 +87,14 @@ final class ScanRead {
     long head = shard.reader().head(subject);
     long id = fromId;
     while (id <= head && left > 0) {
-      MessageRange run = shard.readHere(subject, id, left).join();
+      MessageRange run = shard.readLocal(subject, id, left).join();
       for (StoredMessage message : run.messages()) {
         if (MessageFrame.publishedAtMillis(message.frame()) >= position.getUntilMillis()) {
           position.setNextId(0);
           return;
         }
-        answer.addMessages(Matches.matched(message, position.setNextId(message.id() + 1).build()));
+        response.addMessages(
+            PatternReader.matched(message, position.setNextId(message.id() + 1).build()));
         // The size of a small message is dominated by the two copies of its subject name.
         left -= message.frame().length + 2 * subject.name().length();
       }

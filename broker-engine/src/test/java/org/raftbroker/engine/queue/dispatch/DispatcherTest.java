@@ -74,7 +74,7 @@ import org.raftbroker.time.SystemScheduler;
  */
 @Tag("integration")
 final class DispatcherTest {
-  private static final Duration BOUND = Duration.ofSeconds(30);
+  private static final Duration TIMEOUT = Duration.ofSeconds(30);
   private static final long GROUP_ID = 7;
 
   private final TestShard leader;
@@ -206,7 +206,7 @@ final class DispatcherTest {
 
     await()
         .during(Duration.ofMillis(300))
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .until(() -> leader.shard.reader().groups("", 1).get(0).progress().deadLetters() == 0);
     leader.isNearlyFull = false;
     assertThat(failing.verdict()).isEqualTo(SettleStatus.SETTLED);
@@ -258,7 +258,7 @@ final class DispatcherTest {
     leader.publish(Stream.of("a", "a"));
     TestWorker hanging = new TestWorker(1);
     List<Lease> late = hanging.nextRun();
-    await().atMost(BOUND).until(() -> hanging.lost.contains(late.get(0).getToken()));
+    await().atMost(TIMEOUT).until(() -> hanging.lost.contains(late.get(0).getToken()));
     update(settings().setMaxBatchSize(2));
 
     TestWorker other = new TestWorker(1);
@@ -427,7 +427,7 @@ final class DispatcherTest {
     new TestWorker(1).next();
 
     leader.elect();
-    await().atMost(BOUND).until(() -> returning.refused);
+    await().atMost(TIMEOUT).until(() -> returning.rejected);
     TestWorker idle = new TestWorker(9);
     idle.awaitIdle(Idle.NEW_LEADER);
     TestWorker returned =
@@ -500,7 +500,7 @@ final class DispatcherTest {
       new TestWorker(call.worker.toBuilder().setReconnects(1).addHeld(lease), true).close();
     }
 
-    await().atMost(BOUND).until(() -> describe().getGroup().getDeadLetters() == 1);
+    await().atMost(TIMEOUT).until(() -> describe().getGroup().getDeadLetters() == 1);
   }
 
   /**
@@ -560,7 +560,7 @@ final class DispatcherTest {
         .extracting(Lease::getSubject, Lease::getAttempt)
         .containsExactly("lost", 1);
     assertThat(after.settle(arrived, ACK)).isEqualTo(SettleStatus.SETTLED);
-    assertThat(List.of(before.refused, stale.refused, after.refused))
+    assertThat(List.of(before.rejected, stale.rejected, after.rejected))
         .containsExactly(true, true, false);
   }
 
@@ -702,7 +702,7 @@ final class DispatcherTest {
     var name = new WeakReference<>(visit(worker -> {}).worker.getName());
 
     await()
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .until(
             () -> {
               System.gc();
@@ -737,13 +737,13 @@ final class DispatcherTest {
                         List.of(new NewMessage(new Subject("s" + i), large, 0, Map.of(), null)))
                     .join());
 
-    await().atMost(BOUND).until(() -> describe().getInFlight() >= 4);
+    await().atMost(TIMEOUT).until(() -> describe().getInFlight() >= 4);
     assertThat(describe().getInFlight()).isEqualTo(4);
     frozenNanos.set(0);
     // Any worker with free capacity may get the rest, including a worker that has just settled a
     // message.
     await()
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .until(
             () -> {
               workers.stream()
@@ -786,7 +786,7 @@ final class DispatcherTest {
         .forEach(CompletableFuture::join);
 
     await()
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .untilAsserted(
             () ->
                 assertThat(lettersByEntry)
@@ -810,7 +810,7 @@ final class DispatcherTest {
 
     assertThat(worker.finish(2)).map(Lease::getId).containsExactly(2L, 1_004L);
 
-    await().atMost(BOUND).until(() -> describe().getGroup().getBacklog() == 0);
+    await().atMost(TIMEOUT).until(() -> describe().getGroup().getBacklog() == 0);
   }
 
   @Test
@@ -928,7 +928,7 @@ final class DispatcherTest {
   private static <T> T take(BlockingQueue<T> queue) {
     try {
       return Objects.requireNonNull(
-          queue.poll(BOUND.toSeconds(), TimeUnit.SECONDS), "nothing arrived");
+          queue.poll(TIMEOUT.toSeconds(), TimeUnit.SECONDS), "nothing arrived");
     } catch (InterruptedException e) {
       throw new AssertionError(e);
     }
@@ -938,7 +938,7 @@ final class DispatcherTest {
     final Worker worker;
     final BlockingQueue<List<Lease>> runs = new LinkedBlockingQueue<>();
     final Set<Long> lost = ConcurrentHashMap.newKeySet();
-    volatile boolean refused;
+    volatile boolean rejected;
     volatile String lastFailure = "";
     volatile Map<String, String> lastHeaders = Map.of();
 
@@ -948,7 +948,7 @@ final class DispatcherTest {
     private volatile int isolation;
     private final Scheduler.Timer pings;
     private final AtomicLong unconfirmedBytes = new AtomicLong();
-    private int unanswered;
+    private int inFlight;
 
     TestWorker(int concurrency) {
       this(
@@ -990,7 +990,7 @@ final class DispatcherTest {
     void leave() {
       link.send(DispatchRequest.newBuilder().setLeave(true).build());
       await()
-          .atMost(BOUND)
+          .atMost(TIMEOUT)
           .until(
               () ->
                   leader
@@ -1003,7 +1003,7 @@ final class DispatcherTest {
     /** Returns the leases that arrive until the leader has responded to two more pings. */
     List<Lease> nextUntilIdle() {
       idle.clear();
-      await().atMost(BOUND).until(() -> idle.size() > 2);
+      await().atMost(TIMEOUT).until(() -> idle.size() > 2);
       List<List<Lease>> arrived = new ArrayList<>();
       runs.drainTo(arrived);
       return arrived.stream().flatMap(List::stream).toList();
@@ -1030,7 +1030,7 @@ final class DispatcherTest {
         idle.add(frame.getStatus().getIdleBecause());
       }
       if (frame.hasRefusal()) {
-        refused = true;
+        rejected = true;
       }
     }
 
@@ -1045,7 +1045,7 @@ final class DispatcherTest {
     }
 
     void send(Lease lease, Settlement.Action action) {
-      unanswered++;
+      inFlight++;
       link.send(
           DispatchRequest.newBuilder()
               .setReadBytes(unconfirmedBytes.getAndSet(0))
@@ -1055,7 +1055,7 @@ final class DispatcherTest {
     }
 
     SettleStatus verdict() {
-      unanswered--;
+      inFlight--;
       return take(verdicts);
     }
 
@@ -1071,7 +1071,7 @@ final class DispatcherTest {
         order.add(next());
         send(order.get(order.size() - 1), ACK);
       }
-      while (unanswered > 0) {
+      while (inFlight > 0) {
         assertThat(verdict()).isEqualTo(SettleStatus.SETTLED);
       }
       return order;
@@ -1082,7 +1082,7 @@ final class DispatcherTest {
       idle.clear();
       await()
           .pollInterval(Duration.ofMillis(10))
-          .atMost(BOUND)
+          .atMost(TIMEOUT)
           .untilAsserted(() -> assertThat(idle).contains(reason));
       assertThat(runs).isEmpty();
     }

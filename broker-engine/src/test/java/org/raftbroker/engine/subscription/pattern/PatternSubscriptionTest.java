@@ -42,7 +42,7 @@ final class PatternSubscriptionTest {
   @Test
   void positionsNameOnlyMatchingSubjects(@TempDir Path directory) {
     try (TestShard leader = new TestShard(directory);
-        Matches matches = new Matches(leader.shards, leader.timer)) {
+        PatternReader matches = new PatternReader(leader.shards, leader.timer)) {
       leader.publish(IntStream.range(0, 1_000).mapToObj(i -> "payroll." + i));
       leader.publish(Stream.of("a.public", "z.public"));
       AtomicLong nanos = new AtomicLong(); // a clock so fast that each page sends a progress frame
@@ -77,7 +77,7 @@ final class PatternSubscriptionTest {
   @Test
   void resumesAtTheEarlierHalfOfAnUndoneSplit(@TempDir Path directory) {
     try (TestShard leader = new TestShard(directory);
-        Matches matches = new Matches(leader.shards, leader.timer)) {
+        PatternReader matches = new PatternReader(leader.shards, leader.timer)) {
       leader.publish(Stream.of("orders.unread"));
       Client client = new Client(leader.timer, new CopyOnWriteArrayList<>());
       PatternPosition afterSplit =
@@ -140,7 +140,7 @@ final class PatternSubscriptionTest {
   private static List<MessageResponse> notices(TestShard leader, ByteString position)
       throws IOException {
     Client client = new Client(leader.timer, new CopyOnWriteArrayList<>());
-    try (Matches matches = new Matches(leader.shards, leader.timer)) {
+    try (PatternReader matches = new PatternReader(leader.shards, leader.timer)) {
       PatternSubscription subscription =
           new PatternDelivery(
                   leader.shards,

@@ -52,7 +52,7 @@ public record AccessAdmin(CurrentPolicy policy, PeerConnections peers) {
    */
   private CompletableFuture<ChangeAccessResponse> awaitPeers(long version) {
     Set<String> behind = new ConcurrentSkipListSet<>(peers.peers());
-    CompletableFuture<?>[] answers =
+    CompletableFuture<?>[] responses =
         List.copyOf(behind).stream()
             .map(
                 peer ->
@@ -65,7 +65,7 @@ public record AccessAdmin(CurrentPolicy policy, PeerConnections peers) {
                               }
                             }))
             .toArray(CompletableFuture[]::new);
-    return CompletableFuture.allOf(answers)
+    return CompletableFuture.allOf(responses)
         .orTimeout(TIMEOUT_SECONDS, TimeUnit.SECONDS)
         .handle(
             (all, silent) ->

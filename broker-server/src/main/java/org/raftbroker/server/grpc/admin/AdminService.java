@@ -11,7 +11,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
-import org.raftbroker.engine.queue.Groups;
+import org.raftbroker.engine.queue.GroupService;
 import org.raftbroker.engine.quota.Quotas;
 import org.raftbroker.engine.retention.RetentionPolicies;
 import org.raftbroker.engine.subscription.Delivery;
@@ -51,7 +51,7 @@ public record AdminService(
     AccessAdmin access,
     BackupAdmin backups,
     StorageAdmin storage,
-    Groups groups,
+    GroupService groups,
     RetentionPolicies retention,
     Quotas quotas,
     Delivery delivery,

@@ -8,7 +8,7 @@ import java.util.Base64;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.raftbroker.engine.queue.GroupDefinition;
-import org.raftbroker.engine.queue.Groups;
+import org.raftbroker.engine.queue.GroupService;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Step;
 import org.raftbroker.group.StepResult;
@@ -52,7 +52,7 @@ import org.raftbroker.server.grpc.call.WireFormat;
  * Administration of groups and their dead letters. A permission must cover all subjects of a group.
  * Runs on event loops and never blocks.
  */
-record GroupAdmin(Groups groups) {
+record GroupAdmin(GroupService groups) {
   ServiceBinding bindTo(ServiceBinding admin) {
     return admin
         .audited(AdminGrpc.getCreateGroupMethod(), this::create)

@@ -55,10 +55,10 @@ final class SettingsFormat {
     return value;
   }
 
-  private static BrokerException invalid(String field, long value, String wayOut) {
+  private static BrokerException invalid(String field, long value, String remedy) {
     return new BrokerException(
         Reason.SETTING_INVALID,
-        field + " is " + value + "; " + wayOut,
+        field + " is " + value + "; " + remedy,
         Map.of(ErrorStatus.FIELD, "settings." + field));
   }
 }

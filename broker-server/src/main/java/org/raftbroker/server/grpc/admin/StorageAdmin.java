@@ -132,7 +132,7 @@ public record StorageAdmin(Shards shards, @Nullable Databases databases) {
   /** Skips in steps that Cassandra can search exhaustively, and returns the total. */
   private CompletableFuture<Long> skip(Subject subject, long fromId, long toId, long total) {
     long endId = fromId + Math.min(toId - fromId, Archive.EXHAUSTIVE_IDS - 1);
-    return SharedArchive.refusing(require().archive().readIntact(subject, fromId, endId, 1))
+    return SharedArchive.rejecting(require().archive().readIntact(subject, fromId, endId, 1))
         .thenCompose(
             found -> {
               boolean isAllLost = found.messages().isEmpty();

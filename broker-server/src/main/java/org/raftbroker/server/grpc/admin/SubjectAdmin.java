@@ -115,13 +115,13 @@ record SubjectAdmin(Shards shards, Quotas quotas) {
         .thenApply(nextId -> DeleteSubjectResponse.newBuilder().setNextId(nextId).build());
   }
 
-  /** Waits for a change. If the change had no effect, fails with {@code refusal}. */
+  /** Waits for a change. If the change had no effect, fails with {@code rejection}. */
   private static CompletableFuture<Long> done(
-      CompletableFuture<Long> change, BrokerException refusal) {
+      CompletableFuture<Long> change, BrokerException rejection) {
     return change.thenCompose(
         id ->
             id == 0
-                ? CompletableFuture.failedFuture(refusal)
+                ? CompletableFuture.failedFuture(rejection)
                 : CompletableFuture.completedFuture(id));
   }
 
@@ -199,16 +199,16 @@ record SubjectAdmin(Shards shards, Quotas quotas) {
     Set<KnownSubject> distinct = new TreeSet<>(BY_NAME);
     distinct.addAll(found);
     List<KnownSubject> page = distinct.stream().limit(pageSize).toList();
-    ListSubjectsResponse.Builder answer = ListSubjectsResponse.newBuilder();
+    ListSubjectsResponse.Builder response = ListSubjectsResponse.newBuilder();
     for (KnownSubject known : page) {
       if (!known.state().isDeleted()) {
-        answer.addSubjects(description(shards.of(known.subject()), known));
+        response.addSubjects(description(shards.of(known.subject()), known));
       }
     }
     if (page.size() == pageSize) {
-      answer.setNextPageToken(token(page.get(pageSize - 1).subject().name()));
+      response.setNextPageToken(token(page.get(pageSize - 1).subject().name()));
     }
-    return answer.build();
+    return response.build();
   }
 
   static int pageSize(int wanted) {

@@ -3,7 +3,7 @@ package org.raftbroker.server.grpc.broker;
 import io.grpc.ServerServiceDefinition;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import org.raftbroker.engine.queue.Groups;
+import org.raftbroker.engine.queue.GroupService;
 import org.raftbroker.engine.quota.Quotas;
 import org.raftbroker.engine.subscription.Delivery;
 import org.raftbroker.message.BrokerException;
@@ -50,7 +50,7 @@ public final class BrokerService {
   private final WireFormat wire;
   private final PublishStreams publishStreams;
 
-  private final Leader leader;
+  private final LeaderHint leader;
   private final ConsumeCalls workers;
 
   public BrokerService(
@@ -58,7 +58,7 @@ public final class BrokerService {
       Shards shards,
       Delivery delivery,
       PeerBroadcast broadcast,
-      Groups groups,
+      GroupService groups,
       LimitsConfig limits,
       Quotas quotas,
       EventLoops loops,
@@ -73,7 +73,7 @@ public final class BrokerService {
     this.observer = observer;
     this.tracer = tracer;
     this.wire = new WireFormat(limits);
-    this.leader = new Leader(shards, membership);
+    this.leader = new LeaderHint(shards, membership);
     this.publishStreams = new PublishStreams(this::frame, leader, limits, loops, observer);
 
     this.workers = new ConsumeCalls(groups, quotas, loops, observer);
@@ -91,12 +91,12 @@ public final class BrokerService {
             Kind.PUBLISH,
             BrokerGrpc.getPublishMethod(),
             this::publish,
-            (request, answer, nanos) -> observer.onPublished(1, request.getBody().size(), nanos))
+            (request, response, nanos) -> observer.onPublished(1, request.getBody().size(), nanos))
         .encodedUnary(
             Kind.WRITE,
             BrokerGrpc.getPublishBatchMethod(),
             this::publishBatch,
-            (request, answer, nanos) -> {})
+            (request, response, nanos) -> {})
         .encoded(BrokerGrpc.getPublishStreamMethod(), streams.bound(publishStreams))
         .encoded(
             BrokerGrpc.getSubscribeMethod(),
@@ -126,7 +126,7 @@ public final class BrokerService {
             Kind.FETCH,
             BrokerGrpc.getFetchMethod(),
             this::fetch,
-            (request, answer, nanos) -> observer.onFetched(answer.size(), nanos))
+            (request, response, nanos) -> observer.onFetched(response.size(), nanos))
         .unary(Kind.WRITE, BrokerGrpc.getBroadcastMethod(), this::broadcast)
         .unary(Kind.WRITE, BrokerGrpc.getIncIdxMethod(), this::reserve)
         .encoded(BrokerGrpc.getConsumeMethod(), streams.bound(workers::consume))
@@ -148,14 +148,15 @@ public final class BrokerService {
           new MessageTracer.Publish(
               shard.number(), List.of(message), arrivedNanos, System.nanoTime());
       outcome =
-          outcome.whenComplete((answer, failure) -> tracer.onResponse(publish, answer, failure));
+          outcome.whenComplete(
+              (response, failure) -> tracer.onResponse(publish, response, failure));
     }
-    return outcome.thenApply(answer -> published(message, answer));
+    return outcome.thenApply(response -> published(message, response));
   }
 
   private PublishResponse published(NewMessage message, Outcome outcome) {
-    if (outcome.isRefused(0)) {
-      throw WireFormat.refusal(message, outcome, 0);
+    if (outcome.isDenied(0)) {
+      throw WireFormat.rejection(message, outcome, 0);
     }
     return PublishResponse.newBuilder().setId(outcome.id(0)).setLeader(leader.address()).build();
   }
@@ -178,10 +179,10 @@ public final class BrokerService {
 
   private CompletableFuture<Encoded> publishBatch(Caller caller, PublishBatchRequest request) {
     PublishFrame frame = frame(caller, request.getMessagesList());
-    CompletableFuture<List<PublishFrame>> answered = new CompletableFuture<>();
-    frame.publish(() -> answered.complete(List.of(frame)));
+    CompletableFuture<List<PublishFrame>> responded = new CompletableFuture<>();
+    frame.publish(() -> responded.complete(List.of(frame)));
     // Keep this work off the apply thread, on which all clients depend.
-    return answered.thenApplyAsync(
+    return responded.thenApplyAsync(
         frames -> PublishResults.encode(frames, "", observer, BrokerGrpc.getPublishBatchMethod()),
         loops.executorFor(caller.client()));
   }

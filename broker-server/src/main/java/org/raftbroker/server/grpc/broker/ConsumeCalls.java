@@ -13,7 +13,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.engine.queue.Groups;
+import org.raftbroker.engine.queue.GroupService;
 import org.raftbroker.engine.queue.Relay;
 import org.raftbroker.engine.quota.Quotas;
 import org.raftbroker.group.Group;
@@ -45,7 +45,7 @@ final class ConsumeCalls {
   /** Batches share a frame up to this size, so that a large message is sent in its own frame. */
   private static final int MAX_FRAME_BYTES = 256 * 1024;
 
-  private final Groups groups;
+  private final GroupService groups;
   private final Quotas quotas;
 
   private final EventLoops loops;
@@ -55,7 +55,7 @@ final class ConsumeCalls {
   // Set once, before endAll ends the open calls.
   private volatile @Nullable BrokerException ended;
 
-  ConsumeCalls(Groups groups, Quotas quotas, EventLoops loops, RequestObserver observer) {
+  ConsumeCalls(GroupService groups, Quotas quotas, EventLoops loops, RequestObserver observer) {
 
     this.groups = groups;
     this.quotas = quotas;
@@ -159,12 +159,12 @@ final class ConsumeCalls {
       open.add(this);
       // Read after registering the call: either endAll sees the call, or this read sees the
       // shutdown.
-      BrokerException refusal = ended;
-      if (refusal == null) {
+      BrokerException rejection = ended;
+      if (rejection == null) {
         call.setOnReadyThreshold(StreamOutbound.MAX_UNSENT_BYTES);
         call.request(1);
       } else {
-        end(refusal);
+        end(rejection);
       }
       return this;
     }
@@ -210,7 +210,7 @@ final class ConsumeCalls {
       caller.requireCredential();
       permitted.run();
       onEnd.add(quotas.subscribe(group.patterns().get(0)));
-      onEnd.add(caller.watch(permitted, refusal -> loop.execute(() -> end(refusal))));
+      onEnd.add(caller.watch(permitted, rejection -> loop.execute(() -> end(rejection))));
       call.sendHeaders(new Metadata());
       Relay started =
           new Relay(
@@ -342,12 +342,12 @@ final class ConsumeCalls {
       onCancel();
     }
 
-    private void close(Runnable tellClient) {
+    private void close(Runnable notifyClient) {
       if (!closed) {
         closed = true;
         open.remove(this);
         onEnd.forEach(Runnable::run);
-        tellClient.run();
+        notifyClient.run();
       }
     }
   }

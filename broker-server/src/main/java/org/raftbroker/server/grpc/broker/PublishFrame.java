@@ -24,7 +24,7 @@ import org.raftbroker.storage.Outcome;
 
 /**
  * The messages of one request frame. It splits them by shard, publishes them and puts their results
- * back into request order. Created and read on one event loop; only {@link #isAnswered} may be
+ * back into request order. Created and read on one event loop; only {@link #hasResponse} may be
  * called by any thread.
  */
 final class PublishFrame {
@@ -32,7 +32,7 @@ final class PublishFrame {
   private final long[] ids;
   private final @Nullable ErrorStatus[] errors;
   private final List<Part> parts = new ArrayList<>(1);
-  private final AtomicInteger unansweredParts = new AtomicInteger();
+  private final AtomicInteger inFlightParts = new AtomicInteger();
   private final MessageTracer tracer;
   private final long arrivedNanos = System.nanoTime();
   private final BatchErrors rejected = new BatchErrors();
@@ -78,8 +78,8 @@ final class PublishFrame {
         message = check.apply(requests.get(i));
         shardOfValid[i] = all.get(layout.shardOf(message.subject()));
         WireFormat.checkBody(message, shardOfValid[i].maxBodyBytes(message.subject()));
-      } catch (BrokerException refusal) {
-        frame.errors[i] = frame.rejected.add(refusal);
+      } catch (BrokerException rejection) {
+        frame.errors[i] = frame.rejected.add(rejection);
         continue;
       }
       // Reject the whole frame, because later messages would overtake a single message that must be
@@ -129,8 +129,8 @@ final class PublishFrame {
 
       try {
         quotas.store(message.subject(), requests.get(i));
-      } catch (BrokerException refusal) {
-        errors[i] = rejected.add(refusal);
+      } catch (BrokerException rejection) {
+        errors[i] = rejected.add(rejection);
         bodyBytes -= message.body().size();
         continue;
       }
@@ -158,7 +158,7 @@ final class PublishFrame {
       return;
     }
     // The callbacks use only these locals, so that a cancelled call frees the rest of its frame.
-    AtomicInteger remaining = unansweredParts;
+    AtomicInteger remaining = inFlightParts;
     MessageTracer spans = tracer;
     remaining.set(parts.size());
     for (Part part : parts) {
@@ -184,8 +184,8 @@ final class PublishFrame {
   }
 
   /** Returns whether every message has its result. If true, the results are safe to read. */
-  boolean isAnswered() {
-    return unansweredParts.get() == 0;
+  boolean hasResponse() {
+    return inFlightParts.get() == 0;
   }
 
   /** Puts the shards' results into request order. Call it once, before reading the results. */
@@ -260,7 +260,7 @@ final class PublishFrame {
     void complete(@Nullable Outcome result, @Nullable Throwable cause) {
       outcome = result;
       failure = cause;
-      boolean hasErrors = result != null && IntStream.range(0, count).anyMatch(result::isRefused);
+      boolean hasErrors = result != null && IntStream.range(0, count).anyMatch(result::isDenied);
       messages = hasErrors ? messages.stream().map(NewMessage::withoutContent).toList() : List.of();
     }
 
@@ -269,8 +269,8 @@ final class PublishFrame {
       for (int i = 0; i < count; i++) {
         if (outcome == null) {
           errors[positions[i]] = all;
-        } else if (outcome.isRefused(i)) {
-          errors[positions[i]] = ErrorStatus.of(WireFormat.refusal(messages.get(i), outcome, i));
+        } else if (outcome.isDenied(i)) {
+          errors[positions[i]] = ErrorStatus.of(WireFormat.rejection(messages.get(i), outcome, i));
         } else {
           ids[positions[i]] = outcome.id(i);
         }

@@ -49,7 +49,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
   private static final long SLOT_BYTES = 24;
 
   private final BiFunction<Caller, List<PublishRequest>, PublishFrame> frames;
-  private final Leader leader;
+  private final LeaderHint leader;
   private final LimitsConfig limits;
   private final EventLoops loops;
   private final RequestObserver observer;
@@ -58,7 +58,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
 
   PublishStreams(
       BiFunction<Caller, List<PublishRequest>, PublishFrame> frames,
-      Leader leader,
+      LeaderHint leader,
       LimitsConfig limits,
       EventLoops loops,
       RequestObserver observer) {
@@ -104,9 +104,9 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
      */
     private final AtomicBoolean drainScheduled = new AtomicBoolean();
 
-    private final Queue<PublishFrame> unanswered = new ArrayDeque<>();
+    private final Queue<PublishFrame> inFlight = new ArrayDeque<>();
     private long inFlightBytes;
-    private int unansweredMessages;
+    private int inFlightMessages;
     private long errorBytes;
     private Runnable unwatch = () -> {};
     private boolean reading;
@@ -130,7 +130,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
      * Thread-safe.
      */
     void end(BrokerException reason) {
-      loop.execute(() -> endHere(reason));
+      loop.execute(() -> endOnLoop(reason));
     }
 
     @Override
@@ -142,15 +142,15 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
       PublishFrame frame;
       try {
         frame = frames.apply(caller, request.message().getMessagesList());
-      } catch (BrokerException refusal) {
+      } catch (BrokerException rejection) {
         // The whole frame is rejected, so the error cannot be attached to an individual message.
-        endHere(refusal);
+        endOnLoop(rejection);
         return;
       }
-      unanswered.add(frame);
+      inFlight.add(frame);
       inFlightBytes += frame.weight();
       errorBytes += frame.errorBytes();
-      unansweredMessages += frame.messages();
+      inFlightMessages += frame.messages();
       frame.publish(this::onResponse);
       readOn();
     }
@@ -158,7 +158,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
     @Override
     public void onHalfClose() {
       halfClosed = true;
-      closeIfAnswered();
+      closeIfComplete();
     }
 
     @Override
@@ -170,7 +170,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
     public void onCancel() {
       // The shards still publish the messages that they received, but there is no client left to
       // respond to.
-      unanswered.clear();
+      inFlight.clear();
       closed = true;
       onComplete();
     }
@@ -196,62 +196,62 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
 
     private void drain() {
       while (!closed && call.isReady()) {
-        List<PublishFrame> answered = takeAnswered();
-        if (answered.isEmpty()) {
+        List<PublishFrame> responded = takeCompleted();
+        if (responded.isEmpty()) {
           break;
         }
         Encoded response =
             PublishResults.encode(
-                answered, leader.address(), observer, BrokerGrpc.getPublishStreamMethod());
+                responded, leader.address(), observer, BrokerGrpc.getPublishStreamMethod());
 
         call.sendMessage(response);
       }
       readOn();
-      closeIfAnswered();
+      closeIfComplete();
     }
 
-    private List<PublishFrame> takeAnswered() {
-      List<PublishFrame> answered = new ArrayList<>();
+    private List<PublishFrame> takeCompleted() {
+      List<PublishFrame> responded = new ArrayList<>();
       int results = 0;
-      for (PublishFrame next = unanswered.peek();
+      for (PublishFrame next = inFlight.peek();
           next != null
-              && next.isAnswered()
+              && next.hasResponse()
               && (results == 0 || results + next.messages() <= MAX_RESULTS);
-          next = unanswered.peek()) {
-        unanswered.remove();
+          next = inFlight.peek()) {
+        inFlight.remove();
         results += next.messages();
         inFlightBytes -= next.weight();
         errorBytes -= next.errorBytes();
-        unansweredMessages -= next.messages();
-        answered.add(next);
+        inFlightMessages -= next.messages();
+        responded.add(next);
       }
-      return answered;
+      return responded;
     }
 
     private void readOn() {
       // The shards limit their own queues, but not the results waiting for the client to read them.
       meter.setRetained(
-          errorBytes + unansweredMessages * (call.isReady() ? SLOT_BYTES : RESULT_BYTES));
+          errorBytes + inFlightMessages * (call.isReady() ? SLOT_BYTES : RESULT_BYTES));
       if (!reading
           && !closed
           && !halfClosed
           && ending == null
           && inFlightBytes < limits.maxUnansweredBytes()
-          && unansweredMessages < limits.maxUnansweredMessages()) {
+          && inFlightMessages < limits.maxUnansweredMessages()) {
         reading = true;
         call.request(1);
       }
     }
 
-    private void endHere(BrokerException reason) {
+    private void endOnLoop(BrokerException reason) {
       if (ending == null) {
         ending = reason;
       }
-      closeIfAnswered();
+      closeIfComplete();
     }
 
-    private void closeIfAnswered() {
-      if (closed || !unanswered.isEmpty()) {
+    private void closeIfComplete() {
+      if (closed || !inFlight.isEmpty()) {
         return;
       }
       if (ending != null) {

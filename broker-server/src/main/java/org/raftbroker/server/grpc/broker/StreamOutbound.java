@@ -179,12 +179,12 @@ final class StreamOutbound implements Outbound {
   public void end(BrokerException reason) {
     if (open) {
       flush();
-      refuse(reason);
+      reject(reason);
     }
   }
 
   /** Ends the call, whether it was opened or not. */
-  void refuse(@Nullable Throwable failure) {
+  void reject(@Nullable Throwable failure) {
     open = false;
     if (!ended) {
       ended = true;

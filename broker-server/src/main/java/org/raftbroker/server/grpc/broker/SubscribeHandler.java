@@ -76,7 +76,7 @@ record SubscribeHandler(
         }
         future = subscribe(request.message());
       } catch (RuntimeException e) {
-        outbound.refuse(e);
+        outbound.reject(e);
         return;
       } finally {
         request = null;
@@ -86,7 +86,7 @@ record SubscribeHandler(
       var unused =
           future
               .thenAccept(this::onInPlace)
-              .exceptionallyAsync(this::onRefused, outbound.executor());
+              .exceptionallyAsync(this::onRejected, outbound.executor());
     }
 
     private CompletableFuture<Placed> subscribe(SubscribeRequest message) {
@@ -111,12 +111,13 @@ record SubscribeHandler(
       permitted.run();
       onEnd.add(quotas.subscribe(subjects));
       onEnd.add(
-          caller.watch(permitted, refusal -> outbound.executor().execute(() -> forbid(refusal))));
+          caller.watch(
+              permitted, rejection -> outbound.executor().execute(() -> forbid(rejection))));
     }
 
-    private void forbid(BrokerException refusal) {
+    private void forbid(BrokerException rejection) {
       if (!cancelled) {
-        outbound.refuse(refusal);
+        outbound.reject(rejection);
         onCancel();
       }
     }
@@ -157,9 +158,9 @@ record SubscribeHandler(
       placed.onReady.run();
     }
 
-    private @Nullable Void onRefused(Throwable failure) {
+    private @Nullable Void onRejected(Throwable failure) {
       if (!cancelled) {
-        outbound.refuse(failure);
+        outbound.reject(failure);
       }
       return null;
     }

@@ -64,7 +64,7 @@ public record Authentication(
               meter.setRetained(0);
               return start(caller, call, headers, next);
             });
-    var unused = caller.whenCompleteAsync((known, refusal) -> waiting.start(), loops.current());
+    var unused = caller.whenCompleteAsync((known, rejection) -> waiting.start(), loops.current());
     return waiting;
   }
 
@@ -102,8 +102,8 @@ public record Authentication(
                 .formatted(direct, direct.expires()));
       }
       return access.authenticate(null, certificates.of(call, headers), address(call, headers));
-    } catch (BrokerException refusal) {
-      return CompletableFuture.failedFuture(refusal);
+    } catch (BrokerException rejection) {
+      return CompletableFuture.failedFuture(rejection);
     }
   }
 
@@ -115,14 +115,14 @@ public record Authentication(
     Context known;
     try {
       known = Context.current().withValue(CALLER, caller.join());
-    } catch (CompletionException refusal) {
+    } catch (CompletionException rejection) {
       access
           .audit()
           .authenticationFailed(
               address(call, headers),
               String.valueOf(call.getMethodDescriptor().getBareMethodName()),
-              refusal);
-      ErrorStatus.of(refusal).end(call, observer);
+              rejection);
+      ErrorStatus.of(rejection).end(call, observer);
       return new ServerCall.Listener<>() {};
     }
     MeteredCall.current().chargeToClient(caller.join().client());

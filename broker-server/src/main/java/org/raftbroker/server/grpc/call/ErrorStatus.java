@@ -40,8 +40,8 @@ public record ErrorStatus(Code code, String reason, com.google.rpc.Status proto)
         failure instanceof CompletionException && failure.getCause() != null
             ? failure.getCause()
             : failure;
-    if (cause instanceof BrokerException refusal) {
-      return of(refusal, code(refusal.reason()));
+    if (cause instanceof BrokerException rejection) {
+      return of(rejection, code(rejection.reason()));
     }
     // An internal error. This is the only place where it is logged.
     log.atError()
@@ -54,15 +54,15 @@ public record ErrorStatus(Code code, String reason, com.google.rpc.Status proto)
     return withoutReason(Code.INTERNAL, "internal error; see this node's log for the cause");
   }
 
-  static ErrorStatus of(BrokerException refusal, Code code) {
+  static ErrorStatus of(BrokerException rejection, Code code) {
     com.google.rpc.Status.Builder proto =
-        com.google.rpc.Status.newBuilder().setCode(code.value()).setMessage(refusal.getMessage());
+        com.google.rpc.Status.newBuilder().setCode(code.value()).setMessage(rejection.getMessage());
     proto.addDetails(
         Any.pack(
             ErrorInfo.newBuilder()
                 .setDomain(DOMAIN)
-                .setReason(refusal.reason().name())
-                .putAllMetadata(refusal.metadata())
+                .setReason(rejection.reason().name())
+                .putAllMetadata(rejection.metadata())
                 .build()));
     if (code == Code.INVALID_ARGUMENT) {
       proto.addDetails(
@@ -70,18 +70,19 @@ public record ErrorStatus(Code code, String reason, com.google.rpc.Status proto)
               BadRequest.newBuilder()
                   .addFieldViolations(
                       BadRequest.FieldViolation.newBuilder()
-                          .setField(field(refusal))
-                          .setDescription(refusal.getMessage()))
+                          .setField(field(rejection))
+                          .setDescription(rejection.getMessage()))
                   .build()));
     }
-    String ownRetry = refusal.metadata().get(BrokerException.RETRY_MILLIS);
-    long retryMillis = ownRetry == null ? retryMillis(refusal.reason()) : Long.parseLong(ownRetry);
+    String ownRetry = rejection.metadata().get(BrokerException.RETRY_MILLIS);
+    long retryMillis =
+        ownRetry == null ? retryMillis(rejection.reason()) : Long.parseLong(ownRetry);
     if (retryMillis > 0) {
       proto.addDetails(
           Any.pack(
               RetryInfo.newBuilder().setRetryDelay(Durations.fromMillis(retryMillis)).build()));
     }
-    return new ErrorStatus(code, refusal.reason().name(), proto.build());
+    return new ErrorStatus(code, rejection.reason().name(), proto.build());
   }
 
   /** Returns the status of a call whose deadline passed before the node started to handle it. */
@@ -181,12 +182,12 @@ public record ErrorStatus(Code code, String reason, com.google.rpc.Status proto)
   }
 
   /** Returns the invalid request field by its proto name; empty for the request as a whole. */
-  private static String field(BrokerException refusal) {
-    String named = refusal.metadata().get(FIELD);
+  private static String field(BrokerException rejection) {
+    String named = rejection.metadata().get(FIELD);
     if (named != null) {
       return named;
     }
-    return switch (refusal.reason()) {
+    return switch (rejection.reason()) {
       case SUBJECT_INVALID, WILDCARD_NOT_ALLOWED -> "subject";
       case ID_INVALID -> "id";
       case EXPIRATION_INVALID -> "expirationSeconds";

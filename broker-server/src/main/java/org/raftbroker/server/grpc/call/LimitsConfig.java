@@ -18,7 +18,7 @@ import org.raftbroker.message.NewMessage;
  *     10000
  * @param idempotencyWindow how long an idempotency key is remembered; 1 s to 7 days, default 1 h.
  *     The store keeps the keys, so a longer window needs more disk space
- * @param maxCallsBesideStreams calls that one connection may have in addition to {@code
+ * @param maxUnaryCalls calls that one connection may have in addition to {@code
  *     maxStreamsPerConnection}; 4,000. Without them, a client with too many streams would silently
  *     wait instead of being rejected, which would also block its other calls
  * @param maxStreamsPerConnection maximum number of subscriptions and publish streams on one
@@ -37,7 +37,7 @@ public record LimitsConfig(
     int maxBodyBytes,
     int maxBatchMessages,
     Duration idempotencyWindow,
-    int maxCallsBesideStreams,
+    int maxUnaryCalls,
     int maxStreamsPerConnection,
     int maxUnansweredBytes,
     int maxUnansweredMessages,
@@ -77,7 +77,7 @@ public record LimitsConfig(
             DEFAULT.idempotencyWindow,
             Duration.ofSeconds(1),
             Duration.ofDays(7)),
-        DEFAULT.maxCallsBesideStreams,
+        DEFAULT.maxUnaryCalls,
         yaml.count("maxStreamsPerConnection", DEFAULT.maxStreamsPerConnection, 1, 1_000_000),
         DEFAULT.maxUnansweredBytes,
         DEFAULT.maxUnansweredMessages,
@@ -92,7 +92,7 @@ public record LimitsConfig(
    * clients queue further calls. If a client ignores it, the transport rejects its call.
    */
   public int maxCallsPerConnection() {
-    return maxStreamsPerConnection + maxCallsBesideStreams;
+    return maxStreamsPerConnection + maxUnaryCalls;
   }
 
   /**

@@ -24,12 +24,12 @@ public record PeersOnly(PeerCredentials own, RequestObserver observer)
     PeerIdentity holder = ClientCertificates.ofConnection(call);
     String mismatch = id == null ? null : own.mismatch(id, headers);
     if (id == null) {
-      refuse(
+      reject(
           call,
           Code.PERMISSION_DENIED,
           "the caller is not a node, or has a different cluster.name");
     } else if (own.node().certificates() != null && (holder == null || !holder.isNode(id))) {
-      refuse(
+      reject(
           call,
           Code.PERMISSION_DENIED,
           "the caller lacks the certificate of the node that it claims to be");
@@ -39,12 +39,12 @@ public record PeersOnly(PeerCredentials own, RequestObserver observer)
         MeteredCall.current().chargeToPeer(id);
         return next.startCall(call, headers);
       }
-      refuse(call, Code.FAILED_PRECONDITION, mismatch);
+      reject(call, Code.FAILED_PRECONDITION, mismatch);
     }
     return new ServerCall.Listener<>() {};
   }
 
-  private void refuse(ServerCall<?, ?> call, Code code, String what) {
+  private void reject(ServerCall<?, ?> call, Code code, String what) {
     ErrorStatus.of(
             new BrokerException(
                 Reason.NOT_A_PEER, "only nodes of this cluster may call this method: " + what),

@@ -44,17 +44,17 @@ public final class ServiceBinding {
 
   public <Q, A> ServiceBinding unary(
       Kind kind, MethodDescriptor<Q, A> method, UnaryHandler.Method<Q, A> does) {
-    return unary(kind, method, does, (request, answer, nanos) -> {});
+    return unary(kind, method, does, (request, response, nanos) -> {});
   }
 
   public <Q, A> ServiceBinding unary(
       Kind kind,
       MethodDescriptor<Q, A> method,
       UnaryHandler.Method<Q, A> does,
-      UnaryHandler.Answered<Q, A> answered) {
+      UnaryHandler.Completed<Q, A> responded) {
     return bind(
         method.toBuilder(requests(method), method.getResponseMarshaller()).build(),
-        new UnaryHandler<>(kind, does, answered, kind.newLimit(), loops, observer));
+        new UnaryHandler<>(kind, does, responded, kind.newLimit(), loops, observer));
   }
 
   /** Binds an administrative method whose calls go to the audit log. */
@@ -74,9 +74,9 @@ public final class ServiceBinding {
       Kind kind,
       MethodDescriptor<Q, ?> method,
       UnaryHandler.Method<Q, Encoded> does,
-      UnaryHandler.Answered<Q, Encoded> answered) {
+      UnaryHandler.Completed<Q, Encoded> responded) {
     return encoded(
-        method, new UnaryHandler<>(kind, does, answered, kind.newLimit(), loops, observer));
+        method, new UnaryHandler<>(kind, does, responded, kind.newLimit(), loops, observer));
   }
 
   /** Binds a method of one of gRPC's standard services, so that the same limits apply to it. */

@@ -35,14 +35,14 @@ public record StreamLimit(int maxStreams, RequestObserver observer) {
       }
       if (open.incrementAndGet() > maxStreams) {
         open.decrementAndGet();
-        refuse(call);
+        reject(call);
         return new ServerCall.Listener<>() {};
       }
       return new Counted<>(handler.startCall(call, headers), open);
     };
   }
 
-  private void refuse(ServerCall<?, ?> call) {
+  private void reject(ServerCall<?, ?> call) {
     ErrorStatus.of(
             new BrokerException(
                 Reason.TOO_MANY_STREAMS,

@@ -26,7 +26,7 @@ import org.raftbroker.server.transport.ResponseBudget;
 public record UnaryHandler<Q, A>(
     Kind kind,
     Method<Q, A> method,
-    Answered<Q, A> answered,
+    Completed<Q, A> responded,
     @Nullable ConcurrencyLimit limit,
     EventLoops loops,
     RequestObserver observer)
@@ -82,16 +82,16 @@ public record UnaryHandler<Q, A>(
 
   /** Receives each response that was sent. Called on event loops. */
   @FunctionalInterface
-  public interface Answered<Q, A> {
-    void onResponse(Q request, A answer, long nanos);
+  public interface Completed<Q, A> {
+    void onResponse(Q request, A reply, long nanos);
   }
 
   /**
    * The last tenth of a call's timeout, up to this maximum, is reserved for sending the response.
    */
-  private static final long MAX_ANSWER_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+  private static final long MAX_RESPONSE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
-  private static final int ANSWER_PART = 10;
+  private static final int RESPONSE_DIVISOR = 10;
 
   @Override
   public ServerCall.Listener<Request<Q>> startCall(
@@ -125,7 +125,7 @@ public record UnaryHandler<Q, A>(
     private @Nullable Future<?> tooLate;
 
     // Written before the handoff to the event loop, read after it.
-    private @Nullable A answer;
+    private @Nullable A reply;
     private @Nullable Throwable failure;
 
     Call(ServerCall<Request<Q>, A> call) {
@@ -149,8 +149,8 @@ public record UnaryHandler<Q, A>(
         long leftNanos = deadline.timeRemaining(TimeUnit.NANOSECONDS);
         tooLate =
             loop.schedule(
-                this::answerTooLate,
-                leftNanos - Math.min(leftNanos / ANSWER_PART, MAX_ANSWER_NANOS),
+                this::respondTooLate,
+                leftNanos - Math.min(leftNanos / RESPONSE_DIVISOR, MAX_RESPONSE_NANOS),
                 TimeUnit.NANOSECONDS);
       }
     }
@@ -223,7 +223,7 @@ public record UnaryHandler<Q, A>(
      * Responds shortly before the deadline, because "safe to retry" is more informative than a
      * timeout.
      */
-    private void answerTooLate() {
+    private void respondTooLate() {
       BrokerException noRoom = reservation == null ? null : reservation.waitReason();
       close(
           ErrorStatus.of(
@@ -257,9 +257,9 @@ public record UnaryHandler<Q, A>(
 
     /** Called when the method's future completes; on any thread. */
     @Override
-    public void accept(@Nullable A answer, @Nullable Throwable failure) {
+    public void accept(@Nullable A reply, @Nullable Throwable failure) {
       if (reservation != null
-          && answer instanceof Encoded encoded
+          && reply instanceof Encoded encoded
           && !reservation.tryGrowTo(encoded.size())) {
         // The reading thread drops the response, so memory holds at most one such response per
         // thread.
@@ -267,7 +267,7 @@ public record UnaryHandler<Q, A>(
         loop.execute(() -> awaitRoom(reservation, size));
         return;
       }
-      this.answer = answer;
+      this.reply = reply;
       this.failure = failure;
       if (loop.inEventLoop()) {
         run();
@@ -282,8 +282,8 @@ public record UnaryHandler<Q, A>(
     @Override
     public void run() {
       releasePermit();
-      A response = answer;
-      answer = null; // gRPC keeps this listener until the client has read its copy
+      A response = reply;
+      reply = null; // gRPC keeps this listener until the client has read its copy
       if (closed) {
         return; // the client is gone, or has already received the timeout
       }
@@ -296,7 +296,7 @@ public record UnaryHandler<Q, A>(
       call.sendHeaders(new Metadata());
       call.sendMessage(response);
       call.close(Status.OK, new Metadata());
-      answered.onResponse(asked, response, System.nanoTime() - arrivedNanos);
+      responded.onResponse(asked, response, System.nanoTime() - arrivedNanos);
     }
 
     private Request<Q> request() {

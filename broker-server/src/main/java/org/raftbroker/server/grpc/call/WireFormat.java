@@ -161,7 +161,7 @@ public record WireFormat(LimitsConfig limits) {
   }
 
   /** Returns why the log has rejected a message; see {@link Outcome#isRefused}. */
-  public static BrokerException refusal(NewMessage message, Outcome outcome, int position) {
+  public static BrokerException rejection(NewMessage message, Outcome outcome, int position) {
     OptionalLong head = outcome.unexpectedHead(position);
     if (head.isEmpty()) {
       return keyReused(message, outcome.id(position));
@@ -224,10 +224,10 @@ public record WireFormat(LimitsConfig limits) {
     return new Idempotency(key, (int) limits.idempotencyWindow().toSeconds());
   }
 
-  private static BrokerException startInvalid(String field, long value, String wayOut) {
+  private static BrokerException startInvalid(String field, long value, String remedy) {
     return new BrokerException(
         Reason.START_INVALID,
-        field + " is " + value + "; " + wayOut,
+        field + " is " + value + "; " + remedy,
         Map.of(ErrorStatus.FIELD, field));
   }
 

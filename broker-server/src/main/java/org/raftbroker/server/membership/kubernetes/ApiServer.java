@@ -43,7 +43,7 @@ final class ApiServer {
    */
   Optional<JsonNode> find(String target) throws IOException {
     HttpResponse<byte[]> response =
-        answer(client().sendAsync(request(target), HttpResponse.BodyHandlers.ofByteArray()));
+        reply(client().sendAsync(request(target), HttpResponse.BodyHandlers.ofByteArray()));
     int code = response.statusCode();
     if (code == 200) {
       return Optional.of(parse(response.body()));
@@ -72,7 +72,7 @@ final class ApiServer {
         .build();
   }
 
-  private HttpResponse<byte[]> answer(CompletableFuture<HttpResponse<byte[]>> asked)
+  private HttpResponse<byte[]> reply(CompletableFuture<HttpResponse<byte[]>> asked)
       throws IOException {
     try {
       return asked.get(REQUEST_SECONDS, TimeUnit.SECONDS);

@@ -41,14 +41,14 @@ public final class KubernetesSource implements MemberSource {
    * How long startup waits for the first contacts. Even without contacts, this node is discovered
    * by other nodes.
    */
-  private static final Duration FIRST_ANSWER_TIMEOUT = Duration.ofSeconds(3);
+  private static final Duration FIRST_RESPONSE_TIMEOUT = Duration.ofSeconds(3);
 
   private final KubernetesConfig config;
   private final String self;
   private final LongSupplier nanoTime;
   private final ServiceAccount account;
   private final ApiServer api;
-  private final CountDownLatch answered = new CountDownLatch(1);
+  private final CountDownLatch responded = new CountDownLatch(1);
   private volatile @Nullable Scheduler thread;
 
   // Confined to the polling thread, as is the next field.
@@ -83,7 +83,7 @@ public final class KubernetesSource implements MemberSource {
     forked.repeat(
         "kubernetes", Duration.ZERO, Duration.ofMillis(PERIOD_MILLIS), () -> poll(membership));
     try {
-      if (!answered.await(FIRST_ANSWER_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)) {
+      if (!responded.await(FIRST_RESPONSE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)) {
         log.atWarn().log("no contacts from the Kubernetes API server yet; starting without them");
       }
     } catch (InterruptedException e) {
@@ -96,7 +96,7 @@ public final class KubernetesSource implements MemberSource {
     try {
       Map<String, String> pods = pods();
       ipByPod = pods;
-      answered.countDown();
+      responded.countDown();
 
       // Read this after listing the pods, because a pod added by a later scale-up may not be in the
       // list yet.

@@ -82,10 +82,10 @@ final class SerfConnection implements AutoCloseable {
     if (!error.isEmpty()) {
       throw new IOException("the Serf agent rejected the request: " + error);
     }
-    String answered = SerfMember.text(header, "Seq");
-    if (!answered.equals(Long.toString(sequence))) {
+    String responded = SerfMember.text(header, "Seq");
+    if (!responded.equals(Long.toString(sequence))) {
       throw new IOException(
-          "the Serf agent responded to command " + answered + " instead of " + sequence);
+          "the Serf agent responded to command " + responded + " instead of " + sequence);
     }
   }
 

@@ -34,7 +34,7 @@ import org.raftbroker.proto.admin.SubjectDescription;
 import org.raftbroker.proto.admin.SubjectSettings;
 import org.raftbroker.proto.admin.UpdateSubjectRequest;
 import org.raftbroker.raft.command.Command.Expire;
-import org.raftbroker.server.grpc.Refusal;
+import org.raftbroker.server.grpc.Rejection;
 import org.raftbroker.server.grpc.TestNode;
 
 /** Tests subject operations and their effects on clients. */
@@ -86,10 +86,10 @@ final class SubjectAdminTest {
     publish("b", "x");
 
     for (String name : List.of("a", "b")) {
-      Refusal refusal = Refusal.of(() -> create(name, NONE));
-      assertThat(refusal.code()).isEqualTo(Code.ALREADY_EXISTS);
-      assertThat(refusal.reason()).isEqualTo("SUBJECT_EXISTS");
-      assertThat(refusal.message()).contains("\"" + name + "\"");
+      Rejection rejection = Rejection.of(() -> create(name, NONE));
+      assertThat(rejection.code()).isEqualTo(Code.ALREADY_EXISTS);
+      assertThat(rejection.reason()).isEqualTo("SUBJECT_EXISTS");
+      assertThat(rejection.message()).contains("\"" + name + "\"");
     }
   }
 
@@ -136,16 +136,16 @@ final class SubjectAdminTest {
 
   @Test
   void missingSubjectIsNotFound() {
-    assertNotFound(Refusal.of(() -> describe("nobody")));
-    assertNotFound(Refusal.of(() -> update("nobody", settings(1))));
-    assertNotFound(Refusal.of(() -> purge("nobody", 0)));
-    assertNotFound(Refusal.of(() -> delete("nobody")));
+    assertNotFound(Rejection.of(() -> describe("nobody")));
+    assertNotFound(Rejection.of(() -> update("nobody", settings(1))));
+    assertNotFound(Rejection.of(() -> purge("nobody", 0)));
+    assertNotFound(Rejection.of(() -> delete("nobody")));
   }
 
-  private static void assertNotFound(Refusal refusal) {
-    assertThat(refusal.code()).isEqualTo(Code.NOT_FOUND);
-    assertThat(refusal.reason()).isEqualTo("SUBJECT_NOT_FOUND");
-    assertThat(refusal.message()).contains("\"nobody\"");
+  private static void assertNotFound(Rejection rejection) {
+    assertThat(rejection.code()).isEqualTo(Code.NOT_FOUND);
+    assertThat(rejection.reason()).isEqualTo("SUBJECT_NOT_FOUND");
+    assertThat(rejection.message()).contains("\"nobody\"");
   }
 
   @Test
@@ -179,14 +179,14 @@ final class SubjectAdminTest {
       case "max_age_seconds" -> settings.setMaxAgeSeconds((int) value);
       default -> settings.setMaxBytes(value);
     }
-    for (Refusal refusal :
+    for (Rejection rejection :
         List.of(
-            Refusal.of(() -> create("orders", settings.build())),
-            Refusal.of(() -> update("orders", settings.build())))) {
-      assertThat(refusal.code()).isEqualTo(Code.INVALID_ARGUMENT);
-      assertThat(refusal.reason()).isEqualTo("SETTING_INVALID");
-      assertThat(refusal.field()).isEqualTo("settings." + field);
-      assertThat(refusal.message()).contains(field + " is " + value);
+            Rejection.of(() -> create("orders", settings.build())),
+            Rejection.of(() -> update("orders", settings.build())))) {
+      assertThat(rejection.code()).isEqualTo(Code.INVALID_ARGUMENT);
+      assertThat(rejection.reason()).isEqualTo("SETTING_INVALID");
+      assertThat(rejection.field()).isEqualTo("settings." + field);
+      assertThat(rejection.message()).contains(field + " is " + value);
     }
   }
 
@@ -194,7 +194,7 @@ final class SubjectAdminTest {
   void rejectsEmptyUpdate() {
     create("orders", NONE);
 
-    assertThat(Refusal.of(() -> update("orders", NONE)).reason()).isEqualTo("SETTING_INVALID");
+    assertThat(Rejection.of(() -> update("orders", NONE)).reason()).isEqualTo("SETTING_INVALID");
   }
 
   @Test
@@ -205,9 +205,9 @@ final class SubjectAdminTest {
     }
 
     assertThat(replay("orders")).containsExactly("m3", "m4", "m5");
-    Refusal refusal = Refusal.of(() -> fetch("orders", 2));
-    assertThat(refusal.code()).isEqualTo(Code.NOT_FOUND);
-    assertThat(refusal.reason()).isEqualTo("MESSAGE_REMOVED");
+    Rejection rejection = Rejection.of(() -> fetch("orders", 2));
+    assertThat(rejection.code()).isEqualTo(Code.NOT_FOUND);
+    assertThat(rejection.reason()).isEqualTo("MESSAGE_REMOVED");
     assertThat(fetch("orders", 3).getBody().toStringUtf8()).isEqualTo("m3");
     assertThat(describe("orders").getFirstId()).isEqualTo(3);
     assertThat(describe("orders").getMessages()).isEqualTo(3);
@@ -240,10 +240,10 @@ final class SubjectAdminTest {
     create("orders", SubjectSettings.newBuilder().setMaxBodyBytes(3).build());
     publish("orders", "123");
 
-    Refusal refusal = Refusal.of(() -> publish("orders", "1234"));
-    assertThat(refusal.code()).isEqualTo(Code.RESOURCE_EXHAUSTED);
-    assertThat(refusal.reason()).isEqualTo("BODY_TOO_LARGE");
-    assertThat(refusal.message())
+    Rejection rejection = Rejection.of(() -> publish("orders", "1234"));
+    assertThat(rejection.code()).isEqualTo(Code.RESOURCE_EXHAUSTED);
+    assertThat(rejection.reason()).isEqualTo("BODY_TOO_LARGE");
+    assertThat(rejection.message())
         .contains("has 4 bytes")
         .contains("is 3")
         .contains("max_body_bytes");
@@ -255,7 +255,7 @@ final class SubjectAdminTest {
                     .addMessages(request("orders", "1234"))
                     .addMessages(request("orders", "ok"))
                     .build());
-    assertThat(Refusal.of(batch.getResults(0).getError()).reason()).isEqualTo("BODY_TOO_LARGE");
+    assertThat(Rejection.of(batch.getResults(0).getError()).reason()).isEqualTo("BODY_TOO_LARGE");
     assertThat(batch.getResults(1).getId()).isEqualTo(2);
   }
 
@@ -276,7 +276,7 @@ final class SubjectAdminTest {
     assertThat(describe("orders").getMessages()).isZero();
     assertThat(publish("orders", "m9")).isEqualTo(9);
     assertThat(replay("orders")).containsExactly("m9");
-    assertThat(Refusal.of(() -> purge("orders", -1)).field()).isEqualTo("up_to_id");
+    assertThat(Rejection.of(() -> purge("orders", -1)).field()).isEqualTo("up_to_id");
   }
 
   @Test
@@ -286,13 +286,13 @@ final class SubjectAdminTest {
 
     assertThat(delete("orders")).isEqualTo(2);
 
-    assertThat(Refusal.of(() -> describe("orders")).reason()).isEqualTo("SUBJECT_NOT_FOUND");
+    assertThat(Rejection.of(() -> describe("orders")).reason()).isEqualTo("SUBJECT_NOT_FOUND");
     assertThat(names("", 100)).isEmpty();
-    assertThat(Refusal.of(() -> fetch("orders", 1)).reason()).isEqualTo("MESSAGE_REMOVED");
+    assertThat(Rejection.of(() -> fetch("orders", 1)).reason()).isEqualTo("MESSAGE_REMOVED");
     assertThat(publish("orders", "b")).isEqualTo(2);
     assertThat(describe("orders").getSettings().getMaxMessages()).isZero();
     assertThat(replay("orders")).containsExactly("b");
-    assertThat(Refusal.of(() -> create("orders", NONE)).reason()).isEqualTo("SUBJECT_EXISTS");
+    assertThat(Rejection.of(() -> create("orders", NONE)).reason()).isEqualTo("SUBJECT_EXISTS");
   }
 
   /** Regression test: each such subject left rows that were never deleted. */
@@ -329,13 +329,13 @@ final class SubjectAdminTest {
 
   @Test
   void rejectsInvalidPageParameters() {
-    Refusal tooLarge =
-        Refusal.of(() -> list(ListSubjectsRequest.newBuilder().setPageSize(1_001).build()));
+    Rejection tooLarge =
+        Rejection.of(() -> list(ListSubjectsRequest.newBuilder().setPageSize(1_001).build()));
     assertThat(tooLarge.reason()).isEqualTo("PAGE_INVALID");
     assertThat(tooLarge.field()).isEqualTo("page_size");
     assertThat(tooLarge.message()).contains("1001").contains("1000");
     assertThat(
-            Refusal.of(() -> list(ListSubjectsRequest.newBuilder().setPageToken("%").build()))
+            Rejection.of(() -> list(ListSubjectsRequest.newBuilder().setPageToken("%").build()))
                 .field())
         .isEqualTo("page_token");
   }

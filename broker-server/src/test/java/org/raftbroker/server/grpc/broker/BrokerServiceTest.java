@@ -38,7 +38,7 @@ import org.raftbroker.proto.SubscribeRequest;
 import org.raftbroker.server.grpc.RawMethod;
 import org.raftbroker.server.grpc.Received;
 import org.raftbroker.server.grpc.RecordedRequests;
-import org.raftbroker.server.grpc.Refusal;
+import org.raftbroker.server.grpc.Rejection;
 import org.raftbroker.server.grpc.TestNode;
 import org.raftbroker.server.grpc.call.LimitsConfig;
 
@@ -112,9 +112,9 @@ final class BrokerServiceTest {
     Awaitility.await()
         .atMost(10, TimeUnit.SECONDS)
         .until(() -> catchThrowable(() -> fetch("orders", 1)) != null);
-    Refusal refusal = Refusal.of(() -> fetch("orders", 1));
-    assertThat(refusal.code()).isEqualTo(Code.NOT_FOUND);
-    assertThat(refusal.reason()).isEqualTo("MESSAGE_EXPIRED");
+    Rejection rejection = Rejection.of(() -> fetch("orders", 1));
+    assertThat(rejection.code()).isEqualTo(Code.NOT_FOUND);
+    assertThat(rejection.reason()).isEqualTo("MESSAGE_EXPIRED");
   }
 
   @Test
@@ -126,15 +126,15 @@ final class BrokerServiceTest {
   }
 
   @Test
-  void repeatWithTheSameKeyAnswersTheFirstId() {
+  void repeatWithTheSameKeyResponsesTheFirstId() {
     PublishRequest request = message("orders", "a").toBuilder().setIdempotencyKey("k1").build();
     long first = node.broker().publish(request).getId();
     publish("orders", "between");
 
     assertThat(node.broker().publish(request).getId()).isEqualTo(first);
 
-    Refusal reused =
-        Refusal.of(() -> node.broker().publish(request.toBuilder().setBody(utf8("b")).build()));
+    Rejection reused =
+        Rejection.of(() -> node.broker().publish(request.toBuilder().setBody(utf8("b")).build()));
     assertThat(reused.code()).isEqualTo(Code.ALREADY_EXISTS);
     assertThat(reused.reason()).isEqualTo("IDEMPOTENCY_KEY_REUSED");
     assertThat(reused.metadata()).containsEntry("id", Long.toString(first));
@@ -156,11 +156,11 @@ final class BrokerServiceTest {
     assertThat(response.getResultsList())
         .extracting(result -> result.getId())
         .containsExactly(1L, 0L, 1L, 2L, 0L);
-    Refusal second = Refusal.of(response.getResults(1).getError());
+    Rejection second = Rejection.of(response.getResults(1).getError());
     assertThat(second.code()).isEqualTo(Code.INVALID_ARGUMENT);
     assertThat(second.reason()).isEqualTo("SUBJECT_INVALID");
     assertThat(second.field()).isEqualTo("subject");
-    assertThat(Refusal.of(response.getResults(4).getError()).reason())
+    assertThat(Rejection.of(response.getResults(4).getError()).reason())
         .isEqualTo("EXPIRATION_INVALID");
     assertThat(response.getResults(0).hasError()).isFalse();
     assertThat(node.requests.published).hasValue(3);
@@ -186,7 +186,7 @@ final class BrokerServiceTest {
     assertThat(response.getResultsList())
         .extracting(result -> result.getId())
         .containsExactly(1L, 0L, 1L);
-    Refusal reused = Refusal.of(response.getResults(1).getError());
+    Rejection reused = Rejection.of(response.getResults(1).getError());
     assertThat(reused.code()).isEqualTo(Code.ALREADY_EXISTS);
     assertThat(reused.metadata()).containsEntry("id", "1");
   }
@@ -199,7 +199,7 @@ final class BrokerServiceTest {
     assertThat(incIdx("orders", 10)).isEqualTo(12);
     assertThat(publish("orders", "b")).isEqualTo(13);
 
-    Refusal reserved = Refusal.of(() -> fetch("orders", 5));
+    Rejection reserved = Rejection.of(() -> fetch("orders", 5));
     assertThat(reserved.code()).isEqualTo(Code.NOT_FOUND);
     assertThat(reserved.reason()).isEqualTo("ID_RESERVED");
     assertThat(fetch("orders", 13).getPreviousId()).isEqualTo(1);
@@ -330,12 +330,12 @@ final class BrokerServiceTest {
     assertThat(got.getBody()).isEqualTo(utf8("now"));
     assertThat(got.getHeadersMap()).containsEntry("k", "v");
     assertThat(batches.next().getMessages(0).getBody()).isEqualTo(utf8("now"));
-    assertThat(Refusal.of(() -> fetch("orders", 1)).reason()).isEqualTo("ID_NOT_PUBLISHED");
+    assertThat(Rejection.of(() -> fetch("orders", 1)).reason()).isEqualTo("ID_NOT_PUBLISHED");
   }
 
   @Test
   void slowSubscriberReceivesAllMessagesAndIsNeverDropped() throws Exception {
-    Received<SubscribeRequest, MessageResponse> slow = Received.byHand();
+    Received<SubscribeRequest, MessageResponse> slow = Received.manual();
     node.asyncBroker()
         .subscribe(SubscribeRequest.newBuilder().setSubject("orders").setFromId(1).build(), slow);
     int messages = 5000;
@@ -393,8 +393,8 @@ final class BrokerServiceTest {
 
   @Test
   void doesNotPublishAfterTheDeadline() {
-    Refusal late =
-        Refusal.of(
+    Rejection late =
+        Rejection.of(
             () ->
                 BrokerGrpc.newBlockingStub(node.channel())
                     .withDeadlineAfter(1, TimeUnit.NANOSECONDS)

@@ -33,7 +33,7 @@ import org.raftbroker.proto.PublishStreamRequest;
 import org.raftbroker.proto.PublishStreamResponse;
 import org.raftbroker.server.grpc.RawMethod;
 import org.raftbroker.server.grpc.Received;
-import org.raftbroker.server.grpc.Refusal;
+import org.raftbroker.server.grpc.Rejection;
 import org.raftbroker.server.grpc.TestLimits;
 import org.raftbroker.server.grpc.TestNode;
 import org.raftbroker.server.grpc.call.LimitsConfig;
@@ -56,8 +56,8 @@ final class PublishStreamTest {
   @Test
   void idsAreDenseAndInRequestOrderOverManyFramesAndShards() throws Exception {
     started = TestNode.alone(directory);
-    Received<PublishStreamRequest, PublishStreamResponse> answers = Received.all();
-    ClientCallStreamObserver<PublishStreamRequest> requests = open(answers);
+    Received<PublishStreamRequest, PublishStreamResponse> responses = Received.all();
+    ClientCallStreamObserver<PublishStreamRequest> requests = open(responses);
     long seed = System.nanoTime();
     Random random = new Random(seed);
     List<String> subjects = new ArrayList<>();
@@ -75,24 +75,24 @@ final class PublishStreamTest {
     requests.onCompleted();
 
     Map<String, Long> lastIds = new HashMap<>();
-    int answered = 0;
-    while (answered < messages) {
-      for (PublishResult result : answers.next().getResultsList()) {
-        String subject = subjects.get(answered++);
+    int responded = 0;
+    while (responded < messages) {
+      for (PublishResult result : responses.next().getResultsList()) {
+        String subject = subjects.get(responded++);
         assertThat(result.getId())
-            .as("seed %d, message %d", seed, answered)
+            .as("seed %d, message %d", seed, responded)
             .isEqualTo(lastIds.merge(subject, 1L, Long::sum));
       }
     }
-    assertThat(answers.end()).isNull();
+    assertThat(responses.end()).isNull();
     assertThat(node().requests.published).hasValue(messages);
   }
 
   @Test
   void rejectedMessagesGetErrorsInOrderAndOthersSucceed() throws Exception {
     started = TestNode.alone(directory);
-    Received<PublishStreamRequest, PublishStreamResponse> answers = Received.all();
-    ClientCallStreamObserver<PublishStreamRequest> requests = open(answers);
+    Received<PublishStreamRequest, PublishStreamResponse> responses = Received.all();
+    ClientCallStreamObserver<PublishStreamRequest> requests = open(responses);
     ByteString tooLarge = ByteString.copyFrom(new byte[LimitsConfig.DEFAULT.maxBodyBytes() + 1]);
 
     requests.onNext(
@@ -106,14 +106,14 @@ final class PublishStreamTest {
     requests.onNext(frame("orders"));
     requests.onCompleted();
 
-    List<PublishResult> results = take(answers, 6);
+    List<PublishResult> results = take(responses, 6);
     assertThat(results).extracting(PublishResult::getId).containsExactly(1L, 0L, 0L, 2L, 0L, 3L);
-    assertThat(Refusal.of(results.get(1).getError()).reason()).isEqualTo("SUBJECT_INVALID");
-    Refusal large = Refusal.of(results.get(2).getError());
+    assertThat(Rejection.of(results.get(1).getError()).reason()).isEqualTo("SUBJECT_INVALID");
+    Rejection large = Rejection.of(results.get(2).getError());
     assertThat(large.code()).isEqualTo(Code.RESOURCE_EXHAUSTED);
     assertThat(large.reason()).isEqualTo("BODY_TOO_LARGE");
-    assertThat(Refusal.of(results.get(4).getError()).code()).isEqualTo(Code.PERMISSION_DENIED);
-    assertThat(answers.end()).isNull();
+    assertThat(Rejection.of(results.get(4).getError()).code()).isEqualTo(Code.PERMISSION_DENIED);
+    assertThat(responses.end()).isNull();
     assertThat(node().requests.errors).hasSize(3);
   }
 
@@ -127,16 +127,17 @@ final class PublishStreamTest {
         .atMost(30, TimeUnit.SECONDS)
         .until(
             () ->
-                Refusal.of(
+                Rejection.of(
                     () -> node().broker().withDeadlineAfter(1, TimeUnit.SECONDS).publish(request)),
-            refusal -> refusal.code() == Code.UNAVAILABLE && refusal.reason().equals("TIMED_OUT"));
+            rejection ->
+                rejection.code() == Code.UNAVAILABLE && rejection.reason().equals("TIMED_OUT"));
   }
 
   @Test
   void shardFailureReturnsRetryableErrorsInOrder() throws Exception {
     started = TestNode.alone(directory).holdPublishes();
-    Received<PublishStreamRequest, PublishStreamResponse> answers = Received.all();
-    ClientCallStreamObserver<PublishStreamRequest> requests = open(answers);
+    Received<PublishStreamRequest, PublishStreamResponse> responses = Received.all();
+    ClientCallStreamObserver<PublishStreamRequest> requests = open(responses);
     requests.onNext(frame("orders"));
     Awaitility.await().atMost(10, TimeUnit.SECONDS).until(() -> node().heldMessages() == 1);
     node()
@@ -144,19 +145,19 @@ final class PublishStreamTest {
         .forEach(
             shard -> shard.failPublishes(new BrokerException(Reason.NO_QUORUM, "no majority")));
 
-    Refusal refusal = Refusal.of(take(answers, 1).get(0).getError());
+    Rejection rejection = Rejection.of(take(responses, 1).get(0).getError());
 
-    assertThat(refusal.code()).isEqualTo(Code.UNAVAILABLE);
-    assertThat(refusal.reason()).isEqualTo("NO_QUORUM");
-    assertThat(refusal.retryMillis()).isEqualTo(500);
+    assertThat(rejection.code()).isEqualTo(Code.UNAVAILABLE);
+    assertThat(rejection.reason()).isEqualTo("NO_QUORUM");
+    assertThat(rejection.retryMillis()).isEqualTo(500);
     requests.onCompleted();
-    assertThat(answers.end()).isNull();
+    assertThat(responses.end()).isNull();
   }
 
   @Test
   void undecodableFrameEndsTheStreamAfterEarlierResponses() throws Exception {
     started = TestNode.alone(directory);
-    Received<byte[], byte[]> answers = Received.all();
+    Received<byte[], byte[]> responses = Received.all();
     StreamObserver<byte[]> requests =
         ClientCalls.asyncBidiStreamingCall(
             node()
@@ -164,26 +165,27 @@ final class PublishStreamTest {
                 .newCall(
                     RawMethod.of("broker.Broker/PublishStream", MethodType.BIDI_STREAMING),
                     CallOptions.DEFAULT),
-            answers);
+            responses);
 
     requests.onNext(frame("orders").toByteArray());
     requests.onNext(new byte[] {(byte) 0xff, (byte) 0xff});
     requests.onNext(frame("orders").toByteArray());
 
-    Refusal end = Refusal.of(answers.end());
+    Rejection end = Rejection.of(responses.end());
     assertThat(end.code()).isEqualTo(Code.INVALID_ARGUMENT);
     assertThat(end.reason()).isEqualTo("MALFORMED_REQUEST");
-    assertThat(PublishStreamResponse.parseFrom(answers.next()).getResults(0).getId()).isEqualTo(1);
-    assertThat(answers.waiting()).isZero();
+    assertThat(PublishStreamResponse.parseFrom(responses.next()).getResults(0).getId())
+        .isEqualTo(1);
+    assertThat(responses.waiting()).isZero();
   }
 
   @Test
   void emptyFrameEndsTheStream() throws Exception {
     started = TestNode.alone(directory);
-    Received<PublishStreamRequest, PublishStreamResponse> answers = Received.all();
-    open(answers).onNext(PublishStreamRequest.getDefaultInstance());
+    Received<PublishStreamRequest, PublishStreamResponse> responses = Received.all();
+    open(responses).onNext(PublishStreamRequest.getDefaultInstance());
 
-    Refusal end = Refusal.of(answers.end());
+    Rejection end = Rejection.of(responses.end());
     assertThat(end.code()).isEqualTo(Code.INVALID_ARGUMENT);
     assertThat(end.reason()).isEqualTo("BATCH_INVALID");
   }
@@ -193,8 +195,8 @@ final class PublishStreamTest {
     started =
         TestNode.alone(directory, TestLimits.with(Map.of("maxUnansweredMessages", 100)))
             .holdPublishes();
-    Received<PublishStreamRequest, PublishStreamResponse> answers = Received.all();
-    ClientCallStreamObserver<PublishStreamRequest> requests = open(answers);
+    Received<PublishStreamRequest, PublishStreamResponse> responses = Received.all();
+    ClientCallStreamObserver<PublishStreamRequest> requests = open(responses);
     int messages = 10_000;
     for (int i = 0; i < messages; i++) {
       requests.onNext(
@@ -213,11 +215,11 @@ final class PublishStreamTest {
     node().releasePublishes();
     requests.onCompleted();
 
-    List<PublishResult> results = take(answers, messages);
+    List<PublishResult> results = take(responses, messages);
     for (int i = 0; i < messages; i++) {
       assertThat(results.get(i).getId()).isEqualTo(i + 1);
     }
-    assertThat(answers.end()).isNull();
+    assertThat(responses.end()).isNull();
   }
 
   @Test
@@ -225,8 +227,8 @@ final class PublishStreamTest {
     started =
         TestNode.alone(directory, TestLimits.with(Map.of("maxUnansweredBytes", 64 * 1024)))
             .holdPublishes();
-    Received<PublishStreamRequest, PublishStreamResponse> answers = Received.all();
-    ClientCallStreamObserver<PublishStreamRequest> requests = open(answers);
+    Received<PublishStreamRequest, PublishStreamResponse> responses = Received.all();
+    ClientCallStreamObserver<PublishStreamRequest> requests = open(responses);
     for (int i = 0; i < 1000; i++) {
       requests.onNext(
           PublishStreamRequest.newBuilder()
@@ -241,16 +243,16 @@ final class PublishStreamTest {
         .until(() -> node().heldMessages() <= 64);
 
     node().releasePublishes();
-    assertThat(take(answers, 1000)).extracting(PublishResult::getId).doesNotContain(0L);
+    assertThat(take(responses, 1000)).extracting(PublishResult::getId).doesNotContain(0L);
     requests.onCompleted();
-    assertThat(answers.end()).isNull();
+    assertThat(responses.end()).isNull();
   }
 
   @Test
   void appliesBackpressureWhenTheClientDoesNotReadResponses() throws Exception {
     started = TestNode.alone(directory, TestLimits.with(Map.of("maxUnansweredMessages", 1000)));
-    Received<PublishStreamRequest, PublishStreamResponse> answers = Received.byHand();
-    ClientCallStreamObserver<PublishStreamRequest> requests = open(answers);
+    Received<PublishStreamRequest, PublishStreamResponse> responses = Received.manual();
+    ClientCallStreamObserver<PublishStreamRequest> requests = open(responses);
     int messages = 100_000;
     for (int i = 0; i < messages / 1000; i++) {
       PublishStreamRequest.Builder frame = PublishStreamRequest.newBuilder();
@@ -266,34 +268,34 @@ final class PublishStreamTest {
         .atMost(20, TimeUnit.SECONDS)
         .until(() -> node().requests.errors.size(), n -> n > 0 && n < messages / 2);
 
-    answers.request(Integer.MAX_VALUE);
+    responses.request(Integer.MAX_VALUE);
     requests.onCompleted();
-    assertThat(take(answers, messages)).allMatch(PublishResult::hasError);
-    assertThat(answers.end()).isNull();
+    assertThat(take(responses, messages)).allMatch(PublishResult::hasError);
+    assertThat(responses.end()).isNull();
   }
 
   @Test
   void halfClosedStreamSendsAllResponsesBeforeClosing() throws Exception {
     started = TestNode.alone(directory).holdPublishes();
-    Received<PublishStreamRequest, PublishStreamResponse> answers = Received.all();
-    ClientCallStreamObserver<PublishStreamRequest> requests = open(answers);
+    Received<PublishStreamRequest, PublishStreamResponse> responses = Received.all();
+    ClientCallStreamObserver<PublishStreamRequest> requests = open(responses);
     requests.onNext(frame("orders"));
     requests.onNext(frame("invoices"));
     requests.onCompleted();
     Awaitility.await().atMost(10, TimeUnit.SECONDS).until(() -> node().heldMessages() == 2);
-    assertThat(answers.hasEnded()).isFalse();
+    assertThat(responses.hasEnded()).isFalse();
 
     node().releasePublishes();
 
-    assertThat(take(answers, 2)).extracting(PublishResult::getId).containsExactly(1L, 1L);
-    assertThat(answers.end()).isNull();
+    assertThat(take(responses, 2)).extracting(PublishResult::getId).containsExactly(1L, 1L);
+    assertThat(responses.end()).isNull();
   }
 
   @Test
   void frameResponseWaitsForThePreviousFrame() throws Exception {
     started = TestNode.alone(directory).holdPublishes();
-    Received<PublishStreamRequest, PublishStreamResponse> answers = Received.all();
-    ClientCallStreamObserver<PublishStreamRequest> requests = open(answers);
+    Received<PublishStreamRequest, PublishStreamResponse> responses = Received.all();
+    ClientCallStreamObserver<PublishStreamRequest> requests = open(responses);
     String[] subjects = subjectsOfDifferentShards();
     requests.onNext(frame(subjects[0]));
     requests.onNext(
@@ -307,13 +309,13 @@ final class PublishStreamTest {
     Awaitility.await()
         .during(200, TimeUnit.MILLISECONDS)
         .atMost(10, TimeUnit.SECONDS)
-        .until(() -> answers.waiting() == 0);
+        .until(() -> responses.waiting() == 0);
     shardOf(subjects[0]).releasePublishes();
 
-    List<PublishResult> results = take(answers, 3);
+    List<PublishResult> results = take(responses, 3);
     assertThat(results).extracting(PublishResult::getId).containsExactly(1L, 1L, 0L);
     requests.onCompleted();
-    assertThat(answers.end()).isNull();
+    assertThat(responses.end()).isNull();
   }
 
   @Test
@@ -321,14 +323,14 @@ final class PublishStreamTest {
     started =
         TestNode.alone(directory, TestLimits.with(Map.of("maxStreamsPerConnection", 1)))
             .holdPublishes();
-    Received<PublishStreamRequest, PublishStreamResponse> answers = Received.all();
-    open(answers).onNext(frame("orders"));
+    Received<PublishStreamRequest, PublishStreamResponse> responses = Received.all();
+    open(responses).onNext(frame("orders"));
     Awaitility.await().atMost(10, TimeUnit.SECONDS).until(() -> node().heldMessages() == 1);
 
-    answers.cancel();
+    responses.cancel();
     node().releasePublishes();
 
-    assertThat(Refusal.of(answers.end()).code()).isEqualTo(Code.CANCELLED);
+    assertThat(Rejection.of(responses.end()).code()).isEqualTo(Code.CANCELLED);
     // The node accepts another stream only after the first one has ended.
     Awaitility.await()
         .atMost(10, TimeUnit.SECONDS)
@@ -346,16 +348,16 @@ final class PublishStreamTest {
   @Test
   void stoppingNodeRespondsToReceivedFramesAndClosesTheStream() throws Exception {
     started = TestNode.alone(directory).holdPublishes();
-    Received<PublishStreamRequest, PublishStreamResponse> answers = Received.all();
-    open(answers).onNext(frame("orders"));
+    Received<PublishStreamRequest, PublishStreamResponse> responses = Received.all();
+    open(responses).onNext(frame("orders"));
     Awaitility.await().atMost(10, TimeUnit.SECONDS).until(() -> node().heldMessages() == 1);
 
     node().server.drain();
-    assertThat(answers.hasEnded()).isFalse();
+    assertThat(responses.hasEnded()).isFalse();
     node().releasePublishes();
 
-    assertThat(take(answers, 1).get(0).getId()).isEqualTo(1);
-    Refusal end = Refusal.of(answers.end());
+    assertThat(take(responses, 1).get(0).getId()).isEqualTo(1);
+    Rejection end = Rejection.of(responses.end());
     assertThat(end.code()).isEqualTo(Code.UNAVAILABLE);
     assertThat(end.reason()).isEqualTo("SHUTTING_DOWN");
     assertThat(end.retryMillis()).isPositive();
@@ -384,16 +386,16 @@ final class PublishStreamTest {
   }
 
   private ClientCallStreamObserver<PublishStreamRequest> open(
-      StreamObserver<PublishStreamResponse> answers) {
+      StreamObserver<PublishStreamResponse> responses) {
     return (ClientCallStreamObserver<PublishStreamRequest>)
-        node().asyncBroker().publishStream(answers);
+        node().asyncBroker().publishStream(responses);
   }
 
-  private static List<PublishResult> take(Received<?, PublishStreamResponse> answers, int results)
+  private static List<PublishResult> take(Received<?, PublishStreamResponse> responses, int results)
       throws InterruptedException {
     List<PublishResult> taken = new ArrayList<>();
     while (taken.size() < results) {
-      taken.addAll(answers.next().getResultsList());
+      taken.addAll(responses.next().getResultsList());
     }
     assertThat(taken).hasSize(results);
     return taken;

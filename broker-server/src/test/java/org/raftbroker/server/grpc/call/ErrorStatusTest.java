@@ -10,15 +10,15 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
-import org.raftbroker.server.grpc.Refusal;
+import org.raftbroker.server.grpc.Rejection;
 
 final class ErrorStatusTest {
   @ParameterizedTest
   @EnumSource(Reason.class)
   void everyErrorIncludesReasonDomainAndMetadata(Reason reason) {
-    BrokerException refusal = new BrokerException(reason, "why", Map.of("key", "value"));
+    BrokerException rejection = new BrokerException(reason, "why", Map.of("key", "value"));
 
-    Refusal told = Refusal.of(ErrorStatus.of(refusal).proto());
+    Rejection told = Rejection.of(ErrorStatus.of(rejection).proto());
 
     assertThat(told.code()).isNotIn(Code.OK, Code.UNKNOWN, Code.INTERNAL);
     assertThat(told.message()).isEqualTo("why");
@@ -40,7 +40,7 @@ final class ErrorStatusTest {
         "REPLICA_UNAVAILABLE"
       })
   void transientErrorsIncludeARetryDelay(Reason reason) {
-    assertThat(Refusal.of(ErrorStatus.of(new BrokerException(reason, "")).proto()).retryMillis())
+    assertThat(Rejection.of(ErrorStatus.of(new BrokerException(reason, "")).proto()).retryMillis())
         .isPositive();
   }
 

@@ -12,8 +12,8 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.raftbroker.server.config.ConfigException;
+import org.raftbroker.server.config.MinimalConfig;
 import org.raftbroker.server.config.NodeConfig;
-import org.raftbroker.server.config.SmallestNode;
 import org.raftbroker.server.grpc.TestLimits;
 
 final class LimitsConfigTest {
@@ -78,7 +78,7 @@ final class LimitsConfigTest {
   }
 
   private LimitsConfig read(String section) throws IOException {
-    Path file = SmallestNode.with(directory, section);
+    Path file = MinimalConfig.with(directory, section);
     return NodeConfig.load(file, Map.of()).limits();
   }
 }

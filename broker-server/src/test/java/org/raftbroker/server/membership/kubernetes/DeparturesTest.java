@@ -19,14 +19,14 @@ class DeparturesTest {
 
   private final List<String> asked = new ArrayList<>();
   private boolean exists;
-  private boolean answers = true;
+  private boolean responses = true;
   private final Departures departures =
       new Departures(
           "b",
           MINUTE,
           id -> {
             asked.add(id);
-            if (!answers) {
+            if (!responses) {
               throw new IOException("no answer");
             }
             return exists;
@@ -100,10 +100,10 @@ class DeparturesTest {
 
   @Test
   void departureRequiresASuccessfulFinalPodLookup() throws IOException {
-    answers = false;
+    responses = false;
     update(pods("b-0"), replicas(4), 0);
     assertThatThrownBy(() -> update(pods("b-0"), replicas(4), 60)).hasMessage("no answer");
-    answers = true;
+    responses = true;
     exists = true;
     assertThat(update(pods("b-0"), replicas(4), 61)).isEmpty();
     exists = false;

@@ -174,12 +174,12 @@ final class SmallApiServer implements AutoCloseable {
     String path = exchange.getRequestURI().getPath();
     requests.add(exchange.getRequestURI().toString());
     if (outage) {
-      answer(exchange, 503, status(503, "ServiceUnavailable", "etcd is away"));
+      reply(exchange, 503, status(503, "ServiceUnavailable", "etcd is away"));
     } else if (!("Bearer " + token)
         .equals(exchange.getRequestHeaders().getFirst("Authorization"))) {
-      answer(exchange, 401, status(401, "Unauthorized", "Unauthorized"));
+      reply(exchange, 401, status(401, "Unauthorized", "Unauthorized"));
     } else if (path.equals(PODS)) {
-      answer(
+      reply(
           exchange,
           200,
           objectByPath.entrySet().stream()
@@ -187,9 +187,9 @@ final class SmallApiServer implements AutoCloseable {
               .map(Map.Entry::getValue)
               .collect(Collectors.joining(",", "{\"items\":[", "]}")));
     } else if (objectByPath.containsKey(path)) {
-      answer(exchange, 200, objectByPath.get(path));
+      reply(exchange, 200, objectByPath.get(path));
     } else {
-      answer(exchange, 404, status(404, "NotFound", "not found"));
+      reply(exchange, 404, status(404, "NotFound", "not found"));
     }
   }
 
@@ -198,7 +198,7 @@ final class SmallApiServer implements AutoCloseable {
         .formatted(code, reason, message);
   }
 
-  private static void answer(HttpExchange exchange, int code, String body) throws IOException {
+  private static void reply(HttpExchange exchange, int code, String body) throws IOException {
     byte[] bytes = body.getBytes(StandardCharsets.UTF_8);
     exchange.sendResponseHeaders(code, bytes.length);
     try (OutputStream out = exchange.getResponseBody()) {

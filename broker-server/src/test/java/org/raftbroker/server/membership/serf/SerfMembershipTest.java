@@ -77,7 +77,7 @@ final class SerfMembershipTest extends DynamicMembershipTest {
     serf().startAgent("other");
     String rpc = "-rpc-addr=" + serf().agent("other").rpc();
     Awaitility.await("the agent takes tags")
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .ignoreExceptions()
         .untilAsserted(
             () ->
@@ -96,15 +96,15 @@ final class SerfMembershipTest extends DynamicMembershipTest {
     Member two = serf().member("n2");
     Membership here = serf().start(two);
     serf().startAgent("n1");
-    try (Membership refused = serf().membership(one, "another-key")) {
-      refused.start(SystemScheduler.create("membership", 1));
+    try (Membership rejected = serf().membership(one, "another-key")) {
+      rejected.start(SystemScheduler.create("membership", 1));
 
       Awaitility.await()
           .during(Duration.ofSeconds(2))
           .atMost(10, TimeUnit.SECONDS)
           .untilAsserted(
               () -> assertThat(here.members()).extracting(MemberView::id).containsExactly("n2"));
-      assertThat(refused.members()).extracting(MemberView::id).containsExactly("n1");
+      assertThat(rejected.members()).extracting(MemberView::id).containsExactly("n1");
     }
   }
 

@@ -38,7 +38,7 @@ public final class EnvoyProcess implements AutoCloseable {
   private static final String OTHER_NODES = "address: broker-peers, port_value: 9091";
   private static final Path SOURCE = ServerProgram.repository().resolve("deploy/envoy");
   private static final Path CONTRACT = ServerProgram.repository().resolve("proto/target");
-  private static final Duration START_BOUND = Duration.ofSeconds(30);
+  private static final Duration START_TIMEOUT = Duration.ofSeconds(30);
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
   private final PortBlock ports = PortBlock.reserve();
@@ -159,7 +159,7 @@ public final class EnvoyProcess implements AutoCloseable {
     }
     try {
       Awaitility.await("Envoy takes clients; " + log + " is its log")
-          .atMost(START_BOUND)
+          .atMost(START_TIMEOUT)
           .pollInterval(Duration.ofMillis(50))
           .ignoreExceptionsInstanceOf(UncheckedIOException.class)
           .until(envoy::takesClients);

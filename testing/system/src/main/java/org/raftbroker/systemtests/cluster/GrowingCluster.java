@@ -21,7 +21,7 @@ public final class GrowingCluster implements AutoCloseable {
   private static final int AT_A_TIME = 3;
 
   /** The number of nodes whose ports fit into one block. */
-  private static final int NODES_OF_A_BLOCK = 6;
+  private static final int NODES_PER_BLOCK = 6;
 
   private static final String LOOPBACK = "127.0.0.1";
 
@@ -29,7 +29,7 @@ public final class GrowingCluster implements AutoCloseable {
   private final Path directory;
   private final Path logs;
   private final List<PortBlock> blocks = new ArrayList<>();
-  private final List<NodePlace> founders = new ArrayList<>();
+  private final List<NodePlace> initialMembers = new ArrayList<>();
   // Also read by the shutdown hook that kills the nodes when this JVM exits.
   private final List<BrokerProcess> processes = Collections.synchronizedList(new ArrayList<>());
   private final List<NodeClient> clients = new ArrayList<>();
@@ -56,20 +56,20 @@ public final class GrowingCluster implements AutoCloseable {
 
   /** Starts the given number of initial members, and waits until they are ready. */
   public static GrowingCluster bootstrap(
-      ClusterSpec spec, int founders, Path directory, Path logs) {
-    if (spec.nodes() < founders) {
+      ClusterSpec spec, int initialMembers, Path directory, Path logs) {
+    if (spec.nodes() < initialMembers) {
       throw new IllegalArgumentException(
-          "the cluster needs at least " + founders + " nodes, but has " + spec.nodes());
+          "the cluster needs at least " + initialMembers + " nodes, but has " + spec.nodes());
     }
     GrowingCluster cluster = new GrowingCluster(spec, directory, logs);
     Runtime.getRuntime().addShutdownHook(cluster.endWithThisJvm);
     try {
       Files.createDirectories(directory);
       Files.createDirectories(logs);
-      for (int n = 1; n <= founders; n++) {
-        cluster.founders.add(cluster.place(n));
+      for (int n = 1; n <= initialMembers; n++) {
+        cluster.initialMembers.add(cluster.place(n));
       }
-      cluster.startUpTo(founders);
+      cluster.startUpTo(initialMembers);
       return cluster;
     } catch (IOException e) {
       cluster.close();
@@ -91,25 +91,25 @@ public final class GrowingCluster implements AutoCloseable {
   private void startUpTo(int last) {
     int first = size() + 1;
     for (int n = first; n <= last; n++) {
-      NodePlace place = n <= founders.size() ? founders.get(n - 1) : place(n);
+      NodePlace place = n <= initialMembers.size() ? initialMembers.get(n - 1) : place(n);
       Path config = directory.resolve(place.id() + ".yaml");
-      NodeConfig.write(config, place, founders, spec.shards(), spec.settings());
+      NodeConfig.write(config, place, initialMembers, spec.shards(), spec.settings());
       BrokerProcess process = new BrokerProcess(place, config, logs.resolve(place.id() + ".log"));
       processes.add(process);
       clients.add(new NodeClient(place));
       process.start();
     }
     for (int n = first; n <= last; n++) {
-      node(n).awaitReady(LocalCluster.START_BOUND);
+      node(n).awaitReady(LocalCluster.START_TIMEOUT);
     }
   }
 
   private NodePlace place(int n) {
-    int block = (n - 1) / NODES_OF_A_BLOCK;
+    int block = (n - 1) / NODES_PER_BLOCK;
     while (blocks.size() <= block) {
       blocks.add(PortBlock.reserve());
     }
-    NodePlace there = NodePlace.local((n - 1) % NODES_OF_A_BLOCK + 1, blocks.get(block), directory);
+    NodePlace there = NodePlace.local((n - 1) % NODES_PER_BLOCK + 1, blocks.get(block), directory);
     return new NodePlace(
         "n" + n,
         LOOPBACK,

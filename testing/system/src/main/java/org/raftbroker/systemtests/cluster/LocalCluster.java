@@ -33,7 +33,7 @@ import org.raftbroker.proto.admin.ShardPlacement;
  */
 public final class LocalCluster implements AutoCloseable {
   /** How long a node may take to become ready after its start, on a busy machine. */
-  public static final Duration START_BOUND = Duration.ofMinutes(2);
+  public static final Duration START_TIMEOUT = Duration.ofMinutes(2);
 
   private static final Duration DESCRIBE_DEADLINE = Duration.ofSeconds(2);
   private static final Duration POLL = Duration.ofMillis(50);
@@ -257,7 +257,7 @@ public final class LocalCluster implements AutoCloseable {
    */
   public void awaitSpreadOver(int members) {
     Awaitility.await("all replicas match their placement on " + members + " members")
-        .atMost(START_BOUND)
+        .atMost(START_TIMEOUT)
         .pollInterval(POLL)
         .ignoreExceptionsInstanceOf(StatusRuntimeException.class)
         .until(() -> isSpreadOver(members));
@@ -272,10 +272,10 @@ public final class LocalCluster implements AutoCloseable {
     return map.getVersion() > 0
         && active == members
         && map.getMisplacedCount() == 0
-        && map.getShardsList().stream().allMatch(this::isWhereItIsWanted);
+        && map.getShardsList().stream().allMatch(this::matchesPlacement);
   }
 
-  private boolean isWhereItIsWanted(ShardPlacement shard) {
+  private boolean matchesPlacement(ShardPlacement shard) {
     Set<String> there = new HashSet<>();
     for (int n = 1; n <= size(); n++) {
       Optional<Replica> replica = replica(n, shard.getShard());
@@ -352,7 +352,7 @@ public final class LocalCluster implements AutoCloseable {
   /** Returns the node that leads a shard; waits until the shard has a leader. */
   public int leaderOf(int shard) {
     return Awaitility.await("shard " + shard + " has a leader")
-        .atMost(START_BOUND)
+        .atMost(START_TIMEOUT)
         .pollInterval(POLL)
         .until(() -> leaderNow(shard), OptionalInt::isPresent)
         .getAsInt();
@@ -393,7 +393,7 @@ public final class LocalCluster implements AutoCloseable {
   /** Starts a node that is down, and waits until it is ready. */
   public void restart(int n) {
     node(n).start();
-    node(n).awaitReady(START_BOUND);
+    node(n).awaitReady(START_TIMEOUT);
     client(n).reconnectNow();
   }
 
@@ -413,10 +413,10 @@ public final class LocalCluster implements AutoCloseable {
 
   /** Waits until every node is ready and every shard has one leader that all its replicas know. */
   public void awaitAllReplicas() {
-    processes.forEach(process -> process.awaitReady(START_BOUND));
+    processes.forEach(process -> process.awaitReady(START_TIMEOUT));
     clients.forEach(NodeClient::reconnectNow);
     Awaitility.await("every shard has a leader that all its replicas know")
-        .atMost(START_BOUND)
+        .atMost(START_TIMEOUT)
         .pollInterval(POLL)
         .until(() -> IntStream.range(0, shardsNow()).allMatch(this::isAgreed));
   }

@@ -36,7 +36,7 @@ final class KafkaServers implements Servers {
   private static final String VERSION = "4.4.0";
   private static final Path LIBRARIES = Programs.path("target/kafka-" + VERSION);
   private static final String TOPIC = "comparison";
-  private static final Duration START_BOUND = Duration.ofMinutes(2);
+  private static final Duration START_TIMEOUT = Duration.ofMinutes(2);
 
   private final PortBlock ports = PortBlock.reserve();
   private final ServerProcesses processes = new ServerProcesses();
@@ -61,7 +61,7 @@ final class KafkaServers implements Servers {
     }
     try (Admin admin = Admin.create(Map.of("bootstrap.servers", servers()))) {
       Awaitility.await("Kafka has all its servers; its logs are in " + directory)
-          .atMost(START_BOUND)
+          .atMost(START_TIMEOUT)
           .ignoreExceptions()
           .until(() -> admin.describeCluster().nodes().get().size() == COUNT);
       admin
@@ -69,7 +69,7 @@ final class KafkaServers implements Servers {
           .all()
           .toCompletionStage()
           .toCompletableFuture()
-          .orTimeout(START_BOUND.toSeconds(), TimeUnit.SECONDS)
+          .orTimeout(START_TIMEOUT.toSeconds(), TimeUnit.SECONDS)
           .join();
     }
   }
@@ -214,7 +214,7 @@ final class KafkaServers implements Servers {
       KafkaConsumer<String, byte[]> consumer, String subject, Runnable onMessage) {
     try (consumer) {
       while (true) {
-        for (ConsumerRecord<String, byte[]> message : consumer.poll(START_BOUND)) {
+        for (ConsumerRecord<String, byte[]> message : consumer.poll(START_TIMEOUT)) {
           if (message.key().equals(subject)) {
             onMessage.run();
           }

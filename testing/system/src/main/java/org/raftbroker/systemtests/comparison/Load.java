@@ -52,9 +52,9 @@ final class Load {
       subscribers.add(servers.subscribe(i % Servers.COUNT, SUBJECTS + 0, delivered::increment));
     }
     List<Thread> threads = new ArrayList<>();
-    for (Servers.Publishing way : ways) {
+    for (Servers.Publishing mode : ways) {
       int first = threads.size();
-      Thread thread = new Thread(() -> publish(way, first));
+      Thread thread = new Thread(() -> publish(mode, first));
       thread.start();
       threads.add(thread);
     }
@@ -94,7 +94,7 @@ final class Load {
     return servers.pids().stream().mapToDouble(ProcessStat::cpuSeconds).sum();
   }
 
-  private void publish(Servers.Publishing way, int first) {
+  private void publish(Servers.Publishing mode, int first) {
     Semaphore free = new Semaphore(workload.outstanding());
     long startNanos = System.nanoTime();
     try {
@@ -105,8 +105,8 @@ final class Load {
         String key = workload.hasRandomKeys() ? randomKey() : "";
         long dueNanos = awaitDue(startNanos, n);
         var unused =
-            way.publish(SUBJECTS + n % workload.subjects(), body, key)
-                .whenComplete((answer, failed) -> answered(free, dueNanos, failed));
+            mode.publish(SUBJECTS + n % workload.subjects(), body, key)
+                .whenComplete((response, failed) -> responded(free, dueNanos, failed));
       }
       free.acquire(workload.outstanding()); // no message may be left for the next workload
     } catch (Exception e) {
@@ -135,7 +135,7 @@ final class Load {
     return dueNanos;
   }
 
-  private void answered(Semaphore free, long dueNanos, @Nullable Throwable failed) {
+  private void responded(Semaphore free, long dueNanos, @Nullable Throwable failed) {
     if (failed == null) {
       acknowledged.increment();
       micros.recordValue(TimeUnit.NANOSECONDS.toMicros(System.nanoTime() - dueNanos));

@@ -30,7 +30,7 @@ final class NatsServers implements Servers {
   private static final String VERSION = "2.15.3";
   private static final Path DIRECTORY = Programs.path("target/nats-" + VERSION);
   private static final Path PROGRAM = DIRECTORY.resolve("nats-server");
-  private static final Duration START_BOUND = Duration.ofMinutes(1);
+  private static final Duration START_TIMEOUT = Duration.ofMinutes(1);
 
   private final PortBlock ports = PortBlock.reserve();
   private final ServerProcesses processes = new ServerProcesses();
@@ -68,19 +68,19 @@ final class NatsServers implements Servers {
     }
     Connection connection =
         Awaitility.await("NATS answers; its logs are in " + directory)
-            .atMost(START_BOUND)
+            .atMost(START_TIMEOUT)
             .ignoreExceptionsInstanceOf(IOException.class)
             .until(() -> connect(url(0)), Objects::nonNull);
     // The servers refuse to create streams until they have a leader.
     Awaitility.await("NATS takes a stream; its logs are in " + directory)
-        .atMost(START_BOUND)
+        .atMost(START_TIMEOUT)
         .ignoreExceptions()
         .until(() -> createStream(connection));
     // The other servers learn of the stream a moment later.
     for (int n = 0; n < COUNT; n++) {
       int server = n;
       Awaitility.await("NATS takes a message; its logs are in " + directory)
-          .atMost(START_BOUND)
+          .atMost(START_TIMEOUT)
           .ignoreExceptionsInstanceOf(IOException.class)
           .until(
               () ->
@@ -92,13 +92,13 @@ final class NatsServers implements Servers {
    * Installs NATS if necessary, and returns the missing prerequisite; empty if NATS is installed.
    */
   static Optional<String> prepare() throws InterruptedException {
-    boolean isThere =
+    boolean isPresent =
         System.getenv("NATS_SERVER") != null
             || Programs.install(
                 PROGRAM,
                 Map.of("GOBIN", DIRECTORY.toString()),
                 List.of("go", "install", "github.com/nats-io/nats-server/v2@v" + VERSION));
-    return isThere
+    return isPresent
         ? Optional.empty()
         : Optional.of("Go, to install nats-server, or its path in NATS_SERVER");
   }

@@ -72,13 +72,13 @@ final class RaftBrokerServers implements Servers {
   public Publishing callerOfOnly(int server) {
     BrokerGrpc.BrokerStub stub = BrokerGrpc.newStub(cluster.client(server + 1).channel());
     return (subject, body, key) -> {
-      Answer answer = new Answer(new CompletableFuture<>());
-      stub.publish(request(subject, body, key), answer);
-      return answer.future;
+      Response reply = new Response(new CompletableFuture<>());
+      stub.publish(request(subject, body, key), reply);
+      return reply.future;
     };
   }
 
-  private record Answer(CompletableFuture<PublishResponse> future)
+  private record Response(CompletableFuture<PublishResponse> future)
       implements StreamObserver<PublishResponse> {
     @Override
     public void onNext(PublishResponse response) {

@@ -37,8 +37,8 @@ final class Schedule {
 
   private final Servers servers;
   private final Duration unit;
-  private final Map<Workload.Way, List<Publishing>> threadsByWay =
-      new EnumMap<>(Workload.Way.class);
+  private final Map<Workload.Mode, List<Publishing>> threadsByMode =
+      new EnumMap<>(Workload.Mode.class);
   private final Map<Workload, Sample> samples = new HashMap<>();
   private final Map<Row, Double> figures = new EnumMap<>(Row.class);
 
@@ -140,25 +140,25 @@ final class Schedule {
   }
 
   private Sample run(Workload workload, Duration before, Duration measured) throws Exception {
-    List<Publishing> threads = threadsByWay.get(workload.way());
+    List<Publishing> threads = threadsByMode.get(workload.mode());
     if (threads == null) {
-      threads = connect(workload.way());
-      threadsByWay.put(workload.way(), threads);
+      threads = connect(workload.mode());
+      threadsByMode.put(workload.mode(), threads);
     }
     return new Load(servers, workload).run(threads, before, measured);
   }
 
   /** Returns one publisher per load thread. */
-  private List<Publishing> connect(Workload.Way way) throws Exception {
-    if (way == Workload.Way.PUBLISHER) {
+  private List<Publishing> connect(Workload.Mode mode) throws Exception {
+    if (mode == Workload.Mode.PUBLISHER) {
       return List.of(servers.publisher());
     }
     List<Publishing> callers = new ArrayList<>();
     for (int server = 0; server < Servers.COUNT; server++) {
       callers.add(
-          way == Workload.Way.CALLERS ? servers.caller(server) : servers.callerOfOnly(server));
+          mode == Workload.Mode.CALLERS ? servers.caller(server) : servers.callerOfOnly(server));
     }
-    if (way == Workload.Way.CALLERS) {
+    if (mode == Workload.Mode.CALLERS) {
       return IntStream.range(0, Workload.CALLER_COUNT)
           .mapToObj(i -> callers.get(i % Servers.COUNT))
           .toList();

@@ -44,7 +44,7 @@ public final class TurnProcess {
               DirectoryTree.delete(directory);
             });
     Runtime.getRuntime().addShutdownHook(onInterrupt);
-    String answer = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+    String response = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
     int status = process.waitFor();
     Runtime.getRuntime().removeShutdownHook(onInterrupt);
     if (status != 0) {
@@ -52,7 +52,7 @@ public final class TurnProcess {
       return Optional.empty();
     }
     DirectoryTree.delete(directory);
-    return Optional.of(new Gson().fromJson(answer, Turn.class));
+    return Optional.of(new Gson().fromJson(response, Turn.class));
   }
 
   /** Prints the turn as JSON. */

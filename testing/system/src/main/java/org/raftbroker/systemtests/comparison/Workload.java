@@ -9,7 +9,7 @@ package org.raftbroker.systemtests.comparison;
  * @param hasRandomKeys whether each message has a UUID as its idempotency key
  */
 record Workload(
-    Way way,
+    Mode mode,
     int outstanding,
     int perSecond,
     int bodyBytes,
@@ -31,17 +31,18 @@ record Workload(
   static final Workload STEADY_1000 = steady(1000, SMALL);
   static final Workload STEADY_3000 = steady(3000, SMALL);
   static final Workload STEADY_LARGE = steady(500, LARGE);
-  static final Workload CALLERS = new Workload(Way.CALLERS, 1, 0, SMALL, 24, 0, false);
+  static final Workload CALLERS = new Workload(Mode.CALLERS, 1, 0, SMALL, 24, 0, false);
   static final Workload OUTSTANDING_512 = publisher(512, SMALL);
   static final Workload OUTSTANDING_4096 = publisher(4096, SMALL);
   static final Workload BODIES_1_KIB = publisher(4096, 1 << 10);
   static final Workload BODIES_16_KIB = publisher(512, LARGE);
-  static final Workload SUBSCRIBERS = new Workload(Way.PUBLISHER, 512, 0, SMALL, 1, 3, false);
-  static final Workload RANDOM_KEYS = new Workload(Way.PUBLISHER, 4096, 0, SMALL, 1, 0, true);
-  static final Workload MANY_SUBJECTS = new Workload(Way.PUBLISHER, 4096, 0, SMALL, 1000, 0, false);
+  static final Workload SUBSCRIBERS = new Workload(Mode.PUBLISHER, 512, 0, SMALL, 1, 3, false);
+  static final Workload RANDOM_KEYS = new Workload(Mode.PUBLISHER, 4096, 0, SMALL, 1, 0, true);
+  static final Workload MANY_SUBJECTS =
+      new Workload(Mode.PUBLISHER, 4096, 0, SMALL, 1000, 0, false);
 
   /** How the messages reach the servers. */
-  enum Way {
+  enum Mode {
     /** One thread uses {@link Servers#publisher}. */
     PUBLISHER,
     /** Each of {@link #CALLER_COUNT} threads uses a {@link Servers#caller}. */
@@ -51,10 +52,10 @@ record Workload(
   }
 
   private static Workload steady(int perSecond, int bodyBytes) {
-    return new Workload(Way.ALL_SERVERS, STEADY_OUTSTANDING, perSecond, bodyBytes, 1000, 0, false);
+    return new Workload(Mode.ALL_SERVERS, STEADY_OUTSTANDING, perSecond, bodyBytes, 1000, 0, false);
   }
 
   private static Workload publisher(int outstanding, int bodyBytes) {
-    return new Workload(Way.PUBLISHER, outstanding, 0, bodyBytes, 1, 0, false);
+    return new Workload(Mode.PUBLISHER, outstanding, 0, bodyBytes, 1, 0, false);
   }
 }

@@ -27,14 +27,14 @@ public final class ForgetfulDisk implements AutoCloseable {
   private static final Path PROGRAM = SOURCE.resolveSibling("system/target/forgetful-disk");
 
   private static final Duration BUILD_BOUND = Duration.ofMinutes(5);
-  private static final Duration ANSWER_BOUND = Duration.ofSeconds(20);
+  private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(20);
   private static final Duration POLL = Duration.ofMillis(2);
 
   private final Path directory;
   private final Path log;
   private final Process process;
   private final Writer commands;
-  private final BufferedReader answers;
+  private final BufferedReader responses;
   private boolean isOff;
 
   private ForgetfulDisk(Path directory, Path log, Process process) {
@@ -42,7 +42,7 @@ public final class ForgetfulDisk implements AutoCloseable {
     this.log = log;
     this.process = process;
     this.commands = process.outputWriter(StandardCharsets.UTF_8);
-    this.answers = process.inputReader(StandardCharsets.UTF_8);
+    this.responses = process.inputReader(StandardCharsets.UTF_8);
   }
 
   /**
@@ -135,7 +135,7 @@ public final class ForgetfulDisk implements AutoCloseable {
    */
   public boolean awaitPowerCut(Duration bound) {
     try {
-      Awaitility.await().atMost(bound).pollInterval(POLL).until(answers::ready);
+      Awaitility.await().atMost(bound).pollInterval(POLL).until(responses::ready);
     } catch (ConditionTimeoutException e) {
       return false;
     }
@@ -160,17 +160,17 @@ public final class ForgetfulDisk implements AutoCloseable {
     }
   }
 
-  private void require(String answer) {
+  private void require(String response) {
     try {
-      Awaitility.await("the disk in " + directory + " is " + answer)
-          .atMost(ANSWER_BOUND)
+      Awaitility.await("the disk in " + directory + " is " + response)
+          .atMost(RESPONSE_TIMEOUT)
           .pollInterval(POLL)
-          .until(() -> answers.ready() || !process.isAlive());
-      String line = answers.readLine();
-      if (!answer.equals(line)) {
+          .until(() -> responses.ready() || !process.isAlive());
+      String line = responses.readLine();
+      if (!response.equals(line)) {
         throw new IllegalStateException(
             "expected \"%s\" from the disk process, but got \"%s\"; see %s"
-                .formatted(answer, line, log));
+                .formatted(response, line, log));
       }
     } catch (IOException e) {
       throw new UncheckedIOException(e);
@@ -182,7 +182,7 @@ public final class ForgetfulDisk implements AutoCloseable {
   public void close() {
     try {
       commands.close();
-      if (!process.waitFor(ANSWER_BOUND.toSeconds(), TimeUnit.SECONDS)) {
+      if (!process.waitFor(RESPONSE_TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
         process.destroyForcibly();
       }
     } catch (IOException ended) {

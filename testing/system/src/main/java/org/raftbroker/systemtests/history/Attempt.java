@@ -35,8 +35,8 @@ public final class Attempt {
     end(new Outcome.Acknowledged(id), atNanos);
   }
 
-  public void refused(String status, long atNanos) {
-    end(new Outcome.Refused(status), atNanos);
+  public void rejected(String status, long atNanos) {
+    end(new Outcome.Rejected(status), atNanos);
   }
 
   public void unknown(String status, long atNanos) {

@@ -11,21 +11,21 @@ public record FetchCall(
     long id,
     long invokedAtNanos,
     long endedAtNanos,
-    FetchCall.Answer answer) {
+    FetchCall.Response response) {
 
   /** The response to a Fetch. */
-  public sealed interface Answer {}
+  public sealed interface Response {}
 
   /** The message. */
-  public record Found(Received message) implements Answer {}
+  public record Found(Received message) implements Response {}
 
   /**
    * NOT_FOUND.
    *
    * @param reason as in {@code google.rpc.ErrorInfo}
    */
-  public record Absent(String reason) implements Answer {}
+  public record Absent(String reason) implements Response {}
 
   /** A response that says nothing about the message. */
-  public record Failed(String status) implements Answer {}
+  public record Failed(String status) implements Response {}
 }

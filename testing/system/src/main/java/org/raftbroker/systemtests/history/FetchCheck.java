@@ -33,7 +33,7 @@ final class FetchCheck {
 
   private void check(FetchCall fetch) {
     Received held = log.byId(fetch.id());
-    if (fetch.answer() instanceof FetchCall.Found found) {
+    if (fetch.response() instanceof FetchCall.Found found) {
       if (held == null) {
         add(
             Finding.Kind.LOST,
@@ -50,7 +50,7 @@ final class FetchCheck {
             fetch,
             fetch.node() + " returned " + found.message() + ", " + log.node() + " has " + held);
       }
-    } else if (fetch.answer() instanceof FetchCall.Absent absent) {
+    } else if (fetch.response() instanceof FetchCall.Absent absent) {
       boolean known = fetch.id() <= highestKnownBefore(fetch.invokedAtNanos());
       boolean wrong =
           switch (absent.reason()) {
@@ -73,7 +73,7 @@ final class FetchCheck {
                 + " before and "
                 + (held == null ? "has no message" : "is " + held));
       }
-    } else if (fetch.answer() instanceof FetchCall.Failed failed) {
+    } else if (fetch.response() instanceof FetchCall.Failed failed) {
       findings.checkStatus(history.subject(), "fetch at " + fetch.node(), failed.status());
     }
   }
@@ -104,7 +104,7 @@ final class FetchCheck {
       subscriber.deliveries().forEach(m -> seen.add(new Seen(m.atNanos(), m.id())));
     }
     for (FetchCall fetch : history.fetches()) {
-      if (fetch.answer() instanceof FetchCall.Found found) {
+      if (fetch.response() instanceof FetchCall.Found found) {
         seen.add(new Seen(found.message().atNanos(), found.message().id()));
       }
     }

@@ -12,7 +12,7 @@ import java.util.Set;
  * and the number shown per kind is limited.
  */
 final class Findings {
-  static final int SHOWN_OF_A_KIND = 20;
+  static final int SHOWN_PER_KIND = 20;
 
   /** The statuses that a client sees when a node is killed, cut off or slow. */
   private static final Set<String> STATUSES_OF_FAULTS = Set.of("UNAVAILABLE", "DEADLINE_EXCEEDED");
@@ -30,7 +30,7 @@ final class Findings {
     if (!seen.add(kind + "\0" + subject + "\0" + about)) {
       return;
     }
-    if (countByKind.merge(kind, 1, Integer::sum) <= SHOWN_OF_A_KIND) {
+    if (countByKind.merge(kind, 1, Integer::sum) <= SHOWN_PER_KIND) {
       shown.add(new Finding(kind, subject, what));
     }
   }

@@ -113,7 +113,7 @@ public final class History {
   }
 
   /** Returns the acknowledged publishes that took longest, the slowest first. */
-  public List<SlowPublish> slowestPublishes(int most) {
+  public List<SlowPublish> slowestPublishes(int maximum) {
     long now = System.nanoTime();
     Instant clock = Instant.now();
     return publishes.stream()
@@ -128,7 +128,7 @@ public final class History {
                                 publish.subject(),
                                 publish.attempts())))
         .sorted(Comparator.comparing(SlowPublish::took).reversed())
-        .limit(most)
+        .limit(maximum)
         .toList();
   }
 

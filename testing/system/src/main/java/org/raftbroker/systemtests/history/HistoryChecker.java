@@ -45,7 +45,7 @@ public final class HistoryChecker {
       }
       delivered += subject.subscribers().stream().mapToLong(SubscriberRecord::size).sum();
       fetched +=
-          subject.fetches().stream().filter(f -> f.answer() instanceof FetchCall.Found).count();
+          subject.fetches().stream().filter(f -> f.response() instanceof FetchCall.Found).count();
     }
     return new Verdict(
         findings.shown(), findings.countByKind(), acknowledged, uncertain, delivered, fetched);

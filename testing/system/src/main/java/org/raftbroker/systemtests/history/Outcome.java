@@ -9,7 +9,7 @@ public sealed interface Outcome {
   record Acknowledged(long id) implements Outcome {}
 
   /** The call did not take effect, and never will. */
-  record Refused(String status) implements Outcome {}
+  record Rejected(String status) implements Outcome {}
 
   /** The call may have taken effect, or may still do so. */
   record Unknown(String status) implements Outcome {}

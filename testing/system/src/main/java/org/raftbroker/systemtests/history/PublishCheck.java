@@ -153,7 +153,7 @@ final class PublishCheck {
               + " have no message and no reservation, "
               + mayBeReserved
               + " may have been reserved without a response; the first are "
-              + unused.subList(0, Math.min(unused.size(), Findings.SHOWN_OF_A_KIND)));
+              + unused.subList(0, Math.min(unused.size(), Findings.SHOWN_PER_KIND)));
     }
   }
 

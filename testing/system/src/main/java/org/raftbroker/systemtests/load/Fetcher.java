@@ -17,13 +17,18 @@ import org.raftbroker.systemtests.history.History;
 final class Fetcher implements Runnable {
   private final Nodes nodes;
   private final RecentIds recent;
-  private final Pace pace;
+  private final Pacer pace;
   private final Random random;
   private final History history;
   private final Progress progress;
 
   Fetcher(
-      Nodes nodes, RecentIds recent, Pace pace, Random random, History history, Progress progress) {
+      Nodes nodes,
+      RecentIds recent,
+      Pacer pace,
+      Random random,
+      History history,
+      Progress progress) {
     this.nodes = nodes;
     this.recent = recent;
     this.pace = pace;
@@ -45,7 +50,7 @@ final class Fetcher implements Runnable {
 
   private void fetch(NodeClient node, RecentIds.Acknowledged wanted) {
     long invokedAt = System.nanoTime();
-    FetchCall.Answer answer;
+    FetchCall.Response response;
     try {
       MessageResponse message =
           node.broker(Retry.CALL_DEADLINE)
@@ -54,20 +59,20 @@ final class Fetcher implements Runnable {
                       .setSubject(wanted.subject())
                       .setId(wanted.id())
                       .build());
-      answer = new FetchCall.Found(history.received(message, System.nanoTime()));
+      response = new FetchCall.Found(history.received(message, System.nanoTime()));
     } catch (StatusRuntimeException e) {
-      answer =
+      response =
           e.getStatus().getCode() == Status.Code.NOT_FOUND
               ? new FetchCall.Absent(reason(e))
               : new FetchCall.Failed(Retry.code(e.getStatus()).name());
     }
     history.fetched(
         new FetchCall(
-            node.node(), wanted.subject(), wanted.id(), invokedAt, System.nanoTime(), answer));
+            node.node(), wanted.subject(), wanted.id(), invokedAt, System.nanoTime(), response));
   }
 
-  private static String reason(StatusRuntimeException refusal) {
-    com.google.rpc.Status status = StatusProto.fromThrowable(refusal);
+  private static String reason(StatusRuntimeException rejection) {
+    com.google.rpc.Status status = StatusProto.fromThrowable(rejection);
     if (status != null) {
       for (Any detail : status.getDetailsList()) {
         if (detail.is(ErrorInfo.class)) {

@@ -143,12 +143,12 @@ public final class Load implements AutoCloseable {
   private void fetchAndReserve() {
     for (int i = 0; i < plan.fetchers(); i++) {
       Random own = new Random(random.nextLong());
-      Pace pace = new Pace(FETCHES_PER_SECOND);
+      Pacer pace = new Pacer(FETCHES_PER_SECOND);
       add("fetcher-" + i, new Fetcher(nodes, recent, pace, own, history, progress));
     }
     for (int i = 0; i < plan.reservers(); i++) {
       Random own = new Random(random.nextLong());
-      Pace pace = new Pace(RESERVATIONS_PER_SECOND);
+      Pacer pace = new Pacer(RESERVATIONS_PER_SECOND);
       add("reserver-" + i, new Reserver(plan.subjects(), nodes, pace, own, history, progress));
     }
   }
@@ -157,8 +157,8 @@ public final class Load implements AutoCloseable {
     return new Payloads(publisher, plan.bodyBytes(), new Random(random.nextLong()));
   }
 
-  private Pace pace() {
-    return new Pace(plan.messagesPerSecond());
+  private Pacer pace() {
+    return new Pacer(plan.messagesPerSecond());
   }
 
   private void add(String name, Runnable client) {
@@ -203,8 +203,8 @@ public final class Load implements AutoCloseable {
   }
 
   /** Returns the acknowledged publishes that took longest, the slowest first. */
-  public List<SlowPublish> slowestPublishes(int most) {
-    return history.slowestPublishes(most);
+  public List<SlowPublish> slowestPublishes(int max) {
+    return history.slowestPublishes(max);
   }
 
   /**

@@ -8,21 +8,21 @@ import java.util.Random;
 /** Creates the bodies of one publisher. Each body is unique in the run. Not thread-safe. */
 final class Payloads {
   private final String publisher;
-  private final int leastBytes;
+  private final int minBytes;
   private final Random random;
   private long count;
 
-  Payloads(String publisher, int leastBytes, Random random) {
+  Payloads(String publisher, int minBytes, Random random) {
     this.publisher = publisher;
-    this.leastBytes = leastBytes;
+    this.minBytes = minBytes;
     this.random = random;
   }
 
   ByteString next() {
     byte[] name = (publisher + "#" + ++count + " ").getBytes(StandardCharsets.UTF_8);
-    int size = Math.max(leastBytes, name.length);
+    int size = Math.max(minBytes, name.length);
     if (random.nextBoolean()) {
-      size += random.nextInt(leastBytes + 1);
+      size += random.nextInt(minBytes + 1);
     }
     byte[] body = Arrays.copyOf(name, size);
     for (int i = name.length; i < size; i++) {

@@ -9,11 +9,11 @@ import org.raftbroker.systemtests.history.Reservation;
 
 /** Reserves a few IDs at a time, at any node. Runs on its own thread. */
 final class Reserver implements Runnable {
-  private static final int MOST_AT_ONCE = 5;
+  private static final int MAX_CONCURRENT = 5;
 
   private final List<String> subjects;
   private final Nodes nodes;
-  private final Pace pace;
+  private final Pacer pace;
   private final Random random;
   private final History history;
   private final Progress progress;
@@ -21,7 +21,7 @@ final class Reserver implements Runnable {
   Reserver(
       List<String> subjects,
       Nodes nodes,
-      Pace pace,
+      Pacer pace,
       Random random,
       History history,
       Progress progress) {
@@ -38,7 +38,7 @@ final class Reserver implements Runnable {
     while (!progress.isStopping()) {
       pace.await();
       String subject = subjects.get(random.nextInt(subjects.size()));
-      int count = 1 + random.nextInt(MOST_AT_ONCE);
+      int count = 1 + random.nextInt(MAX_CONCURRENT);
       IncIdxRequest request =
           IncIdxRequest.newBuilder().setSubject(subject).setCount(count).build();
       Reservation reservation = history.reservation(subject, count, System.nanoTime());

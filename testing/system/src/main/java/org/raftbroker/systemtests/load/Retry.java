@@ -30,7 +30,7 @@ public final class Retry {
         return true;
       }
       case RESOURCE_EXHAUSTED -> {
-        attempt.refused(code.name(), atNanos);
+        attempt.rejected(code.name(), atNanos);
         return true;
       }
       default -> {

@@ -35,7 +35,7 @@ final class StreamPublisher implements Runnable {
   private final int home;
   private final Nodes nodes;
   private final Payloads payloads;
-  private final Pace pace;
+  private final Pacer pace;
   private final Random random;
   private final History history;
   private final Progress progress;
@@ -47,7 +47,7 @@ final class StreamPublisher implements Runnable {
       int home,
       Nodes nodes,
       Payloads payloads,
-      Pace pace,
+      Pacer pace,
       Random random,
       History history,
       Progress progress,
@@ -94,9 +94,9 @@ final class StreamPublisher implements Runnable {
         }
         stream.send(frame);
       }
-      boolean wasAnswered = stream.awaitEnd();
+      boolean hadResponse = stream.awaitEnd();
       toRepeat = stream.unacknowledged();
-      if (wasAnswered) {
+      if (hadResponse) {
         giveUpAt = System.nanoTime() + Retry.GIVE_UP_AFTER.toNanos();
       }
     }
@@ -108,12 +108,12 @@ final class StreamPublisher implements Runnable {
    */
   private final class Stream implements StreamObserver<PublishStreamResponse> {
     private final String streamName;
-    private final Deque<Sent> unanswered = new ArrayDeque<>();
+    private final Deque<Sent> inFlight = new ArrayDeque<>();
     private final List<Publish> failed = new ArrayList<>();
     private @Nullable StreamObserver<PublishStreamRequest> requests;
     private String node = "";
-    private long lastAnswerAtNanos = System.nanoTime();
-    private boolean answered;
+    private long lastResponseAtNanos = System.nanoTime();
+    private boolean responded;
     private boolean ended;
 
     private record Sent(Publish publish, Attempt attempt) {}
@@ -137,7 +137,7 @@ final class StreamPublisher implements Runnable {
           failed.add(publish);
           continue;
         }
-        unanswered.add(new Sent(publish, publish.attempt(streamName, System.nanoTime()).at(node)));
+        inFlight.add(new Sent(publish, publish.attempt(streamName, System.nanoTime()).at(node)));
         frame.addMessages(
             PublishRequest.newBuilder()
                 .setSubject(subject)
@@ -177,13 +177,13 @@ final class StreamPublisher implements Runnable {
         fail(Status.DEADLINE_EXCEEDED);
         open().onError(Status.CANCELLED.asException());
       }
-      return answered;
+      return responded;
     }
 
     private boolean awaitAtMost(int count) {
-      lastAnswerAtNanos = System.nanoTime();
-      while (!ended && unanswered.size() > count) {
-        long left = lastAnswerAtNanos + Retry.CALL_DEADLINE.toNanos() - System.nanoTime();
+      lastResponseAtNanos = System.nanoTime();
+      while (!ended && inFlight.size() > count) {
+        long left = lastResponseAtNanos + Retry.CALL_DEADLINE.toNanos() - System.nanoTime();
         if (left <= 0) {
           return false;
         }
@@ -207,14 +207,14 @@ final class StreamPublisher implements Runnable {
         return;
       }
       long now = System.nanoTime();
-      lastAnswerAtNanos = now;
+      lastResponseAtNanos = now;
       for (PublishResult result : response.getResultsList()) {
-        Sent sent = unanswered.remove();
+        Sent sent = inFlight.remove();
         if (!result.hasError()) {
           sent.attempt().acknowledged(result.getId(), now);
           progress.acknowledged();
           recent.add(subject, result.getId());
-          answered = true;
+          responded = true;
         } else {
           Status status =
               Status.fromCodeValue(result.getError().getCode())
@@ -244,12 +244,12 @@ final class StreamPublisher implements Runnable {
       }
       ended = true;
       long now = System.nanoTime();
-      for (Sent sent : unanswered) {
+      for (Sent sent : inFlight) {
         if (Retry.recordAndAskForMore(sent.attempt(), status, now)) {
           failed.add(sent.publish());
         }
       }
-      unanswered.clear();
+      inFlight.clear();
       notifyAll();
     }
   }

@@ -17,7 +17,7 @@ final class UnaryPublisher implements Runnable {
   private final boolean withKeys;
   private final Nodes nodes;
   private final Payloads payloads;
-  private final Pace pace;
+  private final Pacer pace;
   private final History history;
   private final Progress progress;
   private final RecentIds recent;
@@ -30,7 +30,7 @@ final class UnaryPublisher implements Runnable {
       int home,
       Nodes nodes,
       Payloads payloads,
-      Pace pace,
+      Pacer pace,
       History history,
       Progress progress,
       RecentIds recent) {

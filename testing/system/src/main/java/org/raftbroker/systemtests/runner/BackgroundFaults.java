@@ -18,14 +18,14 @@ final class BackgroundFaults {
   static boolean killWorker(Testbed testbed, Random random) throws IOException {
     List<Workload.WithWorkers> queues = testbed.workloads(Workload.WithWorkers.class);
     Workload.WithWorkers queue = queues.get(random.nextInt(queues.size()));
-    testbed.report.say("killing a worker of " + queue.name());
+    testbed.report.print("killing a worker of " + queue.name());
     queue.replaceOldestWorker();
     return true;
   }
 
   static boolean failHandlers(Testbed testbed, Random unused) throws InterruptedException {
     RetentionWorkload jobs = testbed.workloads(RetentionWorkload.class).get(0);
-    testbed.report.say("all handlers fail");
+    testbed.report.print("all handlers fail");
     jobs.setFailing(true);
     Thread.sleep(OUTAGE.toMillis()); // the outage
     jobs.setFailing(false);
@@ -37,7 +37,7 @@ final class BackgroundFaults {
       throws IOException, InterruptedException {
     Databases databases = testbed.databases();
     int victim = random.nextInt(databases.cassandra.size());
-    testbed.report.say("killing Cassandra node " + victim);
+    testbed.report.print("killing Cassandra node " + victim);
     databases.cassandra.kill(victim);
     String marker = databases.publishMarker();
     if (databases.cassandra.size() >= 3) {
@@ -52,21 +52,21 @@ final class BackgroundFaults {
   static boolean cassandraOutage(Testbed testbed, Random unused) throws IOException {
     Databases databases = testbed.databases();
     testbed.brokerctl().awaitHealthy();
-    testbed.report.say("pausing all Cassandra nodes");
+    testbed.report.print("pausing all Cassandra nodes");
     databases.cassandra.pause();
     String marker = databases.publishMarker();
     Wait.until(
         "brokerctl cluster --check fails while archiving is stuck",
         DETECTION_BOUND,
         () -> !testbed.brokerctl().check().succeeded());
-    testbed.report.say("brokerctl cluster --check reports the outage");
+    testbed.report.print("brokerctl cluster --check reports the outage");
     databases.cassandra.resume();
     awaitArchived(testbed, marker);
     return true;
   }
 
   static boolean postgresFailover(Testbed testbed, Random unused) throws IOException, SQLException {
-    testbed.report.say("failing over PostgreSQL");
+    testbed.report.print("failing over PostgreSQL");
     testbed.databases().failOver();
     return true;
   }

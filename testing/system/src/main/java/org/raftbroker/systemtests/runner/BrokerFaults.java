@@ -18,7 +18,7 @@ final class BrokerFaults {
 
   static boolean kill(Testbed testbed, Random random) throws InterruptedException {
     int victim = testbed.brokers().pick(random);
-    testbed.report.say("killing node n" + victim);
+    testbed.report.print("killing node n" + victim);
     testbed.cluster().node(victim).kill();
     Thread.sleep(random.nextInt(MIN_OUTAGE_MILLIS, MAX_OUTAGE_MILLIS)); // the outage
     testbed.restart(victim);
@@ -28,7 +28,7 @@ final class BrokerFaults {
   static boolean killLeader(Testbed testbed, Random random) {
     int shard = random.nextInt(testbed.cluster().shardsNow());
     int victim = testbed.cluster().killLeader(shard);
-    testbed.report.say("killed n%s, the leader of shard %s".formatted(victim, shard));
+    testbed.report.print("killed n%s, the leader of shard %s".formatted(victim, shard));
     testbed.restart(victim);
     return true;
   }
@@ -36,7 +36,7 @@ final class BrokerFaults {
   static boolean pause(Testbed testbed, Random random) throws InterruptedException {
     BrokerProcess victim = testbed.cluster().node(testbed.brokers().pick(random));
     int millis = random.nextInt(MIN_OUTAGE_MILLIS, MAX_PAUSE_MILLIS);
-    testbed.report.say("pausing %s for %s ms".formatted(victim.id(), millis));
+    testbed.report.print("pausing %s for %s ms".formatted(victim.id(), millis));
     victim.pause();
     Thread.sleep(millis); // the outage
     testbed.cluster().restoreAllNodes();
@@ -50,7 +50,7 @@ final class BrokerFaults {
     int shard = random.nextInt(testbed.cluster().shardsNow());
     List<Integer> victims = new ArrayList<>(testbed.brokers().holdersOf(shard));
     victims.remove(random.nextInt(victims.size()));
-    testbed.report.say("pausing nodes %s, a majority of shard %s".formatted(victims, shard));
+    testbed.report.print("pausing nodes %s, a majority of shard %s".formatted(victims, shard));
     victims.forEach(n -> testbed.cluster().node(n).pause());
     Brokerctl.Result check = testbed.brokerctl().check();
     testbed.report.require(

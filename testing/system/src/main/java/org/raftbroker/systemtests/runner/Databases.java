@@ -85,7 +85,7 @@ final class Databases {
     }
     primary.promote();
     standby = startStandby(oldPort, newPort);
-    testbed.report.say("promoted a PostgreSQL standby that lacks the subject " + lost);
+    testbed.report.print("promoted a PostgreSQL standby that lacks the subject " + lost);
     Wait.until("the new primary's catalog has " + lost, () -> hasSubject(primary, lost));
   }
 

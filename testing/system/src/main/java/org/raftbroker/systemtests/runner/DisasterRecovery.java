@@ -81,7 +81,7 @@ final class DisasterRecovery {
     }
     cluster.awaitSpreadOver(cluster.size());
     createState();
-    report.say("disaster %s on %s nodes".formatted(disaster, cluster.size()));
+    report.print("disaster %s on %s nodes".formatted(disaster, cluster.size()));
     switch (disaster) {
       case QUORUM_LOST -> loseQuorum();
       case DISKS_LOST -> loseDisks();
@@ -94,7 +94,7 @@ final class DisasterRecovery {
     verifyMessages();
     testbed.brokerctl().run("backup", "create", backups);
     testbed.brokerctl().awaitHealthy();
-    report.say("recovered from " + disaster);
+    report.print("recovered from " + disaster);
   }
 
   private <T> T draw(List<T> choices) {
@@ -179,7 +179,7 @@ final class DisasterRecovery {
                       "n" + n + " is ready, and reports the lost shard",
                       () -> cluster.node(n).readiness().matches("(?s).*\"ready\":true.*leader.*")));
     }
-    report.say(brokerServer(survivors.get(survivors.size() - 1), "--force-new-cluster", "--yes"));
+    report.print(brokerServer(survivors.get(survivors.size() - 1), "--force-new-cluster", "--yes"));
     for (int n : survivors) {
       cluster.node(n).kill();
       cluster.node(n).start();
@@ -230,7 +230,7 @@ final class DisasterRecovery {
   private void restore(String settings) {
     testbed.brokers().all().forEach(testbed.brokers()::killAndErase);
     testbed.brokers().configureAll("restore: " + settings);
-    report.say(brokerServer(1, "--dry-run"));
+    report.print(brokerServer(1, "--dry-run"));
     awaitRecovered();
   }
 

@@ -44,12 +44,12 @@ final class JobCost {
     Map<String, Long> writes = keyspace.writes();
     long jobWrites =
         Keyspace.SUBJECT_TABLES.stream().mapToLong(table -> writes.getOrDefault(table, 0L)).sum();
-    report.say(
+    report.print(
         "Cassandra writes: %s for %s jobs; all tables: %s"
             .formatted(jobWrites, jobs.messages(), writes));
     report.require(jobWrites <= 2L * jobs.messages(), "more than two Cassandra writes per job");
     long entries = entries(testbed);
-    report.say(
+    report.print(
         "Raft entries: %s, and %s with embedded storage".formatted(entries, embeddedEntries));
     report.require(
         entries <= 2 * embeddedEntries, "more than twice the Raft entries of embedded storage");
@@ -98,12 +98,12 @@ final class JobCost {
     testbed.brokers().awaitArchived();
     reportStage(testbed, "archived");
     long rows = keyspace.liveRows();
-    testbed.report.say("live rows: %s in Cassandra, %s in PostgreSQL".formatted(rows, expected));
+    testbed.report.print("live rows: %s in Cassandra, %s in PostgreSQL".formatted(rows, expected));
     testbed.report.require(rows == expected, "Cassandra should have " + expected + " rows");
   }
 
   private static void reportStage(Testbed testbed, String stage) {
-    testbed.report.say("%s at log index %s".formatted(stage, entries(testbed)));
+    testbed.report.print("%s at log index %s".formatted(stage, entries(testbed)));
   }
 
   private static long entries(Testbed testbed) {

@@ -47,7 +47,7 @@ final class LeakCheck {
       samples.add(Resource.FILES, node.id(), (double) usage.openFiles());
       texts.add("%.0f/%.0f/%d/%d".formatted(diskMib, heapMib, usage.threads(), usage.openFiles()));
     }
-    report.say("disk MiB/heap MiB/threads/files: " + String.join("  ", texts));
+    report.print("disk MiB/heap MiB/threads/files: " + String.join("  ", texts));
   }
 
   void verify(String title) throws IOException {

@@ -40,7 +40,7 @@ enum Operation implements Step {
     if (testbed.cluster().size() == MAX_NODES) {
       return false;
     }
-    testbed.report.say("adding a node");
+    testbed.report.print("adding a node");
     testbed.brokers().add();
     testbed.cluster().awaitSpreadOver(testbed.cluster().size());
     return true;
@@ -52,7 +52,7 @@ enum Operation implements Step {
     LocalCluster cluster = testbed.cluster();
     int n = testbed.brokers().pick(random);
     String id = cluster.node(n).id();
-    testbed.report.say("draining " + id);
+    testbed.report.print("draining " + id);
     testbed.brokerctl().run("cluster", "drain", id);
     Wait.until(id + " has no replicas", () -> cluster.describe(n).getReplicasCount() == 0);
     testbed.brokerctl().run("cluster", "activate", id);
@@ -62,7 +62,7 @@ enum Operation implements Step {
 
   private static boolean replaceDisk(Testbed testbed, Random random) {
     int n = testbed.brokers().pick(random);
-    testbed.report.say("replacing the disk of n" + n);
+    testbed.report.print("replacing the disk of n" + n);
     testbed.brokers().killAndErase(n);
     testbed.restart(n);
     testbed.cluster().awaitSpreadOver(testbed.cluster().size());
@@ -74,7 +74,7 @@ enum Operation implements Step {
     if (shards > MAX_SHARDS) {
       return false;
     }
-    testbed.report.say("splitting into " + shards + " shards");
+    testbed.report.print("splitting into " + shards + " shards");
     testbed.brokers().requestSplit(shards);
     testbed.brokers().awaitSplit(shards);
     testbed.cluster().awaitSpreadOver(testbed.cluster().size());
@@ -85,18 +85,18 @@ enum Operation implements Step {
     if (!testbed.brokers().runsPreviousRelease()) {
       return false;
     }
-    testbed.report.say("upgrading from the previous release");
+    testbed.report.print("upgrading from the previous release");
     testbed.brokers().upgrade();
     Wait.until(
         "all members support the new feature level",
         () -> testbed.cluster().describeCluster(1).getFinalizeAtMillis() > 0);
-    testbed.report.say(testbed.brokerctl().run("cluster", "finalize", "--yes"));
+    testbed.report.print(testbed.brokerctl().run("cluster", "finalize", "--yes"));
     return true;
   }
 
   private static boolean backUp(Testbed testbed) throws IOException, InterruptedException {
     String target = testbed.directory.resolve("backups").toString();
-    testbed.report.say("creating and verifying a backup");
+    testbed.report.print("creating and verifying a backup");
     testbed.brokerctl().run("backup", "create", target);
     testbed.brokerctl().run("backup", "verify", target);
     return true;

@@ -13,7 +13,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import org.raftbroker.systemtests.cluster.NodeClient;
-import org.raftbroker.systemtests.load.Pace;
+import org.raftbroker.systemtests.load.Pacer;
 import org.raftbroker.systemtests.load.Retry;
 import org.raftbroker.systemtests.original.BrokerGrpc;
 import org.raftbroker.systemtests.original.FetchRequest;
@@ -47,7 +47,7 @@ final class OriginalClientWorkload implements Workload {
 
   OriginalClientWorkload(Testbed testbed) {
     nodes = testbed.nodeClients();
-    Pace pace = new Pace(testbed.plan.rate);
+    Pacer pace = new Pacer(testbed.plan.rate);
     calls =
         new FutureTask<>(
             () -> {
@@ -157,7 +157,7 @@ final class OriginalClientWorkload implements Workload {
       history.fetched(id, fetch(id, id, Wait.BOUND));
     }
     history.violations().forEach(violation -> report.fail("original client: " + violation));
-    report.say(
+    report.print(
         "original: %s acknowledged and fetched, %s delivered"
             .formatted(ids.size(), history.deliveries()));
   }

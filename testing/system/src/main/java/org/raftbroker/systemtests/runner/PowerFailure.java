@@ -31,7 +31,7 @@ final class PowerFailure implements Step.Action {
     List<Integer> holders = brokers.holdersOf(random.nextInt(testbed.cluster().shardsNow()));
     int victim = holders.get(random.nextInt(holders.size()));
     int shards = testbed.cluster().shardsNow();
-    testbed.report.say("power failure: n%s is %s".formatted(victim, cut));
+    testbed.report.print("power failure: n%s is %s".formatted(victim, cut));
     awaitMoment(testbed, victim, cut, random);
     List<Integer> failing = cut.everywhere() ? brokers.all() : List.of(victim);
     brokers.power().failPower(failing);
@@ -71,7 +71,7 @@ final class PowerFailure implements Step.Action {
     }
     if (cut.duringFsync()) {
       if (!disk.awaitPowerCut(FSYNC_BOUND)) {
-        testbed.report.say("no fsync happened; cutting the power now");
+        testbed.report.print("no fsync happened; cutting the power now");
       }
     } else if (moment == Moment.SNAPSHOT) {
       int before = node.log().length();

@@ -106,7 +106,7 @@ final class PowerFailureDuringSplit implements Step.Action {
     if (variant.others == Others.ARE_KILLED) {
       cluster.killAll();
     }
-    testbed.report.say(
+    testbed.report.print(
         "shard %s, %s %s: n%s loses power, the others %s"
             .formatted(child, isInTime ? "during" : "after", phase, victim, variant.others)
             .toLowerCase(Locale.ROOT)

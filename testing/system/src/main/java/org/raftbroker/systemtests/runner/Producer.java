@@ -14,7 +14,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.IntFunction;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.client.Publisher;
-import org.raftbroker.systemtests.load.Pace;
+import org.raftbroker.systemtests.load.Pacer;
 
 /** Publishes numbered messages to random subjects with the Java client, on its own thread. */
 final class Producer implements AutoCloseable {
@@ -44,7 +44,7 @@ final class Producer implements AutoCloseable {
         new FutureTask<>(
             () -> {
               Random random = new Random(seed);
-              Pace pace = new Pace(perSecond);
+              Pacer pace = new Pacer(perSecond);
               List<CompletableFuture<?>> responses = new ArrayList<>();
               try (Publisher publisher = client.publisher()) {
                 while (!stopped) {

@@ -46,7 +46,7 @@ final class PublishWorkload implements Workload {
   @Override
   public void verify(Report report) throws InterruptedException {
     Verdict verdict = load.settle(Wait.BOUND);
-    report.say(
+    report.print(
         "publish: %s retries, longest stall %s ms, %s"
             .formatted(load.retries(), longestStall.toMillis(), verdict));
     report.require(

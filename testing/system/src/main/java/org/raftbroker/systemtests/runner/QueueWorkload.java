@@ -26,7 +26,7 @@ import org.raftbroker.systemtests.workers.WorkerProcess;
 final class QueueWorkload implements Workload.WithWorkers {
   private static final String GROUP = "billing";
   private static final int POISON_EVERY = 500;
-  private static final int SHOWN_OF_A_KIND = 5;
+  private static final int SHOWN_PER_KIND = 5;
   private static final int MAX_SUBJECTS = 1_000;
   private static final Duration LEASE = Duration.ofSeconds(15);
   private static final Duration DRAIN_BOUND = Duration.ofMinutes(8);
@@ -132,14 +132,14 @@ final class QueueWorkload implements Workload.WithWorkers {
         letters.stream().allMatch(letter -> letter.getAttempts() == maxAttempts),
         "a dead letter did not have " + maxAttempts + " attempts");
     long redelivered = verifyEvents(dead, report);
-    report.say(
+    report.print(
         "queue: %s acknowledged, %s settled, %s dead letters, %s redelivered after a worker's death"
             .formatted(published, settled, dead.size(), redelivered));
     if (effects != null) {
       long all = Databases.count(effects, "SELECT count(*) FROM invoices");
       long distinct = Databases.count(effects, "SELECT count(DISTINCT body) FROM invoices");
       long expected = published - poisons.size();
-      report.say(
+      report.print(
           "effects in PostgreSQL: %s, distinct %s, expected %s".formatted(all, distinct, expected));
       report.require(
           all == expected && distinct == expected, "not every effect happened exactly once");
@@ -164,7 +164,7 @@ final class QueueWorkload implements Workload.WithWorkers {
                         .formatted(
                             violation,
                             places.size(),
-                            places.stream().limit(SHOWN_OF_A_KIND).toList()));
+                            places.stream().limit(SHOWN_PER_KIND).toList()));
               }
             });
     return verdict.redelivered();

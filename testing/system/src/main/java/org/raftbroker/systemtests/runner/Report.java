@@ -26,14 +26,14 @@ final class Report {
     return Duration.ofNanos(System.nanoTime() - startedAtNanos);
   }
 
-  void say(String event) {
+  void print(String event) {
     out.printf("%4d s  %s%n", elapsed().toSeconds(), event);
   }
 
   /** Records a finding, which fails the run. */
   void fail(String finding) {
     findings.add(finding);
-    say("FAILED: " + finding);
+    print("FAILED: " + finding);
   }
 
   void require(boolean holds, String otherwise) {
@@ -44,7 +44,7 @@ final class Report {
 
   synchronized void completed(Step step) {
     countByStep.merge(step.toString(), 1, Integer::sum);
-    say(step + " completed");
+    print(step + " completed");
   }
 
   boolean passed() {

@@ -11,7 +11,7 @@ import org.raftbroker.client.Publisher;
 import org.raftbroker.proto.admin.GroupDescription;
 import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.admin.RetentionPolicy;
-import org.raftbroker.systemtests.load.Pace;
+import org.raftbroker.systemtests.load.Pacer;
 import org.raftbroker.systemtests.soak.JobBoard;
 import org.raftbroker.systemtests.soak.JobWorker;
 import org.raftbroker.systemtests.soak.Jobs;
@@ -65,7 +65,7 @@ final class RetentionWorkload implements Workload.WithWorkers {
               try (Publisher publisher = testbed.client().publisher()) {
                 jobs.run(
                     publisher,
-                    new Pace(plan.jobRate),
+                    new Pacer(plan.jobRate),
                     plan.jobs == null ? Integer.MAX_VALUE : plan.jobs,
                     seed);
               }
@@ -144,7 +144,7 @@ final class RetentionWorkload implements Workload.WithWorkers {
                 .subjects()
                 .list("jobs.")
                 .noneMatch(subject -> forgets || subject.getFirstId() <= subject.getLastId()));
-    report.say("retention: %s; every job is done and %s".formatted(volume(), outcome));
+    report.print("retention: %s; every job is done and %s".formatted(volume(), outcome));
   }
 
   @Override

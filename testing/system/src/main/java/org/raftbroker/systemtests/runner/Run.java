@@ -32,7 +32,7 @@ final class Run {
         }
       } catch (Exception e) {
         fail(e);
-        report.say(testbed.brokerctl().check().output());
+        report.print(testbed.brokerctl().check().output());
       }
       if (!report.passed() && plan.cutsPower()) {
         // The disks are in memory, and disappear with the testbed.
@@ -58,7 +58,7 @@ final class Run {
       do {
         schedule.runRound(testbed);
         rounds++;
-        report.say("round %s; progress %s".formatted(rounds, awaitProgress(testbed)));
+        report.print("round %s; progress %s".formatted(rounds, awaitProgress(testbed)));
       } while (report.passed()
           && !plan.isOver(rounds, report.elapsed().minus(began))
           && testbed.workloads().stream().noneMatch(Workload::isFinished));
@@ -79,7 +79,7 @@ final class Run {
   }
 
   private void verify(Testbed testbed) throws Exception {
-    report.say("stopping the workloads");
+    report.print("stopping the workloads");
     testbed.workloads().forEach(Workload::stop);
     testbed.cluster().awaitAllReplicas();
     for (Workload workload : testbed.workloads()) {

@@ -71,7 +71,7 @@ public final class Runner implements Callable<Integer> {
     }
     Path directory = Testbed.createDirectory();
     Report report = new Report(System.out);
-    report.say("seed %s; logs and data in %s".formatted(plan.seed, directory));
+    report.print("seed %s; logs and data in %s".formatted(plan.seed, directory));
     Random random = new Random(plan.seed);
     Schedule schedule = new Schedule(plan, random.nextLong());
     for (int n = 1; n <= plan.clusters && report.passed(); n++) {
@@ -84,7 +84,7 @@ public final class Runner implements Callable<Integer> {
     if (report.passed()) {
       Files.delete(directory);
     } else {
-      report.say("logs and data are kept in " + directory);
+      report.print("logs and data are kept in " + directory);
     }
     report.conclude(plan.seed);
     return report.passed() ? 0 : 1;

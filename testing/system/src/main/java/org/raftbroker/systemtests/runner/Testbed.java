@@ -86,7 +86,7 @@ final class Testbed implements AutoCloseable {
     Files.createDirectories(logs());
     if (plan.storage == Plan.Storage.DATABASES) {
       databases = new Databases(this);
-      report.say("the databases are ready");
+      report.print("the databases are ready");
     }
     Optional<Path> certificates =
         Optional.of(directory.resolve("certs")).filter(path -> plan.security != Plan.Security.NONE);
@@ -116,7 +116,7 @@ final class Testbed implements AutoCloseable {
       // The cluster's own clients reconnect as soon as a node is back, so prefer them.
       nodeClients.add(certificates.isEmpty() ? cluster().client(n) : own(access.connectTo(n)));
     }
-    report.say("the cluster is ready");
+    report.print("the cluster is ready");
     for (Workload.Kind kind : new TreeSet<>(plan.workloads)) {
       kind.start(this, random.nextLong()).ifPresent(workload -> workloads.add(own(workload)));
     }
@@ -146,7 +146,7 @@ final class Testbed implements AutoCloseable {
   /** Starts the databases, and adds them to an embedded cluster with a rolling restart. */
   void enableDatabases() throws IOException, InterruptedException {
     databases = new Databases(this);
-    report.say("the databases are ready");
+    report.print("the databases are ready");
     brokers().changeStorage(databases.settings());
   }
 
@@ -222,7 +222,7 @@ final class Testbed implements AutoCloseable {
       node.awaitReady(CATCH_UP);
     } catch (IllegalStateException late) {
       // An unthrottled publisher can leave a node no CPU time to catch up.
-      report.say(node.id() + " is not ready yet; pausing jobs: " + node.readiness().strip());
+      report.print(node.id() + " is not ready yet; pausing jobs: " + node.readiness().strip());
       workloads(RetentionWorkload.class).forEach(jobs -> jobs.setPaused(true));
       node.awaitReady(Wait.BOUND);
       workloads(RetentionWorkload.class).forEach(jobs -> jobs.setPaused(false));
@@ -237,7 +237,7 @@ final class Testbed implements AutoCloseable {
       try {
         resource.close();
       } catch (Exception e) {
-        report.say("cleanup: " + e); // the remaining resources must still be closed
+        report.print("cleanup: " + e); // the remaining resources must still be closed
       }
     }
   }

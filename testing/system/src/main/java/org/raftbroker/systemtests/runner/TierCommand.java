@@ -106,7 +106,7 @@ public final class TierCommand {
     plan.storage = storage;
     plan.settings = settings;
     Path directory = Testbed.createDirectory();
-    report.say("%s: logs and data in %s".formatted(storage, directory));
+    report.print("%s: logs and data in %s".formatted(storage, directory));
     try (Testbed testbed = new Testbed(plan, report, directory)) {
       testbed.start(new Random(plan.seed));
       measurement.run(testbed);
@@ -117,7 +117,7 @@ public final class TierCommand {
   }
 
   private int conclude() {
-    report.say(report.passed() ? "PASS" : "FAIL");
+    report.print(report.passed() ? "PASS" : "FAIL");
     return report.passed() ? 0 : 1;
   }
 }

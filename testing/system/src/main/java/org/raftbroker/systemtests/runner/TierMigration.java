@@ -25,7 +25,7 @@ record TierMigration(Testbed testbed) {
     BrokerClient client = testbed.client();
     Dataset old = new Dataset("old.", SUBJECTS, mebibytes * ((1 << 20) / BODY_BYTES), BODY_BYTES);
     old.publish(client);
-    report.say("published %s MiB in %s messages".formatted(mebibytes, old.messages()));
+    report.print("published %s MiB in %s messages".formatted(mebibytes, old.messages()));
 
     Producer load =
         testbed.own(
@@ -38,12 +38,12 @@ record TierMigration(Testbed testbed) {
                 Integer::toString,
                 (subject, id, body) -> {}));
     testbed.enableDatabases();
-    report.say("all nodes have restarted");
+    report.print("all nodes have restarted");
     testbed.awaitEvicted(old.prefix());
     load.stop();
     int added = Math.toIntExact(load.awaitAcknowledged()); // throws if a publish has failed
     testbed.awaitEvicted("new.");
-    report.say("all messages are evicted; %s publishes meanwhile, none failed".formatted(added));
+    report.print("all messages are evicted; %s publishes meanwhile, none failed".formatted(added));
 
     Keyspace keyspace = Keyspace.connect(testbed);
     long readsBefore = keyspace.messageReads();
@@ -54,11 +54,11 @@ record TierMigration(Testbed testbed) {
     verify("new.0", added, i -> ByteString.copyFromUtf8(Integer.toString(i)));
     long reads = keyspace.messageReads() - readsBefore;
     int fetched = old.messages() + added;
-    report.say(
+    report.print(
         "fetched %s messages with the right body and checksum; Cassandra counted %s reads"
             .formatted(fetched, reads));
     report.require(reads >= fetched, "some messages were not read from Cassandra");
-    report.say(testbed.brokerctl().run("storage", "check"));
+    report.print(testbed.brokerctl().run("storage", "check"));
   }
 
   /** Fetches a subject's messages, and throws at the first wrong body or checksum. */

@@ -30,7 +30,7 @@ final class TierSpeed {
 
   void compare(Testbed embedded, Testbed tiered) throws InterruptedException {
     for (int round = 0; round <= ROUNDS; round++) {
-      report.say(round == 0 ? "warm-up" : "round " + round);
+      report.print(round == 0 ? "warm-up" : "round " + round);
       Dataset many = new Dataset("many" + round + ".", 1_000, messages, BODY_BYTES);
       Dataset one = new Dataset("one" + round + ".", 1, messages, BODY_BYTES);
       for (Testbed testbed : List.of(embedded, tiered)) {
@@ -42,7 +42,7 @@ final class TierSpeed {
     ratesByFigure.forEach(
         (figure, all) -> {
           List<Long> rates = all.stream().skip(1).sorted().toList(); // without the warm-up
-          report.say("%s: median %s/s of %s".formatted(figure, rates.get(ROUNDS / 2), rates));
+          report.print("%s: median %s/s of %s".formatted(figure, rates.get(ROUNDS / 2), rates));
         });
   }
 
@@ -52,7 +52,7 @@ final class TierSpeed {
     long rate = Math.round(messages * 1e9 / (System.nanoTime() - startNanos));
     String figure = name + ", " + testbed.plan.storage;
     ratesByFigure.computeIfAbsent(figure, unused -> new ArrayList<>()).add(rate);
-    report.say("%s: %s/s".formatted(figure, rate));
+    report.print("%s: %s/s".formatted(figure, rate));
   }
 
   private static void store(Testbed testbed, Dataset dataset) throws InterruptedException {

@@ -117,7 +117,7 @@ final class WildcardWorkload implements Workload {
     long published = producer.awaitAcknowledged();
     live.verify(report);
     new Reader().verify(report);
-    report.say("wildcards: %s acknowledged, %s received live".formatted(published, progress()));
+    report.print("wildcards: %s acknowledged, %s received live".formatted(published, progress()));
   }
 
   @Override

@@ -21,13 +21,13 @@ import org.raftbroker.systemtests.cluster.GrowingCluster;
  */
 public record Balance(List<Integer> replicas, List<Integer> leads) {
   private static final Duration DEADLINE = Duration.ofSeconds(5);
-  private static final Duration BOUND = Duration.ofMinutes(6);
+  private static final Duration TIMEOUT = Duration.ofMinutes(6);
   private static final Duration POLL = Duration.ofMillis(250);
 
   /** Waits until all members have their assigned replicas, and the leaders are spread evenly. */
   public static Balance await(GrowingCluster cluster) {
     return Awaitility.await("all replicas match their placement")
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .pollInterval(POLL)
         .ignoreExceptionsInstanceOf(StatusRuntimeException.class)
         .until(() -> settled(cluster), balance -> balance.replicas.size() == cluster.size());

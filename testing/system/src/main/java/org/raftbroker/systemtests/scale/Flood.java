@@ -72,14 +72,14 @@ public final class Flood implements AutoCloseable {
         var unused =
             publisher
                 .publish("flood." + random.nextInt(SUBJECTS), ByteString.copyFrom(body))
-                .whenComplete((id, failure) -> answered(room, failure));
+                .whenComplete((id, failure) -> responded(room, failure));
       }
     } catch (InterruptedException closed) {
       Thread.currentThread().interrupt();
     }
   }
 
-  private void answered(Semaphore room, @Nullable Throwable failure) {
+  private void responded(Semaphore room, @Nullable Throwable failure) {
     if (failure == null) {
       acknowledged.increment();
     } else {

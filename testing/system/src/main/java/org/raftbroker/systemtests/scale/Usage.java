@@ -64,11 +64,11 @@ public record Usage(long liveHeapBytes, long threads, long openFiles) {
           new ProcessBuilder(jcmd.toString(), Long.toString(pid), command)
               .redirectErrorStream(true)
               .start();
-      String said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+      String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
       if (process.waitFor() != 0) {
-        throw new IllegalStateException("jcmd " + pid + " " + command + " said: " + said);
+        throw new IllegalStateException("jcmd " + pid + " " + command + " said: " + output);
       }
-      return said;
+      return output;
     } catch (IOException e) {
       throw new UncheckedIOException("cannot run " + jcmd + "; use the java of a JDK", e);
     } catch (InterruptedException e) {

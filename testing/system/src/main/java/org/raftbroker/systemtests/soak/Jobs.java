@@ -10,7 +10,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
 import org.raftbroker.client.Publisher;
-import org.raftbroker.systemtests.load.Pace;
+import org.raftbroker.systemtests.load.Pacer;
 
 /**
  * Publishes numbered jobs, each on a new subject, no faster than workers process them. One thread
@@ -31,7 +31,7 @@ public final class Jobs {
 
   private final JobBoard board;
   private final List<Integer> open = new ArrayList<>();
-  private final CompletableFuture<Void> refused = new CompletableFuture<>();
+  private final CompletableFuture<Void> rejected = new CompletableFuture<>();
   private volatile int published;
   private volatile boolean paused;
   private volatile boolean stopped;
@@ -46,7 +46,7 @@ public final class Jobs {
   }
 
   /** Publishes until the limit or {@link #stop}, and returns when every job is done. */
-  public void run(Publisher publisher, Pace pace, int limit, long seed)
+  public void run(Publisher publisher, Pacer pace, int limit, long seed)
       throws InterruptedException, ExecutionException, TimeoutException {
     SplittableRandom random = new SplittableRandom(seed);
     byte[] body = new byte[BODY_BYTES];
@@ -64,7 +64,7 @@ public final class Jobs {
               .publish("jobs." + job, ByteString.copyFrom(body))
               .exceptionally(
                   failure -> {
-                    refused.completeExceptionally(failure);
+                    rejected.completeExceptionally(failure);
                     return 0L;
                   });
       published = job + 1;
@@ -75,7 +75,7 @@ public final class Jobs {
   private void awaitFewerThan(int jobs)
       throws InterruptedException, ExecutionException, TimeoutException {
     long deadlineNanos = System.nanoTime() + MAX_STANDSTILL.toNanos();
-    while (open.size() >= jobs && !refused.isDone()) {
+    while (open.size() >= jobs && !rejected.isDone()) {
       if (System.nanoTime() - deadlineNanos > 0) {
         throw new TimeoutException(
             "%s jobs are still not done after %s s; the first is jobs.%s"
@@ -84,8 +84,8 @@ public final class Jobs {
       Thread.sleep(POLL.toMillis()); // other processes mark jobs in a file, without a signal
       open.removeIf(board::isDone);
     }
-    if (refused.isDone()) {
-      refused.get();
+    if (rejected.isDone()) {
+      rejected.get();
     }
   }
 

@@ -126,8 +126,8 @@ public final class WorkerProcess implements AutoCloseable {
 
     @Override
     public void settled(
-        Settlement settlement, @Nullable BrokerClientException refusal, boolean repeated) {
-      if (refusal == null && settlement.getAction() == Settlement.Action.ACK) {
+        Settlement settlement, @Nullable BrokerClientException rejection, boolean repeated) {
+      if (rejection == null && settlement.getAction() == Settlement.Action.ACK) {
         write(WorkEvent.Kind.SETTLED, settlement.getLease());
       }
     }

@@ -27,10 +27,10 @@ import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.admin.ListSubscriptionsRequest;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
+import org.raftbroker.systemtests.support.AccessibilityCheck;
 import org.raftbroker.systemtests.support.Browser;
 import org.raftbroker.systemtests.support.ClientProgram;
 import org.raftbroker.systemtests.support.Envoy;
-import org.raftbroker.systemtests.support.Legibility;
 import org.raftbroker.systemtests.support.SharedCluster;
 import org.raftbroker.systemtests.support.TestLogs;
 
@@ -42,7 +42,7 @@ import org.raftbroker.systemtests.support.TestLogs;
 @SharedCluster.Usual
 @Tag("slow")
 class BrowserClientTest {
-  private static final Duration BOUND = Duration.ofSeconds(60);
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
   private static final Duration POLL = Duration.ofMillis(10);
 
   /** Less than the number of messages that the page keeps. */
@@ -134,7 +134,7 @@ class BrowserClientTest {
     assertThat(browser.text("#watch-state")).isEqualTo("Watching web.live.");
     assertThat(nodeWithSubscription(cluster, "web.live")).isNotEqualTo(serving);
     screenshot("live");
-    assertThat(browser.complaints())
+    assertThat(browser.errorOutput())
         .as("only the browser's own messages about failed requests")
         .isNotEmpty()
         .allMatch(line -> line.contains("Failed to load resource"));
@@ -246,12 +246,12 @@ class BrowserClientTest {
     browser.type("#lines", "not for this page");
     browser.click("#publish-button");
 
-    List<String> complaints = new ArrayList<>();
+    List<String> errorOutput = new ArrayList<>();
     await(
         "the browser says so",
         () -> {
-          complaints.addAll(browser.complaints());
-          return complaints.stream().anyMatch(line -> line.contains("blocked by CORS policy"));
+          errorOutput.addAll(browser.errorOutput());
+          return errorOutput.stream().anyMatch(line -> line.contains("blocked by CORS policy"));
         });
     await("so does the page", () -> browser.text("#publish-state").contains("origin"));
     assertThat(cluster.client(1).publish("web.elsewhere", "the first")).isEqualTo(1);
@@ -268,8 +268,8 @@ class BrowserClientTest {
       await("the message", () -> messages().size() == 1);
       int width = browser.script("return document.documentElement.scrollWidth").number();
       assertThat(width).isLessThanOrEqualTo(360);
-      assertThat(Legibility.unreadable(browser)).as(scheme).isEmpty();
-      assertThat(Legibility.nameless(browser)).as(scheme).isEmpty();
+      assertThat(AccessibilityCheck.unreadable(browser)).as(scheme).isEmpty();
+      assertThat(AccessibilityCheck.nameless(browser)).as(scheme).isEmpty();
       screenshot("phone-" + scheme);
     }
   }
@@ -310,7 +310,7 @@ class BrowserClientTest {
             n ->
                 cluster
                     .client(n)
-                    .admin(BOUND)
+                    .admin(TIMEOUT)
                     .listSubscriptions(ListSubscriptionsRequest.getDefaultInstance())
                     .getSubscriptionsList()
                     .stream()
@@ -321,7 +321,7 @@ class BrowserClientTest {
 
   private static void await(String what, Callable<Boolean> condition) {
     Awaitility.await(what)
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .pollDelay(Duration.ZERO)
         .pollInterval(POLL)
         .until(condition);

@@ -2,7 +2,7 @@ package org.raftbroker.systemtests.clients;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
-import static org.raftbroker.systemtests.support.ClientDriver.BOUND;
+import static org.raftbroker.systemtests.support.ClientDriver.TIMEOUT;
 
 import com.google.protobuf.ByteString;
 import java.io.IOException;
@@ -117,7 +117,7 @@ class ClientBehaviourTest {
     assertThat(client.ask("publish", subject, "a", "", millis)).isEqualTo("1");
 
     FetchRequest first = FetchRequest.newBuilder().setSubject(subject).setId(1).build();
-    MessageResponse message = cluster.client(1).broker(BOUND).fetch(first);
+    MessageResponse message = cluster.client(1).broker(TIMEOUT).fetch(first);
     assertThat(message.getExpiresAtMillis() - message.getPublishedAtMillis()).isEqualTo(601_000);
   }
 
@@ -142,7 +142,7 @@ class ClientBehaviourTest {
       client.await("event PublishStream", 1);
       cluster.node(leader).kill();
 
-      assertThat(client.answer()).isEqualTo(String.join(",", numbered("%d", count)));
+      assertThat(client.response()).isEqualTo(String.join(",", numbered("%d", count)));
       assertThat(client.printed("event PublishStream"))
           .contains(address(leader) + " 0 false false");
       assertThat(client.await("received", count)).isEqualTo(numbered("%1$d %1$d", count));
@@ -198,7 +198,7 @@ class ClientBehaviourTest {
     createGroup(Duration.ofSeconds(1));
     enqueue("a", "hang", "next");
 
-    client.send("consume", group, 1, BOUND.toMillis(), 2000);
+    client.send("consume", group, 1, TIMEOUT.toMillis(), 2000);
 
     awaitBacklog(0);
     deleteGroupOfWorker();
@@ -264,11 +264,11 @@ class ClientBehaviourTest {
 
       worker.terminate();
       String draining = "" + GroupStatus.Idle.WORKER_BUSY_VALUE; // although one slot is free
-      Awaitility.await().atMost(BOUND).until(() -> worker.printed("idle").contains(draining));
+      Awaitility.await().atMost(TIMEOUT).until(() -> worker.printed("idle").contains(draining));
       endHolding();
 
       if (language.equals("go")) { // the application handles the signal
-        assertThat(worker.answer()).isEqualTo("ok");
+        assertThat(worker.response()).isEqualTo("ok");
       } else {
         assertThat(worker.awaitEnd()).as("of a program that has more to do").isEqualTo(143);
       }
@@ -292,7 +292,7 @@ class ClientBehaviourTest {
 
       worker.terminate();
 
-      assertThat(worker.answer()).isEqualTo("ok");
+      assertThat(worker.response()).isEqualTo("ok");
       assertThat(worker.await("trapped", 1)).hasSize(1);
     }
   }
@@ -303,11 +303,11 @@ class ClientBehaviourTest {
     enqueue("a", "close", "next");
     client.consume(group, 2);
     String draining = "" + GroupStatus.Idle.WORKER_BUSY_VALUE;
-    Awaitility.await().atMost(BOUND).until(() -> client.printed("idle").contains(draining));
+    Awaitility.await().atMost(TIMEOUT).until(() -> client.printed("idle").contains(draining));
 
     endHolding();
 
-    assertThat(client.answer()).isEqualTo("ok");
+    assertThat(client.response()).isEqualTo("ok");
     var left = admin.groups().describe(group).join();
     assertThat(left.getBacklog()).isEqualTo(1);
     assertThat(left.getInFlight()).isZero();
@@ -317,9 +317,9 @@ class ClientBehaviourTest {
   void givesUpDrainingAfterItsOwnTimeout() {
     createGroup(LONG_LEASE);
     enqueue("a", "close");
-    client.connect(address(1), BOUND.multipliedBy(2), "");
+    client.connect(address(1), TIMEOUT.multipliedBy(2), "");
 
-    assertThat(client.ask("consume", group, 1, 100, BOUND.toMillis()))
+    assertThat(client.ask("consume", group, 1, 100, TIMEOUT.toMillis()))
         .contains("did not drain in time");
   }
 
@@ -328,7 +328,7 @@ class ClientBehaviourTest {
    */
   @Test
   @EnabledIf(value = "isDynamic", disabledReason = "the others have no generators")
-  void refusesAHandlerThatIsAGenerator() {
+  void rejectsAHandlerThatIsAGenerator() {
     createGroup(LONG_LEASE);
     enqueue("a", "first");
 
@@ -345,7 +345,7 @@ class ClientBehaviourTest {
    * unpaired surrogates.
    */
   @Test
-  void storesExactlyWhatItWasGivenOrRefuses() {
+  void storesExactlyWhatItWasGivenOrRejects() {
     assertThat(client.ask("awkward", subject)).isEqualTo("ok");
 
     MessageResponse stored = admin.fetch(subject, 1).join();
@@ -447,7 +447,7 @@ class ClientBehaviourTest {
     List<String> names = numbered(subject + ".%03d", 150);
     PublishBatchRequest.Builder batch = PublishBatchRequest.newBuilder();
     names.forEach(name -> batch.addMessagesBuilder().setSubject(name));
-    var unused = cluster.client(1).broker(BOUND).publishBatch(batch.build());
+    var unused = cluster.client(1).broker(TIMEOUT).publishBatch(batch.build());
 
     assertThat(client.ask("list", subject)).isEqualTo(String.join(",", names));
   }
@@ -466,11 +466,11 @@ class ClientBehaviourTest {
       String address = envoy.uri("").getAuthority();
       Files.writeString(Files.createDirectory(secrets).resolve("token"), "first");
       new Certificates().writeClients(secrets, "stranger");
-      client.connect(address, BOUND, secrets.toString());
+      client.connect(address, TIMEOUT, secrets.toString());
       assertThat(client.publish(subject, "untrusted")).startsWith("error").contains(address);
 
       envoy.certificates().writeClients(secrets, "shop");
-      client.connect(address, BOUND, secrets.toString());
+      client.connect(address, TIMEOUT, secrets.toString());
       assertThat(client.publish(subject, "a")).isEqualTo("1");
       Files.writeString(secrets.resolve("token"), "second");
       assertThat(client.ask("stream", subject, 1)).isEqualTo("2");
@@ -481,7 +481,7 @@ class ClientBehaviourTest {
       deleteGroupOfWorker();
 
       Awaitility.await()
-          .atMost(BOUND)
+          .atMost(TIMEOUT)
           .untilAsserted(
               () ->
                   assertThat(envoy.calls())
@@ -515,12 +515,12 @@ class ClientBehaviourTest {
 
     var all = ListSubscriptionsRequest.getDefaultInstance();
     Awaitility.await()
-        .atMost(BOUND)
-        .until(() -> cluster.client(1).admin(BOUND).listSubscriptions(all).getTotal() == 0);
+        .atMost(TIMEOUT)
+        .until(() -> cluster.client(1).admin(TIMEOUT).listSubscriptions(all).getTotal() == 0);
   }
 
   @Test
-  void closingEndsSubscriptionsAndRefusesCalls() {
+  void closingEndsSubscriptionsAndRejectsCalls() {
     client.subscribe(subject, 0);
 
     assertThat(client.ask("close", "-")).isEqualTo("ok");
@@ -554,7 +554,7 @@ class ClientBehaviourTest {
     client.await("received", 1);
 
     Awaitility.await()
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .untilAsserted(
             () ->
                 assertThat(client.printed("event"))
@@ -610,11 +610,11 @@ class ClientBehaviourTest {
           .setSubject(group + "." + name)
           .setBody(ByteString.copyFromUtf8(body));
     }
-    var unused = cluster.client(1).broker(BOUND).publishBatch(batch.build());
+    var unused = cluster.client(1).broker(TIMEOUT).publishBatch(batch.build());
   }
 
   private String receive(int max) {
-    return client.ask("receive", group, max, BOUND.dividedBy(2).toMillis());
+    return client.ask("receive", group, max, TIMEOUT.dividedBy(2).toMillis());
   }
 
   private void endHolding() {
@@ -623,14 +623,14 @@ class ClientBehaviourTest {
 
   private void awaitBacklog(long messages) {
     Awaitility.await()
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .pollInterval(Duration.ofMillis(20))
         .until(() -> admin.groups().describe(group).join().getBacklog(), left -> left == messages);
   }
 
   private void deleteGroupOfWorker() {
     admin.groups().delete(group).join();
-    assertThat(client.answer()).startsWith("error GROUP_NOT_FOUND");
+    assertThat(client.response()).startsWith("error GROUP_NOT_FOUND");
   }
 
   /** Returns ID, attempt and last failure of each delivery of a subject of the group. */

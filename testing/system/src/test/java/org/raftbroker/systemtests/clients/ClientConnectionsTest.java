@@ -1,7 +1,7 @@
 package org.raftbroker.systemtests.clients;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.raftbroker.systemtests.support.ClientDriver.BOUND;
+import static org.raftbroker.systemtests.support.ClientDriver.TIMEOUT;
 
 import com.google.protobuf.ByteString;
 import io.grpc.Grpc;
@@ -38,7 +38,7 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 import org.raftbroker.systemtests.support.ClientDriver;
 import org.raftbroker.systemtests.support.Envoy;
-import org.raftbroker.systemtests.support.LossyWire;
+import org.raftbroker.systemtests.support.LossyProxy;
 import org.raftbroker.systemtests.support.SharedCluster;
 import org.raftbroker.systemtests.support.TestLogs;
 
@@ -62,7 +62,7 @@ class ClientConnectionsTest {
   private static final int FOUR_MBITS = 500_000;
 
   private final List<ClientDriver> clients = new ArrayList<>();
-  private final Map<ClientDriver, LossyWire> wires = new HashMap<>();
+  private final Map<ClientDriver, LossyProxy> wires = new HashMap<>();
   private LocalCluster cluster;
 
   @BeforeEach
@@ -76,7 +76,7 @@ class ClientConnectionsTest {
   @AfterEach
   void stop() {
     clients.forEach(ClientDriver::close);
-    wires.values().forEach(LossyWire::close);
+    wires.values().forEach(LossyProxy::close);
   }
 
   /**
@@ -109,7 +109,7 @@ class ClientConnectionsTest {
         workers.add(worker);
         String name = fault + "-" + client;
         createGroup(admin, name);
-        worker.connect(address, BOUND, secrets.toString());
+        worker.connect(address, TIMEOUT, secrets.toString());
         worker.subscribe(name, 0);
         worker.consume(name, 1);
         client.connect(address, FAILOVER, secrets.toString());
@@ -129,7 +129,7 @@ class ClientConnectionsTest {
           .atMost(FAILOVER)
           .ignoreExceptionsInstanceOf(StatusRuntimeException.class)
           .until(() -> plain.broker(Duration.ofSeconds(2)).publish(keyed(fault)).getId() == 2);
-      clients.forEach(client -> assertThat(client.answer()).as("%s", client).isEqualTo("2"));
+      clients.forEach(client -> assertThat(client.response()).as("%s", client).isEqualTo("2"));
       askAll(client -> client.send("pipe", fault + "-" + client, "after"), "3");
       for (ClientDriver worker : workers) {
         String name = fault + "-" + worker;
@@ -149,7 +149,7 @@ class ClientConnectionsTest {
     connectByWire(port(1), FAILOVER);
     clients.forEach(client -> client.subscribe("silent-" + client, 0));
 
-    wires.values().forEach(LossyWire::silence);
+    wires.values().forEach(LossyProxy::silence);
 
     askAll(client -> client.send("publish", "silent-" + client, "a", "", 0), "1");
     // Only keepalive can detect the failure before the stream's 25 s idle timeout.
@@ -160,25 +160,25 @@ class ClientConnectionsTest {
 
   @Test
   void clientsReplaceAConnectionToAnUnavailableNode() throws IOException {
-    var refusing =
+    var rejecting =
         new BrokerGrpc.BrokerImplBase() {
           @Override
-          public void publish(PublishRequest request, StreamObserver<PublishResponse> answer) {
+          public void publish(PublishRequest request, StreamObserver<PublishResponse> response) {
             if (request.getBody().isEmpty()) {
-              answer.onNext(PublishResponse.newBuilder().setId(7).build());
-              answer.onCompleted();
+              response.onNext(PublishResponse.newBuilder().setId(7).build());
+              response.onCompleted();
             } else {
-              answer.onError(Status.UNAVAILABLE.asRuntimeException());
+              response.onError(Status.UNAVAILABLE.asRuntimeException());
             }
           }
         };
     Server sick =
         Grpc.newServerBuilderForPort(0, InsecureServerCredentials.create())
-            .addService(refusing)
+            .addService(rejecting)
             .build()
             .start();
     try {
-      connectByWire(sick.getPort(), BOUND.dividedBy(2));
+      connectByWire(sick.getPort(), TIMEOUT.dividedBy(2));
       askAll(client -> client.send("publish", "sick-" + client, "", "", 0), "7");
 
       wires.values().forEach(wire -> wire.leadTo(port(1)));
@@ -196,13 +196,13 @@ class ClientConnectionsTest {
   @Test
   void clientsTransferLargeMessagesOverASlowLink() {
     String body = "x".repeat(3 << 20);
-    connectByWire(port(1), BOUND);
+    connectByWire(port(1), TIMEOUT);
     wires.values().forEach(wire -> wire.limitTo(FOUR_MBITS));
 
     askAll(client -> client.send("publish", "slow." + client, body, "", 0), "1");
     askAll(client -> client.send("pipe", "slow." + client, body), "2");
     clients.forEach(client -> client.send("fetch", "slow." + client, 1));
-    clients.forEach(client -> assertThat(client.answer().length()).isEqualTo(2 + body.length()));
+    clients.forEach(client -> assertThat(client.response().length()).isEqualTo(2 + body.length()));
 
     try (BrokerClient admin = BrokerClient.connect(address(1))) {
       for (ClientDriver client : clients) {
@@ -218,7 +218,7 @@ class ClientConnectionsTest {
 
   private void connectByWire(int port, Duration timeout) {
     for (ClientDriver client : clients) {
-      LossyWire wire = new LossyWire(port);
+      LossyProxy wire = new LossyProxy(port);
       wires.put(client, wire);
       client.connect("127.0.0.1:" + wire.port(), timeout, "");
     }
@@ -226,7 +226,7 @@ class ClientConnectionsTest {
 
   private void askAll(Consumer<ClientDriver> command, String expected) {
     clients.forEach(command);
-    clients.forEach(client -> assertThat(client.answer()).as("%s", client).isEqualTo(expected));
+    clients.forEach(client -> assertThat(client.response()).as("%s", client).isEqualTo(expected));
   }
 
   private static PublishRequest keyed(String subject) {
@@ -239,7 +239,7 @@ class ClientConnectionsTest {
 
   private static void awaitSettled(BrokerClient admin, String group) {
     Awaitility.await(group + " is settled")
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .until(() -> admin.groups().describe(group).join().getBacklog() == 0);
   }
 

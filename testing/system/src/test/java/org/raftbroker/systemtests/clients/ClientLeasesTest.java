@@ -6,7 +6,7 @@ import static org.raftbroker.proto.Settlement.Action.EXTEND;
 import static org.raftbroker.proto.Settlement.Action.RELEASE;
 import static org.raftbroker.proto.Settlement.Action.RETRY;
 import static org.raftbroker.proto.Settlement.Action.START;
-import static org.raftbroker.systemtests.support.ClientDriver.BOUND;
+import static org.raftbroker.systemtests.support.ClientDriver.TIMEOUT;
 
 import com.google.protobuf.ByteString;
 import io.grpc.Status;
@@ -78,7 +78,7 @@ class ClientLeasesTest {
 
   @Test
   void renewsUntilTheTimeoutAndThenReportsTheHandlerAsStuck() throws InterruptedException {
-    client.send("consume", "jobs", 2, BOUND.toMillis(), 500);
+    client.send("consume", "jobs", 2, TIMEOUT.toMillis(), 500);
     Call first = node.nextCall();
 
     first.send(frame().addBatches(batch(1, "stuck").setLeaseMillis(150)));
@@ -105,7 +105,7 @@ class ClientLeasesTest {
     Call call = consume(2);
     call.send(frame().addBatches(batch(1, "stuck")).addBatches(batch(2, "")));
     call.await(has(ACK, 2));
-    call.send(frame().addBatches(batch(3, "hang")).addResults(refusal(2)));
+    call.send(frame().addBatches(batch(3, "hang")).addResults(rejection(2)));
     client.await("handling", 3);
 
     call.send(frame().addBatches(batch(4, "waits")).addLost(1));
@@ -122,10 +122,10 @@ class ClientLeasesTest {
     call.send(flood);
     call.await(has(RELEASE, 1009));
     assertThat(awaitWarnings("the lease was lost", 10)).hasSize(10);
-    Awaitility.await().atMost(BOUND).until(() -> stuckHandlers(call) == 1);
+    Awaitility.await().atMost(TIMEOUT).until(() -> stuckHandlers(call) == 1);
     call.send(frame().addBatches(batch(5, "free")));
     call.await(has(ACK, 5));
-    Awaitility.await().atMost(BOUND).until(() -> stuckHandlers(call) == 0);
+    Awaitility.await().atMost(TIMEOUT).until(() -> stuckHandlers(call) == 0);
     end(call);
   }
 
@@ -148,7 +148,7 @@ class ClientLeasesTest {
     Call second = node.nextCall();
     assertThat(second.first().getWorker().getHeldList())
         .containsExactlyInAnyOrder(lease(2), lease(3));
-    second.send(frame().setHeldMillis(BOUND.toMillis()));
+    second.send(frame().setHeldMillis(TIMEOUT.toMillis()));
     second.await(has(ACK, 2));
     second.await(has(ACK, 3));
     end(second);
@@ -173,7 +173,7 @@ class ClientLeasesTest {
     assertThat(first.first().getWorker().getReportsStart()).isTrue();
     first.send(frame().addBatches(batch(1, "").setAlone(true)));
     first.await(has(START, 1));
-    first.send(frame().addResults(refusal(1)).addBatches(batch(2, "").setAlone(true)));
+    first.send(frame().addResults(rejection(1)).addBatches(batch(2, "").setAlone(true)));
     first.await(has(RELEASE, 1));
     first.await(has(START, 2));
 
@@ -191,7 +191,7 @@ class ClientLeasesTest {
 
   @Test
   void receiveReleasesUnreadMessages() throws InterruptedException {
-    client.send("receive", "jobs", 5, BOUND.toMillis());
+    client.send("receive", "jobs", 5, TIMEOUT.toMillis());
     Call partial = node.nextCall();
     partial.send(frame().addBatches(batch(1, "a")));
 
@@ -200,7 +200,7 @@ class ClientLeasesTest {
     assertThat(full.first().getWorker())
         .isEqualTo(same.setConcurrency(1).addHeld(lease(1)).build());
     full.send(frame());
-    assertThat(client.answer()).as(language).isEqualTo("1 a 1");
+    assertThat(client.response()).as(language).isEqualTo("1 a 1");
 
     client.send("receive", "jobs", 5, 0);
     Call empty = node.nextCall();
@@ -211,7 +211,7 @@ class ClientLeasesTest {
     assertThat(leave.getWorker().getSession())
         .isEqualTo(empty.first().getWorker().getSession())
         .isNotEqualTo(same.getSession());
-    assertThat(client.answer()).isEmpty();
+    assertThat(client.response()).isEmpty();
   }
 
   private Call consume(int concurrency) throws InterruptedException {
@@ -221,12 +221,12 @@ class ClientLeasesTest {
 
   private static void end(Call call) {
     call.fail(Status.NOT_FOUND);
-    assertThat(client.answer()).startsWith("error");
+    assertThat(client.response()).startsWith("error");
   }
 
   private static List<String> awaitWarnings(String text, int count) {
     return Awaitility.await()
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .until(() -> client.warnings(text), lines -> lines.size() >= count);
   }
 
@@ -248,7 +248,7 @@ class ClientLeasesTest {
   }
 
   private static Batch.Builder batch(long id, String body) {
-    Batch.Builder batch = Batch.newBuilder().setLeaseMillis(BOUND.toMillis());
+    Batch.Builder batch = Batch.newBuilder().setLeaseMillis(TIMEOUT.toMillis());
     batch
         .addMessagesBuilder()
         .setLease(lease(id))
@@ -267,7 +267,7 @@ class ClientLeasesTest {
     return SettleResult.newBuilder().setToken(id).setId(id);
   }
 
-  private static SettleResult.Builder refusal(long id) {
+  private static SettleResult.Builder rejection(long id) {
     int code = Status.Code.FAILED_PRECONDITION.value();
     return result(id).setError(com.google.rpc.Status.newBuilder().setCode(code));
   }

@@ -58,7 +58,7 @@ class ClientRollbackTest {
     String address = "127.0.0.1:" + cluster.node(1).place().grpcPort();
     String backups = directory.resolve("backups").toString();
     for (ClientDriver client : clients) {
-      client.connect(address, LocalCluster.START_BOUND, "");
+      client.connect(address, LocalCluster.START_TIMEOUT, "");
       SUBSCRIPTIONS.forEach(subject -> client.subscribe(subject, 0));
     }
     for (String subject : SUBJECTS) {
@@ -78,7 +78,7 @@ class ClientRollbackTest {
       client.await("received 2", 3);
       client.subscribe("handled.idle", 0);
       Awaitility.await()
-          .atMost(ClientDriver.BOUND)
+          .atMost(ClientDriver.TIMEOUT)
           .until(() -> client.printed("progress").contains("3"));
     }
 
@@ -129,10 +129,10 @@ class ClientRollbackTest {
     int expected = LANGUAGES.size() * (subject.equals("logged") ? 1 : 2);
     PublishRequest probe = PublishRequest.newBuilder().setSubject(subject).build();
     Awaitility.await()
-        .atMost(ClientDriver.BOUND)
+        .atMost(ClientDriver.TIMEOUT)
         .until(
             () ->
-                cluster.client(1).broker(ClientDriver.BOUND).broadcast(probe).getReached()
+                cluster.client(1).broker(ClientDriver.TIMEOUT).broadcast(probe).getReached()
                     == expected);
   }
 

@@ -23,7 +23,7 @@ import org.raftbroker.systemtests.support.Shell;
 @Tag("system")
 @SharedCluster.Usual
 class ClientsTest {
-  private static final Duration BOUND = Duration.ofMinutes(1);
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
   @ParameterizedTest
   @ValueSource(strings = {"java", "go", "python", "node"})
@@ -32,7 +32,9 @@ class ClientsTest {
     ClientProgram.build(language);
 
     try (ClientProgram hello = ClientProgram.start(language + "-hello", address(cluster, 1))) {
-      assertThat(hello.awaitEnd(BOUND)).as("exit code; it said: %s", hello.complaints()).isZero();
+      assertThat(hello.awaitEnd(TIMEOUT))
+          .as("exit code; it said: %s", hello.errorOutput())
+          .isZero();
       assertThat(String.join(" ", hello.printed())).matches("published (\\d+) received \\1 hello");
     }
   }
@@ -46,13 +48,13 @@ class ClientsTest {
         ClientProgram worker = startWorker(language, admin, cluster)) {
       cluster.client(2).publish("orders.17", "paid");
       Awaitility.await()
-          .atMost(BOUND)
+          .atMost(TIMEOUT)
           .until(() -> !worker.printed().isEmpty() || !worker.isRunning());
 
       worker.terminate();
 
-      assertThat(worker.awaitEnd(BOUND))
-          .as("exit code; it said: %s", worker.complaints())
+      assertThat(worker.awaitEnd(TIMEOUT))
+          .as("exit code; it said: %s", worker.errorOutput())
           .isEqualTo(language.equals("java") ? 143 : 0);
       assertThat(worker.printed()).containsExactly("paid");
       assertThat(admin.groups().describe("billing").join().getBacklog()).isZero();
@@ -116,10 +118,10 @@ class ClientsTest {
     assertThat(grpcurl("-d", firstOfThem, other, "broker.Broker/Fetch"))
         .contains("  \"body\": \"aGVsbG8=\",");
 
-    try (ClientProgram refused =
+    try (ClientProgram rejected =
         ClientProgram.start("grpcurl", "-plaintext", "-d", "{}", node, "broker.Broker/Publish")) {
-      assertThat(refused.awaitEnd(BOUND)).isNotZero();
-      assertThat(refused.complaints())
+      assertThat(rejected.awaitEnd(TIMEOUT)).isNotZero();
+      assertThat(rejected.errorOutput())
           .contains("Code: InvalidArgument", "subject is empty", "\"reason\": \"SUBJECT_INVALID\"");
     }
   }
@@ -129,7 +131,7 @@ class ClientsTest {
     all[0] = "-plaintext";
     System.arraycopy(arguments, 0, all, 1, arguments.length);
     try (ClientProgram grpcurl = ClientProgram.start("grpcurl", all)) {
-      assertThat(grpcurl.awaitEnd(BOUND)).as("exit code: %s", grpcurl.complaints()).isZero();
+      assertThat(grpcurl.awaitEnd(TIMEOUT)).as("exit code: %s", grpcurl.errorOutput()).isZero();
       return grpcurl.printed();
     }
   }

@@ -51,7 +51,7 @@ import org.raftbroker.systemtests.support.SharedCluster;
 @SharedCluster.Usual
 @Tag("slow")
 class JavaClientTest {
-  private static final Duration BOUND = Duration.ofMinutes(2);
+  private static final Duration TIMEOUT = Duration.ofMinutes(2);
   private static final int MESSAGES = 30_000;
 
   @Test
@@ -99,12 +99,18 @@ class JavaClientTest {
         new WorkerListener() {
           @Override
           public void settled(
-              Settlement sent, @Nullable BrokerClientException refusal, boolean repeated) {
+              Settlement sent, @Nullable BrokerClientException rejection, boolean repeated) {
             results.add(
-                sent.getAction() + " " + sent.getLease().getId() + " " + refusal + " " + repeated);
+                sent.getAction()
+                    + " "
+                    + sent.getLease().getId()
+                    + " "
+                    + rejection
+                    + " "
+                    + repeated);
           }
         };
-    Callable<String> next = () -> results.poll(BOUND.toSeconds(), TimeUnit.SECONDS);
+    Callable<String> next = () -> results.poll(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
     try (BrokerClient client = client(cluster)) {
       Groups groups = client.groups();
       groups.create("java", GroupSettings.newBuilder().addSubjects("java.work").build()).join();
@@ -143,7 +149,7 @@ class JavaClientTest {
     cluster.client(1).publish("java.lease", "slow");
     var subject = DescribeSubjectRequest.newBuilder().setSubject("java.lease").build();
     int leader =
-        cluster.leaderOf(cluster.client(1).admin(BOUND).describeSubject(subject).getShard());
+        cluster.leaderOf(cluster.client(1).admin(TIMEOUT).describeSubject(subject).getShard());
     String follower = "127.0.0.1:" + cluster.node(leader % 3 + 1).place().grpcPort();
     BlockingQueue<Delivery> deliveries = new LinkedBlockingQueue<>();
     try (BrokerClient client = BrokerClient.connect(follower)) {
@@ -153,16 +159,17 @@ class JavaClientTest {
           WorkerOptions.of("lease").withConcurrency(3),
           delivery -> {
             deliveries.add(delivery);
-            Thread.sleep(BOUND.toMillis()); // until the worker interrupts the handler
+            Thread.sleep(TIMEOUT.toMillis()); // until the worker interrupts the handler
           });
-      Delivery slow = Objects.requireNonNull(deliveries.poll(BOUND.toSeconds(), TimeUnit.SECONDS));
+      Delivery slow =
+          Objects.requireNonNull(deliveries.poll(TIMEOUT.toSeconds(), TimeUnit.SECONDS));
 
       cluster.node(leader).kill();
       client.publish("java.lease", body("after the election")).join();
 
-      assertThat(deliveries.poll(BOUND.toSeconds(), TimeUnit.SECONDS))
+      assertThat(deliveries.poll(TIMEOUT.toSeconds(), TimeUnit.SECONDS))
           .hasToString("subject=java.lease id=2 attempt=1");
-      Awaitility.await().during(Duration.ofSeconds(2)).atMost(BOUND).until(() -> !slow.isLost());
+      Awaitility.await().during(Duration.ofSeconds(2)).atMost(TIMEOUT).until(() -> !slow.isLost());
       client.groups().delete("lease").join();
     }
   }
@@ -233,12 +240,12 @@ class JavaClientTest {
     Publisher publisher = client.publisher();
     get(publisher.publish("java.ended", body("first")));
     IntStream.rangeClosed(1, cluster.size()).forEach(n -> cluster.node(n).pause());
-    CompletableFuture<Long> unanswered = publisher.publish("java.ended", body("second"));
+    CompletableFuture<Long> inFlight = publisher.publish("java.ended", body("second"));
     CompletableFuture<MessageResponse> unread = client.fetch("java.ended", 1);
 
     client.close();
 
-    assertThatThrownBy(() -> get(unanswered)).cause().isInstanceOf(BrokerClientException.class);
+    assertThatThrownBy(() -> get(inFlight)).cause().isInstanceOf(BrokerClientException.class);
     assertThatThrownBy(() -> get(unread)).cause().isInstanceOf(BrokerClientException.class);
     publisher.close();
   }
@@ -283,7 +290,7 @@ class JavaClientTest {
 
   private static <T> T get(CompletableFuture<T> future)
       throws InterruptedException, ExecutionException, TimeoutException {
-    return future.get(BOUND.toSeconds(), TimeUnit.SECONDS);
+    return future.get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
   }
 
   private static ByteString body(String text) {

@@ -1,6 +1,6 @@
 package org.raftbroker.systemtests.clients;
 
-import static org.raftbroker.systemtests.support.ClientDriver.BOUND;
+import static org.raftbroker.systemtests.support.ClientDriver.TIMEOUT;
 
 import io.grpc.Grpc;
 import io.grpc.InsecureServerCredentials;
@@ -41,7 +41,7 @@ final class ScriptedNode extends BrokerGrpc.BrokerImplBase implements AutoClosea
 
   /** Waits for the next Consume or Receive call. */
   Call nextCall() throws InterruptedException {
-    return Objects.requireNonNull(calls.poll(BOUND.toSeconds(), TimeUnit.SECONDS), "no call");
+    return Objects.requireNonNull(calls.poll(TIMEOUT.toSeconds(), TimeUnit.SECONDS), "no call");
   }
 
   @Override
@@ -85,7 +85,7 @@ final class ScriptedNode extends BrokerGrpc.BrokerImplBase implements AutoClosea
     /** Returns the first frame that matches, and waits for it if necessary. */
     ConsumeRequest await(Predicate<ConsumeRequest> wanted) {
       return Awaitility.await()
-          .atMost(BOUND)
+          .atMost(TIMEOUT)
           .pollInterval(10, TimeUnit.MILLISECONDS)
           .until(() -> frames.stream().filter(wanted).findFirst(), Optional::isPresent)
           .orElseThrow();

@@ -25,7 +25,7 @@ import org.raftbroker.systemtests.support.Shell;
 @Tag("slow")
 @SharedCluster.Usual
 public class SpringBootTest {
-  private static final Duration BOUND = Duration.ofMinutes(2);
+  private static final Duration TIMEOUT = Duration.ofMinutes(2);
 
   @BeforeEach
   void build() throws InterruptedException {
@@ -59,11 +59,11 @@ public class SpringBootTest {
     try (BrokerClient admin = BrokerClient.connect(address(cluster));
         ClientProgram application = start(cluster, "spring-stop")) {
       cluster.client(1).publish("spring-stop.1", "{\"millis\": 3000}");
-      await().atMost(BOUND).until(() -> !application.printed("started").isEmpty());
+      await().atMost(TIMEOUT).until(() -> !application.printed("started").isEmpty());
 
       application.terminate();
 
-      application.awaitEnd(BOUND);
+      application.awaitEnd(TIMEOUT);
       assertThat(application.printed("finished")).containsExactly("spring-stop.1");
       assertThat(admin.groups().describe("spring-stop").join().getSettled()).isEqualTo(1);
       admin.groups().delete("spring-stop").join();
@@ -76,11 +76,11 @@ public class SpringBootTest {
         ClientProgram application =
             start(cluster, "spring-late", "--raftbroker.drain-timeout=1s")) {
       cluster.client(1).publish("spring-late.1", "{\"millis\": 600000}");
-      await().atMost(BOUND).until(() -> !application.printed("started").isEmpty());
+      await().atMost(TIMEOUT).until(() -> !application.printed("started").isEmpty());
 
       application.terminate();
 
-      application.awaitEnd(BOUND);
+      application.awaitEnd(TIMEOUT);
       assertThat(application.printed())
           .anyMatch(line -> line.contains("listener of spring-late has stopped"));
       admin.groups().delete("spring-late").join();
@@ -119,7 +119,7 @@ public class SpringBootTest {
   /** Waits until the application reports this health and this number of finished jobs. */
   public static void awaitState(ClientProgram application, String state) {
     await()
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .pollInterval(Duration.ofMillis(500))
         .failFast(
             () -> assertThat(application.isRunning()).as("%s", application.printed()).isTrue())

@@ -29,7 +29,7 @@ import org.raftbroker.systemtests.support.Program;
 @Tag("system")
 @Tag("slow")
 class ForgetfulDiskTest {
-  private static final Duration BOUND = Duration.ofSeconds(20);
+  private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
   @TempDir private Path directory;
 
@@ -65,11 +65,11 @@ class ForgetfulDiskTest {
 
       disk.cutPowerDuringFsync(1, "^/a/renamed$");
       CompletableFuture<Void> lastSync = CompletableFuture.runAsync(() -> sync(link));
-      assertThat(disk.awaitPowerCut(BOUND)).isTrue();
+      assertThat(disk.awaitPowerCut(TIMEOUT)).isTrue();
       assertThat(lastSync).isNotDone();
       disk.restorePower();
 
-      assertThat(lastSync).failsWithin(BOUND);
+      assertThat(lastSync).failsWithin(TIMEOUT);
       assertThat(renamed).hasContent("First second");
       assertThat(link).hasContent("First second");
     }

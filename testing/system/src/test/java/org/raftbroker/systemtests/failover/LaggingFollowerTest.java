@@ -15,14 +15,14 @@ import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.load.Load;
 import org.raftbroker.systemtests.load.LoadPlan;
-import org.raftbroker.systemtests.support.Ending;
+import org.raftbroker.systemtests.support.FinalChecks;
 import org.raftbroker.systemtests.support.OwnCluster;
 
 /** A node was down for so long that the others have deleted the part of the log that it needs. */
 @Tag("system")
 @Tag("slow")
 class LaggingFollowerTest {
-  private static final Duration BOUND = Duration.ofMinutes(2);
+  private static final Duration TIMEOUT = Duration.ofMinutes(2);
 
   /**
    * The leader takes a snapshot every 2 MiB of log. Log segments are smaller than 3 MiB, so it has
@@ -47,7 +47,7 @@ class LaggingFollowerTest {
     LocalCluster cluster = own.start(oneShard, directory);
     LoadPlan large = LoadPlan.mixed("lagging").withBodyBytes(8_000).withMessagesPerSecond(15);
     try (Load load = Load.start(large, cluster.clients(), 5)) {
-      load.awaitAcknowledged(100, BOUND);
+      load.awaitAcknowledged(100, TIMEOUT);
       int leader = cluster.leaderOf(0);
       int follower = leader % cluster.size() + 1;
       long knownToFollower = replica(cluster, leader).getCommitIndex();
@@ -55,18 +55,18 @@ class LaggingFollowerTest {
 
       int snapshotsBefore = snapshotsTaken(cluster, leader);
       Awaitility.await("snapshots far past what the follower has")
-          .atMost(BOUND)
+          .atMost(TIMEOUT)
           .until(
               () ->
                   replica(cluster, leader).getSnapshotIndex() > knownToFollower
                       && snapshotsTaken(cluster, leader) > snapshotsBefore + SNAPSHOTS_BEHIND);
       cluster.restart(follower);
       Awaitility.await("the follower has been sent a snapshot")
-          .atMost(BOUND)
+          .atMost(TIMEOUT)
           .until(() -> cluster.node(follower).log().contains("store restored from snapshot"));
 
-      load.awaitAcknowledged(100, BOUND);
-      Ending.verify(load, reporter);
+      load.awaitAcknowledged(100, TIMEOUT);
+      FinalChecks.verify(load, reporter);
       assertThat(replica(cluster, follower).getProblem()).isEmpty();
     }
   }

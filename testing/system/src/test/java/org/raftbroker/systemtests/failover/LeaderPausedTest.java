@@ -9,7 +9,7 @@ import org.junit.jupiter.api.TestReporter;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.load.Load;
 import org.raftbroker.systemtests.load.LoadPlan;
-import org.raftbroker.systemtests.support.Ending;
+import org.raftbroker.systemtests.support.FinalChecks;
 import org.raftbroker.systemtests.support.SharedCluster;
 
 /**
@@ -20,24 +20,24 @@ import org.raftbroker.systemtests.support.SharedCluster;
 @SharedCluster.Usual
 @Tag("slow")
 class LeaderPausedTest {
-  private static final Duration BOUND = Duration.ofMinutes(1);
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
   @Test
   void pausedLeaderResumesSafely(LocalCluster cluster, TestReporter reporter)
       throws InterruptedException {
     try (Load load = Load.start(LoadPlan.mixed("leader-paused"), cluster.clients(), 3)) {
-      load.awaitAcknowledged(100, BOUND);
+      load.awaitAcknowledged(100, TIMEOUT);
 
       int paused = cluster.leaderOf(0);
       cluster.node(paused).pause();
       int successor = cluster.leaderOf(0);
       assertThat(successor).isNotEqualTo(paused);
-      load.awaitAcknowledged(100, BOUND);
+      load.awaitAcknowledged(100, TIMEOUT);
       cluster.node(paused).resume();
 
-      load.awaitAcknowledged(100, BOUND);
+      load.awaitAcknowledged(100, TIMEOUT);
       assertThat(load.subscribersBrokenOff()).as("subscribers that lost their stream").isEmpty();
-      Ending.verify(load, reporter);
+      FinalChecks.verify(load, reporter);
     }
   }
 }

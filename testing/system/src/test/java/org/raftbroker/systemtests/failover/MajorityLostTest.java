@@ -13,7 +13,7 @@ import org.raftbroker.proto.FetchRequest;
 import org.raftbroker.proto.IncIdxRequest;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.systemtests.cluster.LocalCluster;
-import org.raftbroker.systemtests.support.Refusal;
+import org.raftbroker.systemtests.support.Rejection;
 import org.raftbroker.systemtests.support.SharedCluster;
 
 /**
@@ -42,28 +42,28 @@ class MajorityLostTest {
     // that. There are more subjects than shards, so the survivor led some of them, but not all.
     for (int i = 0; i < 6; i++) {
       String subject = "majority-lost." + i;
-      assertThat(Refusal.of(() -> survivor(cluster).publish(publish(subject, "lost?"))))
+      assertThat(Rejection.of(() -> survivor(cluster).publish(publish(subject, "lost?"))))
           .as("publish on %s", subject)
-          .returns(Status.Code.UNAVAILABLE, Refusal::code)
-          .returns("NO_QUORUM", Refusal::reason);
+          .returns(Status.Code.UNAVAILABLE, Rejection::code)
+          .returns("NO_QUORUM", Rejection::reason);
     }
     IncIdxRequest reserve = IncIdxRequest.newBuilder().setSubject("majority-lost.0").build();
-    assertThat(Refusal.of(() -> survivor(cluster).incIdx(reserve)))
-        .returns(Status.Code.UNAVAILABLE, Refusal::code);
+    assertThat(Rejection.of(() -> survivor(cluster).incIdx(reserve)))
+        .returns(Status.Code.UNAVAILABLE, Rejection::code);
     FetchRequest fetch = FetchRequest.newBuilder().setSubject("majority-lost.0").setId(7).build();
-    assertThat(Refusal.of(() -> survivor(cluster).fetch(fetch)))
-        .returns(Status.Code.UNAVAILABLE, Refusal::code);
+    assertThat(Rejection.of(() -> survivor(cluster).fetch(fetch)))
+        .returns(Status.Code.UNAVAILABLE, Rejection::code);
   }
 
   @Test
   void clusterServesAgainOnceAMajorityIsBack(LocalCluster cluster) {
     cluster.node(1).kill();
     cluster.node(3).kill();
-    Refusal refusal =
-        Refusal.of(
+    Rejection rejection =
+        Rejection.of(
             () ->
                 cluster.client(2).broker(DEADLINE).publish(publish("majority-lost.back", "lost?")));
-    assertThat(refusal.code()).isEqualTo(Status.Code.UNAVAILABLE);
+    assertThat(rejection.code()).isEqualTo(Status.Code.UNAVAILABLE);
 
     cluster.restart(3);
 

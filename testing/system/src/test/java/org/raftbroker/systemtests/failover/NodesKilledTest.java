@@ -11,30 +11,30 @@ import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.load.Load;
 import org.raftbroker.systemtests.load.LoadPlan;
-import org.raftbroker.systemtests.support.Ending;
+import org.raftbroker.systemtests.support.FinalChecks;
 import org.raftbroker.systemtests.support.SharedCluster;
 
 /** One node, or all nodes, are killed with SIGKILL. */
 @Tag("system")
 @SharedCluster.Usual
 class NodesKilledTest {
-  private static final Duration BOUND = Duration.ofMinutes(1);
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
   @Test
   void leaderKilledUnderLoadLosesNothing(LocalCluster cluster, TestReporter reporter)
       throws InterruptedException {
     try (Load load = Load.start(LoadPlan.mixed("leader-killed"), cluster.clients(), 1)) {
-      load.awaitAcknowledged(100, BOUND);
+      load.awaitAcknowledged(100, TIMEOUT);
 
       int killed = cluster.killLeader(0);
-      load.awaitAcknowledged(100, BOUND);
+      load.awaitAcknowledged(100, TIMEOUT);
 
       assertThat(load.subscribersBrokenOff())
           .as("subscribers that lost their stream with a node that was not killed")
           .allMatch(name -> name.contains(cluster.node(killed).id()));
       cluster.restart(killed);
-      load.awaitAcknowledged(100, BOUND);
-      Ending.verify(load, reporter);
+      load.awaitAcknowledged(100, TIMEOUT);
+      FinalChecks.verify(load, reporter);
     }
   }
 
@@ -43,13 +43,13 @@ class NodesKilledTest {
   void killingAllNodesUnderLoadLosesNoMessages(LocalCluster cluster, TestReporter reporter)
       throws InterruptedException {
     try (Load load = Load.start(LoadPlan.mixed("all-killed"), cluster.clients(), 2)) {
-      load.awaitAcknowledged(100, BOUND);
+      load.awaitAcknowledged(100, TIMEOUT);
 
       cluster.killAll();
       cluster.restoreAllNodes();
 
-      load.awaitAcknowledged(100, BOUND);
-      Ending.verify(load, reporter);
+      load.awaitAcknowledged(100, TIMEOUT);
+      FinalChecks.verify(load, reporter);
     }
   }
 
@@ -65,7 +65,7 @@ class NodesKilledTest {
       for (int subject = 0; subject < 12; subject++) {
         PublishRequest request =
             PublishRequest.newBuilder().setSubject("long-log." + subject).setBody(body).build();
-        assertThat(cluster.client(1).broker(BOUND).publish(request).getId()).isEqualTo(id);
+        assertThat(cluster.client(1).broker(TIMEOUT).publish(request).getId()).isEqualTo(id);
       }
     }
 

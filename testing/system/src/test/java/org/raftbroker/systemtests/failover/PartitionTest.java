@@ -32,9 +32,9 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodePlace;
 import org.raftbroker.systemtests.load.Load;
 import org.raftbroker.systemtests.load.LoadPlan;
-import org.raftbroker.systemtests.support.Ending;
+import org.raftbroker.systemtests.support.FinalChecks;
 import org.raftbroker.systemtests.support.OwnCluster;
-import org.raftbroker.systemtests.support.Refusal;
+import org.raftbroker.systemtests.support.Rejection;
 
 /**
  * The leader is cut off from its peers, and believes for a while that it still leads. Clients can
@@ -43,7 +43,7 @@ import org.raftbroker.systemtests.support.Refusal;
 @Tag("system")
 @Tag("slow")
 class PartitionTest {
-  private static final Duration BOUND = Duration.ofMinutes(1);
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
   @RegisterExtension final OwnCluster own = new OwnCluster();
   @TempDir Path directory;
@@ -63,11 +63,11 @@ class PartitionTest {
         IntStream.rangeClosed(1, 3).mapToObj(n -> net.place(n, directory)).toList();
     LocalCluster cluster = own.startAt(places, ClusterSpec.DEFAULT, directory);
     try (Load load = Load.start(LoadPlan.mixed("partition"), cluster.clients(), 6)) {
-      load.awaitAcknowledged(100, BOUND);
+      load.awaitAcknowledged(100, TIMEOUT);
 
       int isolated = cluster.leaderOf(0);
       net.isolate(isolated);
-      load.awaitAcknowledged(100, BOUND);
+      load.awaitAcknowledged(100, TIMEOUT);
 
       PublishRequest probe =
           PublishRequest.newBuilder()
@@ -75,16 +75,17 @@ class PartitionTest {
               .setBody(ByteString.copyFromUtf8("into the void"))
               .build();
       Duration deadline = Duration.ofSeconds(9);
-      Refusal refusal = Refusal.of(() -> cluster.client(isolated).broker(deadline).publish(probe));
-      assertThat(refusal.code()).as("%s", refusal).isEqualTo(Status.Code.UNAVAILABLE);
+      Rejection rejection =
+          Rejection.of(() -> cluster.client(isolated).broker(deadline).publish(probe));
+      assertThat(rejection.code()).as("%s", rejection).isEqualTo(Status.Code.UNAVAILABLE);
       int majority = isolated % 3 + 1;
-      assertThat(cluster.client(majority).broker(BOUND).publish(probe).getId()).isEqualTo(1);
+      assertThat(cluster.client(majority).broker(TIMEOUT).publish(probe).getId()).isEqualTo(1);
 
       net.heal(isolated);
       cluster.awaitAllReplicas();
-      load.awaitAcknowledged(100, BOUND);
+      load.awaitAcknowledged(100, TIMEOUT);
       assertThat(load.subscribersBrokenOff()).as("subscribers that lost their stream").isEmpty();
-      Ending.verify(load, reporter);
+      FinalChecks.verify(load, reporter);
     }
   }
 
@@ -127,11 +128,11 @@ class PartitionTest {
           .join();
       IntStream.range(0, 100).forEach(i -> elsewhere.publish("ledger", ByteString.EMPTY).join());
       var unused = atLeader.consume(WorkerOptions.of("g"), handler);
-      await().atMost(BOUND).until(() -> !started.isEmpty());
+      await().atMost(TIMEOUT).until(() -> !started.isEmpty());
       unused = elsewhere.consume(WorkerOptions.of("g"), handler);
 
       net.isolate(isolated);
-      await().atMost(BOUND).until(() -> started.contains(100L));
+      await().atMost(TIMEOUT).until(() -> started.contains(100L));
       net.heal(isolated);
     }
 

@@ -20,7 +20,7 @@ import org.raftbroker.systemtests.support.SharedCluster;
 @Tag("slow")
 class RejoinTest {
   private static final String SHARDS = "BROKER_CLUSTER_SHARDS";
-  private static final Duration BOUND = Duration.ofMinutes(2);
+  private static final Duration TIMEOUT = Duration.ofMinutes(2);
   private static final int VICTIM = 3;
 
   /**
@@ -47,10 +47,10 @@ class RejoinTest {
     cluster.node(VICTIM).kill();
     cluster
         .client(1)
-        .admin(BOUND)
+        .admin(TIMEOUT)
         .changeCluster(ChangeClusterRequest.newBuilder().setRemove(id).build());
     Awaitility.await("it is no member any more")
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .until(() -> cluster.describeCluster(1).getMembersCount() == cluster.size() - 1);
 
     cluster.restart(VICTIM);
@@ -71,7 +71,7 @@ class RejoinTest {
     node.start();
 
     Awaitility.await("the node says why it stays outside")
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .until(() -> node.log().indexOf("request rejected by a member", logBefore) >= 0);
     assertThat(node.log().substring(logBefore)).contains("shards");
     assertThat(node.httpStatus("/readyz")).isNotEqualTo(200);

@@ -36,7 +36,7 @@ import org.raftbroker.systemtests.support.SharedCluster;
 @SharedCluster.Usual
 @Tag("slow")
 class WrongClockTest {
-  private static final Duration BOUND = Duration.ofMinutes(1);
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
   private static final int WEEK_SECONDS = 7 * 24 * 60 * 60;
 
   @TempDir Path directory;
@@ -63,12 +63,12 @@ class WrongClockTest {
     BrokerProcess node = cluster.node(wrong);
     restartWithClockOfItsOwn(cluster, wrong);
     Awaitility.await("the same node leads again")
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .until(() -> cluster.leaderOf(describe(cluster, "clock.before").getShard()) == wrong);
 
     setClock("+3650d");
     Awaitility.await("the node knows that its clock is wrong")
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .until(() -> node.httpStatus("/readyz") == HttpURLConnection.HTTP_UNAVAILABLE);
 
     assertThat(node.readiness())
@@ -87,18 +87,18 @@ class WrongClockTest {
     }
     for (int i = 0; i < 50; i++) {
       assertThat(describe(cluster, "clock.during." + i).getCreatedAtMillis())
-          .isLessThan(System.currentTimeMillis() + BOUND.toMillis());
+          .isLessThan(System.currentTimeMillis() + TIMEOUT.toMillis());
     }
 
     setClock("+0");
-    node.awaitReady(BOUND);
+    node.awaitReady(TIMEOUT);
   }
 
   private void restartWithClockOfItsOwn(LocalCluster cluster, int n) throws IOException {
     setClock("+0");
     BrokerProcess node = cluster.node(n);
     node.terminate();
-    node.awaitEnd(BOUND);
+    node.awaitEnd(TIMEOUT);
     node.environment()
         .putAll(
             Map.of(
@@ -134,18 +134,18 @@ class WrongClockTest {
             .setExpirationSeconds(WEEK_SECONDS)
             .setIdempotencyKey(key)
             .build();
-    return cluster.client(1).broker(BOUND).publish(request).getId();
+    return cluster.client(1).broker(TIMEOUT).publish(request).getId();
   }
 
   private static String fetch(LocalCluster cluster, int n, String subject, long id) {
     FetchRequest request = FetchRequest.newBuilder().setSubject(subject).setId(id).build();
-    return cluster.client(n).broker(BOUND).fetch(request).getBody().toStringUtf8();
+    return cluster.client(n).broker(TIMEOUT).fetch(request).getBody().toStringUtf8();
   }
 
   private static SubjectDescription describe(LocalCluster cluster, String subject) {
     return cluster
         .client(1)
-        .admin(BOUND)
+        .admin(TIMEOUT)
         .describeSubject(DescribeSubjectRequest.newBuilder().setSubject(subject).build());
   }
 }

@@ -125,7 +125,7 @@ class HistoryCheckerTest {
 
   @Test
   void storedMessageThatWasRejectedIsInvented() {
-    publish("a", null).attempt(0).refused("RESOURCE_EXHAUSTED", 10);
+    publish("a", null).attempt(0).rejected("RESOURCE_EXHAUSTED", 10);
     everywhere(messages("a"));
 
     assertThat(kinds()).containsExactly(Kind.INVENTED);
@@ -433,8 +433,8 @@ class HistoryCheckerTest {
     return subscriber;
   }
 
-  private void fetched(long id, long at, FetchCall.Answer answer) {
-    history.fetched(new FetchCall("n2", ORDERS, id, at, at + 1, answer));
+  private void fetched(long id, long at, FetchCall.Response response) {
+    history.fetched(new FetchCall("n2", ORDERS, id, at, at + 1, response));
   }
 
   private static List<FetchCall.Found> found(String... bodies) {

@@ -72,15 +72,15 @@ enum Mutation {
       return true;
     }
   },
-  REFUSED_MESSAGE_IS_STORED(Kind.INVENTED) {
+  REJECTED_MESSAGE_IS_STORED(Kind.INVENTED) {
     @Override
     boolean apply(RandomHistory h, Random random) {
-      List<Wanted> refused =
+      List<Wanted> rejected =
           h.wanted.stream().filter(w -> w.tries().stream().allMatch(t -> t.id() < 0)).toList();
-      if (refused.isEmpty()) {
+      if (rejected.isEmpty()) {
         return false;
       }
-      append(h, pick(refused, random).body());
+      append(h, pick(rejected, random).body());
       return true;
     }
   },
@@ -265,7 +265,7 @@ enum Mutation {
       return true;
     }
   },
-  FETCH_ANSWERS_OTHER_BYTES(Kind.ALTERED) {
+  FETCH_RETURNS_OTHER_BYTES(Kind.ALTERED) {
     @Override
     boolean apply(RandomHistory h, Random random) {
       List<Received> log = h.log("n1");

@@ -73,17 +73,17 @@ final class RandomHistory {
     String body = "message " + number;
     String key = random.nextBoolean() ? "key " + number : null;
     switch (random.nextInt(10)) {
-      case 0 -> wanted.add(new Wanted(bytes(body), key, tries(aTry(-1, "RESOURCE_EXHAUSTED"))));
-      case 1 -> wanted.add(new Wanted(bytes(body), key, tries(aTry(0, "UNAVAILABLE"))));
+      case 0 -> wanted.add(new Wanted(bytes(body), key, tries(newTry(-1, "RESOURCE_EXHAUSTED"))));
+      case 1 -> wanted.add(new Wanted(bytes(body), key, tries(newTry(0, "UNAVAILABLE"))));
       case 2 -> { // stored, but without a response
-        wanted.add(new Wanted(bytes(body), key, tries(aTry(0, "DEADLINE_EXCEEDED"))));
+        wanted.add(new Wanted(bytes(body), key, tries(newTry(0, "DEADLINE_EXCEEDED"))));
         append(bytes(body));
       }
       case 3 -> { // stored, but only the second attempt got a response
-        Try untold = aTry(0, "UNAVAILABLE");
+        Try untold = newTry(0, "UNAVAILABLE");
         long id = append(bytes(body));
         now += STEP + OVERLAP;
-        Try told = aTry(key == null ? append(bytes(body)) : id, "");
+        Try told = newTry(key == null ? append(bytes(body)) : id, "");
         wanted.add(new Wanted(bytes(body), key, tries(untold, told)));
       }
       default -> publishAcknowledged(body, key);
@@ -92,7 +92,7 @@ final class RandomHistory {
 
   private void publishAcknowledged(String body, @Nullable String key) {
     long id = append(bytes(body));
-    wanted.add(new Wanted(bytes(body), key, tries(aTry(id, ""))));
+    wanted.add(new Wanted(bytes(body), key, tries(newTry(id, ""))));
   }
 
   private static List<Try> tries(Try... tries) {
@@ -100,7 +100,7 @@ final class RandomHistory {
   }
 
   /** Returns a call that is in progress now: it began a little earlier and ends a little later. */
-  private Try aTry(long id, String status) {
+  private Try newTry(long id, String status) {
     return new Try(now - random.nextInt(OVERLAP), now + random.nextInt(OVERLAP), id, status);
   }
 
@@ -142,16 +142,16 @@ final class RandomHistory {
             .mapToLong(Map.Entry::getKey)
             .max()
             .orElse(0);
-    FetchCall.Answer answer;
+    FetchCall.Response response;
     Received held = byId(log, id);
     if (id > headThen) {
-      answer = new FetchCall.Absent("ID_NOT_PUBLISHED");
+      response = new FetchCall.Absent("ID_NOT_PUBLISHED");
     } else if (held == null) {
-      answer = new FetchCall.Absent("ID_RESERVED");
+      response = new FetchCall.Absent("ID_RESERVED");
     } else {
-      answer = new FetchCall.Found(receivedAt(held, ended));
+      response = new FetchCall.Found(receivedAt(held, ended));
     }
-    fetches.add(new FetchCall(node(), SUBJECT, id, began, ended, answer));
+    fetches.add(new FetchCall(node(), SUBJECT, id, began, ended, response));
   }
 
   private void subscribe(int number) {
@@ -223,7 +223,7 @@ final class RandomHistory {
         if (one.id() > 0) {
           attempt.acknowledged(one.id(), one.to());
         } else if (one.id() < 0) {
-          attempt.refused(one.status(), one.to());
+          attempt.rejected(one.status(), one.to());
         } else {
           attempt.unknown(one.status(), one.to());
         }

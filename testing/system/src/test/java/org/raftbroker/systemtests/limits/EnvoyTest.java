@@ -58,8 +58,8 @@ import org.raftbroker.systemtests.cluster.NodeClient;
 import org.raftbroker.systemtests.monitoring.Yaml;
 import org.raftbroker.systemtests.support.Envoy;
 import org.raftbroker.systemtests.support.Inbox;
-import org.raftbroker.systemtests.support.LossyWire;
-import org.raftbroker.systemtests.support.Refusal;
+import org.raftbroker.systemtests.support.LossyProxy;
+import org.raftbroker.systemtests.support.Rejection;
 import org.raftbroker.systemtests.support.SharedCluster;
 import org.raftbroker.systemtests.support.SteadyPublisher;
 import org.raftbroker.systemtests.support.TestLogs;
@@ -74,7 +74,7 @@ import org.raftbroker.systemtests.support.TestLogs;
 @SharedCluster.Usual
 @Tag("slow")
 class EnvoyTest {
-  private static final Duration BOUND = Duration.ofSeconds(30);
+  private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
   /** System property: how many seconds to measure a limit. */
   private static final Duration MEASURED =
@@ -127,7 +127,7 @@ class EnvoyTest {
           SteadyPublisher ofBob = SteadyPublisher.start(bob, "envoy.busy", 3 * LIMIT);
           SteadyPublisher ofCarol = SteadyPublisher.start(carol, "envoy.busy", LIMIT / 5)) {
         Awaitility.await("both clients have used up their initial burst")
-            .atMost(BOUND)
+            .atMost(TIMEOUT)
             .until(() -> ofAlice.limited() > 0 && ofBob.limited() > 0);
         awaitPassed(MEASURED.plusSeconds(1), System.nanoTime());
         awaitPassed(WATCHED, begin);
@@ -142,7 +142,7 @@ class EnvoyTest {
         }
         int limited = ofAlice.limited() + ofBob.limited();
         Awaitility.await("the log has a line of each call")
-            .atMost(BOUND)
+            .atMost(TIMEOUT)
             .until(() -> envoy.calls().stream().filter(EnvoyTest::isLimited).count() == limited);
         double rateOfAlice =
             admittedPerSecond(envoy, call -> call.certificate().equals("CN=alice"));
@@ -202,7 +202,7 @@ class EnvoyTest {
   /** Waits until the given time has elapsed. */
   private static void awaitPassed(Duration time, long sinceNanos) {
     Awaitility.await("time passes")
-        .atMost(time.plus(BOUND))
+        .atMost(time.plus(TIMEOUT))
         .pollInterval(Duration.ofMillis(20))
         .until(() -> System.nanoTime() - sinceNanos >= time.toNanos());
   }
@@ -215,12 +215,12 @@ class EnvoyTest {
         NodeClient client = envoy.clientAt("127.0.0.1");
         SteadyPublisher publisher = SteadyPublisher.start(client, "envoy.killed", 200)) {
       Awaitility.await("publishes are under way")
-          .atMost(BOUND)
+          .atMost(TIMEOUT)
           .until(() -> publisher.acknowledged().size() > 100);
 
       cluster.node(2).kill();
 
-      Awaitility.await("Envoy has noticed").atMost(BOUND).until(() -> envoy.metric(HEALTHY) == 2);
+      Awaitility.await("Envoy has noticed").atMost(TIMEOUT).until(() -> envoy.metric(HEALTHY) == 2);
       publisher.stop();
       for (int i = 0; i < 50; i++) {
         client.publish("envoy.after", "at another node");
@@ -244,7 +244,7 @@ class EnvoyTest {
       assertThat(bodies).containsAll(acknowledged.values());
       cluster.restart(2);
       Awaitility.await("the node gets calls again")
-          .atMost(BOUND)
+          .atMost(TIMEOUT)
           .until(() -> envoy.metric(HEALTHY) == 3);
     }
   }
@@ -252,7 +252,7 @@ class EnvoyTest {
   @Test
   void doesNotRetryAPublishWhoseResponseIsLost(LocalCluster cluster) throws InterruptedException {
     int count = 20;
-    try (LossyWire wire = new LossyWire(cluster.node(2).place().grpcPort());
+    try (LossyProxy wire = new LossyProxy(cluster.node(2).place().grpcPort());
         Envoy envoy =
             start(
                 Envoy.Place.IN_FRONT_OF_ALL,
@@ -265,19 +265,19 @@ class EnvoyTest {
       // Envoy's threads may need a second longer than its metrics to know that a node is healthy.
       double before = publishedAt(cluster.node(2));
       Awaitility.await("node 2 gets calls, too")
-          .atMost(BOUND)
+          .atMost(TIMEOUT)
           .pollInterval(Duration.ofMillis(20))
           .until(
               () -> {
                 client.publish("envoy.connected", "by some node");
                 return publishedAt(cluster.node(2)) > before;
               });
-      wire.loseAnswers();
-      List<ListenableFuture<PublishResponse>> answers = new ArrayList<>();
+      wire.loseResponses();
+      List<ListenableFuture<PublishResponse>> responses = new ArrayList<>();
       for (int i = 1; i <= count; i++) {
-        answers.add(
+        responses.add(
             BrokerGrpc.newFutureStub(client.channel())
-                .withDeadlineAfter(BOUND.toSeconds(), TimeUnit.SECONDS)
+                .withDeadlineAfter(TIMEOUT.toSeconds(), TimeUnit.SECONDS)
                 .publish(message("envoy.lost", "message " + i)));
       }
       Set<String> bodies = new HashSet<>();
@@ -289,9 +289,9 @@ class EnvoyTest {
       wire.cut();
 
       int lost = 0;
-      for (ListenableFuture<PublishResponse> answer : answers) {
+      for (ListenableFuture<PublishResponse> response : responses) {
         try {
-          assertThat(answer.get().getId()).isBetween(1L, (long) count);
+          assertThat(response.get().getId()).isBetween(1L, (long) count);
         } catch (ExecutionException e) {
           assertThat(Status.fromThrowable(e).getCode()).isEqualTo(Status.Code.UNAVAILABLE);
           lost++;
@@ -328,7 +328,7 @@ class EnvoyTest {
       assertThat(subscription.next().getBody()).isEqualTo(body);
       assertThat(subscription.next().getId()).isEqualTo(2);
       Awaitility.await("the log has the publish with the client's name")
-          .atMost(BOUND)
+          .atMost(TIMEOUT)
           .until(() -> envoy.calls().stream().anyMatch(c -> c.certificate().equals("CN=java")));
     }
   }
@@ -345,7 +345,7 @@ class EnvoyTest {
                 .build();
         Subscription subscription = client.subscribe("envoy.age", StartAt.earliest())) {
       Awaitility.await("publishes have used two connections")
-          .atMost(BOUND)
+          .atMost(TIMEOUT)
           .until(
               () -> {
                 long id = client.publish("envoy.age", ByteString.EMPTY).get(30, TimeUnit.SECONDS);
@@ -368,17 +368,17 @@ class EnvoyTest {
         NodeClient client = envoy.clientAt("127.0.0.1")) {
       assertThat(client.publish("envoy.limits", "within the limit")).isEqualTo(1);
       assertThat(
-              Refusal.of(
+              Rejection.of(
                       () ->
                           client
-                              .admin(BOUND)
+                              .admin(TIMEOUT)
                               .describeNode(DescribeNodeRequest.getDefaultInstance()))
                   .code())
           .isEqualTo(Status.Code.UNIMPLEMENTED);
 
       envoy.changeLimits(Map.of(Envoy.PUBLISH_LIMIT, Envoy.publishLimit(1)));
       Awaitility.await("the new limit holds, without a restart")
-          .atMost(BOUND)
+          .atMost(TIMEOUT)
           .pollInterval(Duration.ofMillis(20))
           .until(() -> isLimited(client, new Metadata()));
 
@@ -394,7 +394,7 @@ class EnvoyTest {
       // Other methods have their own limits.
       MessageResponse fetched =
           client
-              .broker(BOUND)
+              .broker(TIMEOUT)
               .fetch(FetchRequest.newBuilder().setSubject("envoy.limits").setId(1).build());
       assertThat(fetched.getBody().toStringUtf8()).isEqualTo("within the limit");
     }
@@ -405,7 +405,7 @@ class EnvoyTest {
     try {
       var unused =
           client
-              .broker(BOUND)
+              .broker(TIMEOUT)
               .withInterceptors(MetadataUtils.newAttachHeadersInterceptor(headers))
               .publish(request);
       return false;
@@ -459,11 +459,11 @@ class EnvoyTest {
       envoy.changeLimits(Map.of(Envoy.PUBLISH_LIMIT, Envoy.publishLimit(1)));
       HttpResponse<String> limited =
           Awaitility.await("the limit holds for JSON, too")
-              .atMost(BOUND)
+              .atMost(TIMEOUT)
               .pollInterval(Duration.ofMillis(20))
               .until(
                   () -> post(http, json(envoy, "Publish", message)),
-                  answer -> answer.statusCode() == 429);
+                  response -> response.statusCode() == 429);
       assertThat(limited.headers().firstValue("retry-after")).contains("1");
     }
   }
@@ -480,11 +480,11 @@ class EnvoyTest {
     try (Envoy envoy = start(Envoy.Place.BESIDE_NODE_1, cluster, changes)) {
       HttpClient http = browser(envoy);
 
-      HttpResponse<byte[]> answer = publishFromPage(http, envoy);
+      HttpResponse<byte[]> response = publishFromPage(http, envoy);
 
-      assertThat(answer.statusCode()).isEqualTo(200);
-      assertThat(answer.headers().firstValue("access-control-allow-origin")).contains(ORIGIN);
-      ByteBuffer frames = ByteBuffer.wrap(answer.body());
+      assertThat(response.statusCode()).isEqualTo(200);
+      assertThat(response.headers().firstValue("access-control-allow-origin")).contains(ORIGIN);
+      ByteBuffer frames = ByteBuffer.wrap(response.body());
       assertThat(PublishResponse.parseFrom(next(frames, 0)).getId()).isEqualTo(1);
       assertThat(new String(next(frames, 0x80), StandardCharsets.US_ASCII))
           .contains("grpc-status:0");
@@ -499,7 +499,7 @@ class EnvoyTest {
 
       envoy.changeLimits(Map.of(Envoy.PUBLISH_LIMIT, Envoy.publishLimit(1)));
       Awaitility.await("the limit holds for gRPC-web, too")
-          .atMost(BOUND)
+          .atMost(TIMEOUT)
           .pollInterval(Duration.ofMillis(20))
           .until(
               () -> publishFromPage(http, envoy).headers().firstValue("grpc-status"),
@@ -535,13 +535,13 @@ class EnvoyTest {
     return HttpClient.newBuilder()
         .version(HttpClient.Version.HTTP_1_1)
         .sslContext(envoy.certificates().ofBrowser())
-        .connectTimeout(BOUND)
+        .connectTimeout(TIMEOUT)
         .build();
   }
 
   private static HttpResponse<String> post(HttpClient http, HttpRequest.Builder request)
       throws IOException, InterruptedException {
-    return http.send(request.timeout(BOUND).build(), BodyHandlers.ofString());
+    return http.send(request.timeout(TIMEOUT).build(), BodyHandlers.ofString());
   }
 
   private static PublishRequest message(String subject, String body) {

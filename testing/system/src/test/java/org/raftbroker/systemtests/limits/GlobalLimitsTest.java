@@ -30,7 +30,7 @@ import org.raftbroker.systemtests.support.TestLogs;
 @SharedCluster.Usual
 @Tag("slow")
 class GlobalLimitsTest {
-  private static final Duration BOUND = Duration.ofSeconds(30);
+  private static final Duration TIMEOUT = Duration.ofSeconds(30);
   private static final Path NONE = Path.of("../..", "deploy", "envoy", "global-limits.yaml");
   private static final Path COMPONENT = Path.of("../..", "deploy", "envoy-global-limits");
   private static final int LIMIT = 100;
@@ -69,7 +69,7 @@ class GlobalLimitsTest {
           double offered = secondsSince(begin);
           left.stop();
           right.stop();
-          double answered = secondsSince(begin);
+          double responded = secondsSince(begin);
 
           assertThat(left.failures()).isEmpty();
           assertThat(right.failures()).isEmpty();
@@ -81,7 +81,7 @@ class GlobalLimitsTest {
                   4 * LIMIT, offered, LIMIT, admitted));
           // The service counts in whole seconds of its clock. The first and the last second may be
           // incomplete.
-          assertThat(admitted).isBetween(LIMIT * (offered - 2), LIMIT * (answered + 2));
+          assertThat(admitted).isBetween(LIMIT * (offered - 2), LIMIT * (responded + 2));
         }
 
         service.kill();
@@ -113,7 +113,7 @@ class GlobalLimitsTest {
   private static void awaitSeconds(int seconds, SteadyPublisher... publishers) {
     for (SteadyPublisher publisher : publishers) {
       Awaitility.await("publishes are offered")
-          .atMost(BOUND)
+          .atMost(TIMEOUT)
           .until(() -> publisher.offered() >= seconds * 2 * LIMIT);
     }
   }

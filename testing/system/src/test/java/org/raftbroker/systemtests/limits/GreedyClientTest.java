@@ -23,7 +23,7 @@ import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.SubscribeRequest;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
-import org.raftbroker.systemtests.support.Refusal;
+import org.raftbroker.systemtests.support.Rejection;
 import org.raftbroker.systemtests.support.SharedCluster;
 
 /**
@@ -43,7 +43,7 @@ class GreedyClientTest {
 
   private static final int WINDOW_BYTES = 64 << 10;
   private static final Duration DEADLINE = Duration.ofSeconds(10);
-  private static final Duration BOUND = Duration.ofSeconds(20);
+  private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
   private long pid;
 
@@ -70,19 +70,19 @@ class GreedyClientTest {
   @Test
   void rejectsUnreadFetchesBeforeTheyExhaustMemory(LocalCluster cluster) {
     try (NodeClient greedy = cluster.clientWithSmallWindow(1, WINDOW_BYTES)) {
-      Queue<Refusal> refusals = new ConcurrentLinkedQueue<>();
+      Queue<Rejection> rejections = new ConcurrentLinkedQueue<>();
       for (int i = 0; i < 60; i++) {
-        askAndNeverRead(greedy, BrokerGrpc.getFetchMethod(), fetch(LARGE), refusals);
+        askAndNeverRead(greedy, BrokerGrpc.getFetchMethod(), fetch(LARGE), rejections);
       }
 
-      Awaitility.await().atMost(BOUND).until(() -> refusals.size() > 30);
+      Awaitility.await().atMost(TIMEOUT).until(() -> rejections.size() > 30);
 
-      assertThat(refusals)
+      assertThat(rejections)
           .allSatisfy(
-              refusal -> {
-                assertThat(refusal.code()).isEqualTo(Status.Code.RESOURCE_EXHAUSTED);
-                assertThat(refusal.reason()).isEqualTo("SLOW_CONSUMER");
-                assertThat(refusal.message()).contains("4194", "a quarter of its heap", "read");
+              rejection -> {
+                assertThat(rejection.code()).isEqualTo(Status.Code.RESOURCE_EXHAUSTED);
+                assertThat(rejection.reason()).isEqualTo("SLOW_CONSUMER");
+                assertThat(rejection.message()).contains("4194", "a quarter of its heap", "read");
               });
       othersAreServed(cluster);
     }
@@ -93,21 +93,21 @@ class GreedyClientTest {
     SubscribeRequest fromTheFirst =
         SubscribeRequest.newBuilder().setSubject(LARGE).setFromId(1).build();
     try (NodeClient greedy = cluster.clientWithSmallWindow(1, WINDOW_BYTES)) {
-      Queue<Refusal> refusals = new ConcurrentLinkedQueue<>();
+      Queue<Rejection> rejections = new ConcurrentLinkedQueue<>();
       for (int i = 0; i < 200; i++) {
-        askAndNeverRead(greedy, BrokerGrpc.getSubscribeMethod(), fromTheFirst, refusals);
+        askAndNeverRead(greedy, BrokerGrpc.getSubscribeMethod(), fromTheFirst, rejections);
       }
       Awaitility.await("all are in place")
-          .atMost(BOUND)
+          .atMost(TIMEOUT)
           .until(() -> cluster.describe(1).getSubscriptions() >= 200);
 
       Awaitility.await("the node does not grow")
           .during(Duration.ofSeconds(2))
-          .atMost(BOUND)
+          .atMost(TIMEOUT)
           .until(() -> cluster.node(1).residentBytes() < CONTAINER_BYTES);
       othersAreServed(cluster);
 
-      assertThat(refusals).isEmpty();
+      assertThat(rejections).isEmpty();
     }
   }
 
@@ -116,14 +116,15 @@ class GreedyClientTest {
   }
 
   private static <Q, A> void askAndNeverRead(
-      NodeClient client, MethodDescriptor<Q, A> method, Q request, Queue<Refusal> refusals) {
+      NodeClient client, MethodDescriptor<Q, A> method, Q request, Queue<Rejection> rejections) {
     ClientCall<Q, A> call = client.channel().newCall(method, CallOptions.DEFAULT);
     call.start(
         new ClientCall.Listener<>() {
           @Override
           public void onClose(Status status, Metadata trailers) {
             if (status.getCode() != Status.Code.UNAVAILABLE) {
-              refusals.add(Refusal.of(StatusProto.fromStatusAndTrailers(status, trailers), status));
+              rejections.add(
+                  Rejection.of(StatusProto.fromStatusAndTrailers(status, trailers), status));
             }
           }
         },

@@ -19,7 +19,7 @@ import org.raftbroker.systemtests.support.Program;
  * a global limit. Not thread-safe.
  */
 final class RateLimitService implements AutoCloseable {
-  private static final Duration START_BOUND = Duration.ofSeconds(30);
+  private static final Duration START_TIMEOUT = Duration.ofSeconds(30);
 
   private final PortBlock ports = PortBlock.reserve();
   private final Path directory;
@@ -118,7 +118,7 @@ final class RateLimitService implements AutoCloseable {
 
   private void awaitListening(Program program, int port) {
     Awaitility.await("a program listens at " + address(port))
-        .atMost(START_BOUND)
+        .atMost(START_TIMEOUT)
         .pollInterval(Duration.ofMillis(50))
         .until(
             () -> {
@@ -131,7 +131,7 @@ final class RateLimitService implements AutoCloseable {
     try (Socket socket = new Socket()) {
       socket.connect(new InetSocketAddress(InetAddress.getLoopbackAddress(), ports.port(port)));
       return true;
-    } catch (IOException refused) {
+    } catch (IOException rejected) {
       return false;
     }
   }

@@ -49,7 +49,7 @@ import org.raftbroker.systemtests.support.OwnCluster;
 @Tag("system")
 @Tag("slow")
 class UnfinishedCallsTest {
-  private static final Duration BOUND = Duration.ofSeconds(60);
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
   private static final ByteString LARGEST_BODY = ByteString.copyFrom(new byte[4 << 20]);
   private static final PublishRequest LARGE =
       PublishRequest.newBuilder().setSubject("large").setBody(LARGEST_BODY).build();
@@ -89,7 +89,7 @@ class UnfinishedCallsTest {
     Iterator<MessageResponse> subscription =
         cluster
             .client(1)
-            .broker(BOUND.multipliedBy(2))
+            .broker(TIMEOUT.multipliedBy(2))
             .subscribe(SubscribeRequest.newBuilder().setSubject("watched").setFromId(1).build());
     assertThat(subscription.next().getId()).isEqualTo(1);
 
@@ -198,7 +198,7 @@ class UnfinishedCallsTest {
     Connection connection = subscribe("wide.>", 150);
 
     var unused =
-        cluster.client(1).broker(BOUND).publish(LARGE.toBuilder().setSubject("wide.1").build());
+        cluster.client(1).broker(TIMEOUT).publish(LARGE.toBuilder().setSubject("wide.1").build());
 
     connection.readResponses(150, LARGEST_BODY.size());
     assertOthersAreServed();
@@ -215,7 +215,7 @@ class UnfinishedCallsTest {
     var unused =
         cluster
             .client(1)
-            .broker(BOUND)
+            .broker(TIMEOUT)
             .broadcast(
                 PublishRequest.newBuilder()
                     .setSubject("wide")
@@ -241,8 +241,8 @@ class UnfinishedCallsTest {
     try (BrokerClient client = BrokerClient.builder(address).retryFor(Duration.ZERO).build();
         Publisher publisher = client.publisher()) {
       for (int i = 0; i < 16; i++) {
-        publisher.publish(LARGE).get(BOUND.toSeconds(), TimeUnit.SECONDS);
-        client.publish(LARGE).get(BOUND.toSeconds(), TimeUnit.SECONDS);
+        publisher.publish(LARGE).get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+        client.publish(LARGE).get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
       }
     }
 
@@ -251,7 +251,7 @@ class UnfinishedCallsTest {
 
   private void assertOthersAreServed() {
     try (NodeClient other = cluster.newClient(1)) {
-      assertThat(other.broker(BOUND).publish(LARGE).getId()).isEqualTo(1);
+      assertThat(other.broker(TIMEOUT).publish(LARGE).getId()).isEqualTo(1);
     }
     assertThat(cluster.node(1).isRunning()).isTrue();
   }

@@ -16,7 +16,7 @@ import org.raftbroker.proto.PublishBatchResponse;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.PublishResult;
 import org.raftbroker.systemtests.cluster.LocalCluster;
-import org.raftbroker.systemtests.support.Refusal;
+import org.raftbroker.systemtests.support.Rejection;
 import org.raftbroker.systemtests.support.SharedCluster;
 
 /** Tests the request checks that depend on real nodes. {@code RejectionsTest} covers all fields. */
@@ -30,9 +30,9 @@ class BadInputTest {
   void rejectsRequestAboveTheTransportLimit(LocalCluster cluster) {
     PublishRequest huge = message().setBody(zeros(40 * MIB)).build();
 
-    Refusal refusal = Refusal.of(() -> cluster.client(3).broker(DEADLINE).publish(huge));
+    Rejection rejection = Rejection.of(() -> cluster.client(3).broker(DEADLINE).publish(huge));
 
-    assertThat(refusal.code()).as("%s", refusal).isEqualTo(RESOURCE_EXHAUSTED);
+    assertThat(rejection.code()).as("%s", rejection).isEqualTo(RESOURCE_EXHAUSTED);
     assertThat(cluster.client(3).publish("bad-input.after", "huge")).isPositive();
   }
 
@@ -57,20 +57,20 @@ class BadInputTest {
     cluster.client(1).broker(DEADLINE).publish(first);
     PublishRequest other = first.toBuilder().setBody(ByteString.copyFromUtf8("other")).build();
 
-    Refusal refusal = Refusal.of(() -> cluster.client(2).broker(DEADLINE).publish(other));
+    Rejection rejection = Rejection.of(() -> cluster.client(2).broker(DEADLINE).publish(other));
 
-    assertThat(refusal.code()).as("%s", refusal).isEqualTo(ALREADY_EXISTS);
-    assertThat(refusal.reason()).as("%s", refusal).isEqualTo("IDEMPOTENCY_KEY_REUSED");
+    assertThat(rejection.code()).as("%s", rejection).isEqualTo(ALREADY_EXISTS);
+    assertThat(rejection.reason()).as("%s", rejection).isEqualTo("IDEMPOTENCY_KEY_REUSED");
   }
 
   @Test
   void invalidMessageDoesNotFailTheRestOfItsBatch(LocalCluster cluster) {
-    PublishRequest good = message().setSubject("bad-input.batch").build();
+    PublishRequest valid = message().setSubject("bad-input.batch").build();
     PublishBatchRequest batch =
         PublishBatchRequest.newBuilder()
-            .addMessages(good)
-            .addMessages(good.toBuilder().setSubject("a b"))
-            .addMessages(good)
+            .addMessages(valid)
+            .addMessages(valid.toBuilder().setSubject("a b"))
+            .addMessages(valid)
             .build();
 
     PublishBatchResponse response = cluster.client(3).broker(DEADLINE).publishBatch(batch);
@@ -79,9 +79,9 @@ class BadInputTest {
         .extracting(PublishResult::getId)
         .containsExactly(1L, 0L, 2L);
     com.google.rpc.Status error = response.getResults(1).getError();
-    Refusal refusal = Refusal.of(error, Status.fromCodeValue(error.getCode()));
-    assertThat(refusal.code()).isEqualTo(INVALID_ARGUMENT);
-    assertThat(refusal.reason()).isEqualTo("SUBJECT_INVALID");
+    Rejection rejection = Rejection.of(error, Status.fromCodeValue(error.getCode()));
+    assertThat(rejection.code()).isEqualTo(INVALID_ARGUMENT);
+    assertThat(rejection.reason()).isEqualTo("SUBJECT_INVALID");
   }
 
   private static PublishRequest.Builder message() {

@@ -34,7 +34,7 @@ import org.raftbroker.systemtests.support.SharedCluster;
 @Timeout(value = 3, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 @Tag("slow")
 class BrokerctlGroupsTest {
-  private static final Duration BOUND = Duration.ofSeconds(60);
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
   private NodeClient node;
   private String address;
@@ -131,7 +131,7 @@ class BrokerctlGroupsTest {
       node.publish("ctl.filter.z.1", "a Timeout");
       node.publish("ctl.filter.z.2", "refused");
       Awaitility.await()
-          .atMost(BOUND)
+          .atMost(TIMEOUT)
           .until(() -> client.groups().describe("ctl-filter").join().getDeadLetters() == 1_103);
       worker.drain();
     }
@@ -208,7 +208,7 @@ class BrokerctlGroupsTest {
     ctl("retention set ctl.kept.> --max-messages 1 --yes");
 
     Awaitility.await()
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .untilAsserted(
             () -> assertThat(ctl("subjects describe ctl.kept.a")).contains("messages: 1"));
     ctl("retention delete ctl.kept.>");
@@ -253,17 +253,17 @@ class BrokerctlGroupsTest {
   private void awaitBacklog(String group, long messages) {
     var request = DescribeGroupRequest.newBuilder().setName(group).build();
     Awaitility.await()
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .untilAsserted(
             () ->
-                assertThat(node.admin(BOUND).describeGroup(request))
+                assertThat(node.admin(TIMEOUT).describeGroup(request))
                     .extracting(GroupDescription::getBacklog, GroupDescription::getInFlight)
                     .containsExactly(messages, 0L));
   }
 
   private static void awaitDeadLetters(BrokerClient client, Long... ids) {
     Awaitility.await()
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .untilAsserted(
             () ->
                 assertThat(client.groups().deadLetters("ctl-poison").map(DeadLetter::getId))

@@ -16,7 +16,7 @@ import org.raftbroker.proto.admin.Replica;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.load.Load;
 import org.raftbroker.systemtests.load.LoadPlan;
-import org.raftbroker.systemtests.support.Ending;
+import org.raftbroker.systemtests.support.FinalChecks;
 import org.raftbroker.systemtests.support.SharedCluster;
 
 /**
@@ -30,7 +30,7 @@ import org.raftbroker.systemtests.support.SharedCluster;
 class ChangedLimitTest {
   private static final String LIMIT = "BROKER_LIMITS_MAXBODYBYTES";
   private static final Duration DEADLINE = Duration.ofSeconds(20);
-  private static final Duration BOUND = Duration.ofMinutes(1);
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
   /** More subjects than shards, so that each shard gets some of the large messages. */
   private static final List<String> SUBJECTS =
@@ -54,8 +54,8 @@ class ChangedLimitTest {
           assertThat(bodyBytes(cluster, n, subject)).isEqualTo(6 << 20);
         }
       }
-      load.awaitAcknowledged(100, BOUND);
-      Ending.verify(load, reporter);
+      load.awaitAcknowledged(100, TIMEOUT);
+      FinalChecks.verify(load, reporter);
     }
   }
 
@@ -69,7 +69,7 @@ class ChangedLimitTest {
 
   private static void restartWith(LocalCluster cluster, int n, String limit) {
     cluster.node(n).terminate();
-    cluster.node(n).awaitEnd(BOUND);
+    cluster.node(n).awaitEnd(TIMEOUT);
     cluster.node(n).environment().put(LIMIT, limit);
     cluster.restart(n);
   }

@@ -30,7 +30,7 @@ import org.raftbroker.proto.admin.Replica;
 import org.raftbroker.proto.admin.TransferLeadershipRequest;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.support.Inbox;
-import org.raftbroker.systemtests.support.Refusal;
+import org.raftbroker.systemtests.support.Rejection;
 import org.raftbroker.systemtests.support.SharedCluster;
 
 /** Tests a new user's first steps, using each feature once and on a different node each time. */
@@ -193,9 +193,9 @@ class FirstStepsTest {
     assertThat(incIdx(cluster, 3, subject, 5)).isEqualTo(7);
     assertThat(cluster.client(1).publish(subject, "eight")).isEqualTo(8);
 
-    Refusal refusal = Refusal.of(() -> fetch(cluster, 2, subject, 5));
-    assertThat(refusal.code()).isEqualTo(Status.Code.NOT_FOUND);
-    assertThat(refusal.reason()).isEqualTo("ID_RESERVED");
+    Rejection rejection = Rejection.of(() -> fetch(cluster, 2, subject, 5));
+    assertThat(rejection.code()).isEqualTo(Status.Code.NOT_FOUND);
+    assertThat(rejection.reason()).isEqualTo("ID_RESERVED");
     try (Inbox<MessageResponse> inbox =
         subscribe(cluster, 3, subscribe(subject).setFromId(1).build())) {
       assertThat(inbox.take().getId()).isEqualTo(1);
@@ -206,7 +206,7 @@ class FirstStepsTest {
   }
 
   @Test
-  void repeatWithTheSameKeyAnswersTheFirstId(LocalCluster cluster) {
+  void repeatWithTheSameKeyResponsesTheFirstId(LocalCluster cluster) {
     PublishRequest request =
         message("first-steps.keys", "once").setIdempotencyKey("order-1").build();
 
@@ -240,9 +240,9 @@ class FirstStepsTest {
       fetch(cluster, n, subject, id);
       return false;
     } catch (StatusRuntimeException e) {
-      Refusal refusal = Refusal.of(StatusProto.fromThrowable(e), e.getStatus());
-      assertThat(refusal.code()).isEqualTo(Status.Code.NOT_FOUND);
-      assertThat(refusal.reason()).isEqualTo("MESSAGE_EXPIRED");
+      Rejection rejection = Rejection.of(StatusProto.fromThrowable(e), e.getStatus());
+      assertThat(rejection.code()).isEqualTo(Status.Code.NOT_FOUND);
+      assertThat(rejection.reason()).isEqualTo("MESSAGE_EXPIRED");
       return true;
     }
   }

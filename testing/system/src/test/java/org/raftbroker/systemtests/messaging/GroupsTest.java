@@ -51,14 +51,14 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 import org.raftbroker.systemtests.support.Inbox;
 import org.raftbroker.systemtests.support.Receiver;
-import org.raftbroker.systemtests.support.Refusal;
+import org.raftbroker.systemtests.support.Rejection;
 import org.raftbroker.systemtests.support.SharedCluster;
 
 /** Tests groups and patterns across three shards, using only the public API. */
 @Tag("system")
 @SharedCluster.Usual
 class GroupsTest {
-  private static final Duration BOUND = Duration.ofSeconds(30);
+  private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
   @Test
   void oneSlotServesAllShardsAndSettlesAtAnyNode(LocalCluster cluster) throws InterruptedException {
@@ -93,7 +93,7 @@ class GroupsTest {
     Receiver.create(node, "letters", subjects("letters.>"));
     ByteString large = ByteString.copyFrom(new byte[4 << 20]);
     var unused =
-        node.broker(BOUND)
+        node.broker(TIMEOUT)
             .publish(
                 PublishRequest.newBuilder()
                     .setSubject("letters.a")
@@ -134,7 +134,7 @@ class GroupsTest {
       assertThat(List.of(resent.getId(), resent.getBody().size(), resent.getHeadersMap()))
           .containsExactly(2L, large.size(), Map.of("k", "v", "raftbroker-resent-from", "1"));
     }
-    assertThat(Refusal.of(() -> admin(cluster).resendDeadLetter(letter)).reason())
+    assertThat(Rejection.of(() -> admin(cluster).resendDeadLetter(letter)).reason())
         .isEqualTo("DEAD_LETTER_NOT_FOUND");
     assertThat(describe(cluster, "letters").getDeadLetters()).isEqualTo(3);
   }
@@ -144,7 +144,7 @@ class GroupsTest {
     NodeClient node = cluster.client(1);
     node.publish("moved", "old");
     long oldMillis =
-        node.broker(BOUND)
+        node.broker(TIMEOUT)
             .fetch(FetchRequest.newBuilder().setSubject("moved").setId(1).build())
             .getPublishedAtMillis();
     await().until(() -> System.currentTimeMillis() > oldMillis + 1);
@@ -193,12 +193,13 @@ class GroupsTest {
         .as("an existing group stays as it is")
         .isEqualTo(1);
     assertThat(
-            Refusal.of(() -> Receiver.create(node, "moved", subjects("moved").setUnordered(true)))
+            Rejection.of(() -> Receiver.create(node, "moved", subjects("moved").setUnordered(true)))
                 .reason())
         .isEqualTo("GROUP_EXISTS");
     assertThat(admin(cluster).deleteGroup(DeleteGroupRequest.newBuilder().setName("moved").build()))
         .isNotNull();
-    assertThat(Refusal.of(() -> describe(cluster, "moved")).reason()).isEqualTo("GROUP_NOT_FOUND");
+    assertThat(Rejection.of(() -> describe(cluster, "moved")).reason())
+        .isEqualTo("GROUP_NOT_FOUND");
   }
 
   @Test
@@ -226,7 +227,7 @@ class GroupsTest {
       LeasedMessage held = worker.next();
       var unused =
           survivor
-              .broker(BOUND)
+              .broker(TIMEOUT)
               .publish(
                   PublishRequest.newBuilder()
                       .setSubject(names.get(1))
@@ -270,7 +271,7 @@ class GroupsTest {
       assertThat(
               cluster
                   .client(1)
-                  .broker(BOUND)
+                  .broker(TIMEOUT)
                   .broadcast(PublishRequest.newBuilder().setSubject("wild.now").build())
                   .getReached())
           .isPositive();
@@ -309,13 +310,13 @@ class GroupsTest {
                 i ->
                     cluster
                         .client(1 + i % 3)
-                        .broker(BOUND)
+                        .broker(TIMEOUT)
                         .publishBatch(PublishBatchRequest.newBuilder().addMessages(first).build())
                         .getResults(0))
             .toList();
 
     assertThat(results).map(PublishResult::getId).containsOnlyOnce(1L).containsOnly(0L, 1L);
-    assertThat(Refusal.of(() -> cluster.client(1).broker(BOUND).publish(first)).toString())
+    assertThat(Rejection.of(() -> cluster.client(1).broker(TIMEOUT).publish(first)).toString())
         .contains("FAILED_PRECONDITION/UNEXPECTED_LAST_ID", "is 1");
   }
 
@@ -323,19 +324,20 @@ class GroupsTest {
   void rejectsInvalidRequestsWithAHint(LocalCluster cluster) {
     NodeClient node = cluster.client(1);
     Receiver.create(node, "strict", subjects("strict.>"));
-    Function<Worker.Builder, Refusal> receive =
-        worker -> Refusal.of(() -> node.broker(BOUND).receive(worker.build()).next());
+    Function<Worker.Builder, Rejection> receive =
+        worker -> Rejection.of(() -> node.broker(TIMEOUT).receive(worker.build()).next());
 
     assertThat(
             List.of(
-                Refusal.of(() -> Receiver.create(node, "a b", subjects("a"))),
-                Refusal.of(() -> Receiver.create(node, "g", GroupSettings.newBuilder())),
-                Refusal.of(() -> Receiver.create(node, "g", subjects("a").setMaxBatchSize(1_001))),
-                Refusal.of(
+                Rejection.of(() -> Receiver.create(node, "a b", subjects("a"))),
+                Rejection.of(() -> Receiver.create(node, "g", GroupSettings.newBuilder())),
+                Rejection.of(
+                    () -> Receiver.create(node, "g", subjects("a").setMaxBatchSize(1_001))),
+                Rejection.of(
                     () ->
                         Receiver.create(
                             node, "g", subjects("a").setUnordered(true).setStopOnDeadLetter(true))),
-                Refusal.of(
+                Rejection.of(
                     () ->
                         admin(cluster)
                             .updateGroup(
@@ -343,11 +345,11 @@ class GroupsTest {
                                     .setName("strict")
                                     .setSettings(subjects(">"))
                                     .build())),
-                Refusal.of(
+                Rejection.of(
                     () ->
                         admin(cluster)
                             .seekGroup(SeekGroupRequest.newBuilder().setName("strict").build())),
-                Refusal.of(
+                Rejection.of(
                     () ->
                         admin(cluster)
                             .seekGroup(
@@ -356,8 +358,8 @@ class GroupsTest {
                                     .setMessage(SubjectId.newBuilder().setSubject("other").setId(1))
                                     .build()))))
         .allSatisfy(
-            refusal ->
-                assertThat(refusal.toString())
+            rejection ->
+                assertThat(rejection.toString())
                     .startsWith("INVALID_ARGUMENT/GROUP_INVALID")
                     .contains("; "));
     assertThat(receive.apply(Worker.newBuilder().setGroup("missing")).toString())
@@ -365,9 +367,9 @@ class GroupsTest {
     assertThat(receive.apply(Worker.newBuilder().setGroup("strict").setConcurrency(-1)).reason())
         .isEqualTo("WORKER_INVALID");
     assertThat(
-            Refusal.of(
+            Rejection.of(
                     () ->
-                        node.broker(BOUND)
+                        node.broker(TIMEOUT)
                             .settle(
                                 SettleRequest.newBuilder()
                                     .setGroup("strict")
@@ -382,7 +384,7 @@ class GroupsTest {
   }
 
   private static AdminGrpc.AdminBlockingStub admin(LocalCluster cluster) {
-    return cluster.client(1).admin(BOUND);
+    return cluster.client(1).admin(TIMEOUT);
   }
 
   private static GroupDescription describe(LocalCluster cluster, String group) {

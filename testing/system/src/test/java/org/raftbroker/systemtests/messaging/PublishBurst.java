@@ -31,7 +31,7 @@ import org.raftbroker.systemtests.history.History;
 final class PublishBurst
     implements ClientResponseObserver<PublishStreamRequest, PublishStreamResponse> {
   private static final int FRAME = 100;
-  private static final Duration BOUND = Duration.ofMinutes(3);
+  private static final Duration TIMEOUT = Duration.ofMinutes(3);
 
   private final String subject;
   private final List<ByteString> bodies;
@@ -40,7 +40,7 @@ final class PublishBurst
   private final CompletableFuture<Void> done = new CompletableFuture<>();
   // Both fields are accessed only in callbacks, which run one at a time.
   private int sent;
-  private int answered;
+  private int responded;
 
   private PublishBurst(String subject, List<ByteString> bodies, @Nullable History history) {
     this.subject = subject;
@@ -71,12 +71,12 @@ final class PublishBurst
     PublishBurst burst = new PublishBurst(subject, bodies, history);
     BrokerGrpc.newStub(node.channel()).publishStream(burst);
     try {
-      burst.done.get(BOUND.toSeconds(), TimeUnit.SECONDS);
+      burst.done.get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
     } catch (ExecutionException | TimeoutException e) {
       throw new AssertionError(
-          "publishing on " + subject + " broke off after " + burst.answered + " answers", e);
+          "publishing on " + subject + " broke off after " + burst.responded + " answers", e);
     }
-    assertThat(burst.answered).isEqualTo(count);
+    assertThat(burst.responded).isEqualTo(count);
     return bodies;
   }
 
@@ -106,12 +106,12 @@ final class PublishBurst
   @Override
   public void onNext(PublishStreamResponse response) {
     for (PublishResult result : response.getResultsList()) {
-      assertThat(result.hasError()).as("answer %d: %s", answered + 1, result).isFalse();
-      assertThat(result.getId()).as("id of request %d", answered + 1).isEqualTo(answered + 1);
+      assertThat(result.hasError()).as("answer %d: %s", responded + 1, result).isFalse();
+      assertThat(result.getId()).as("id of request %d", responded + 1).isEqualTo(responded + 1);
       if (history != null) {
-        attempts.get(answered).acknowledged(result.getId(), System.nanoTime());
+        attempts.get(responded).acknowledged(result.getId(), System.nanoTime());
       }
-      answered++;
+      responded++;
     }
   }
 

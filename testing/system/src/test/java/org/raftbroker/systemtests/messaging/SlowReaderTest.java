@@ -32,7 +32,7 @@ class SlowReaderTest {
   private static final int WARM_UPS = 3;
   private static final int ALLOWED_GROWTH_BYTES = 50 << 20;
   private static final int SMALL_WINDOW_BYTES = 64 << 10;
-  private static final Duration BOUND = Duration.ofMinutes(2);
+  private static final Duration TIMEOUT = Duration.ofMinutes(2);
 
   /**
    * System property: how long the subscriber reads one message per second; a minute in the long
@@ -56,24 +56,24 @@ class SlowReaderTest {
       Duration second = Duration.ofSeconds(1);
       try (Subscriber slow = Subscriber.staying(client, second, record, history, timer)) {
         slow.start();
-        Awaitility.await("the subscription is in place").atMost(BOUND).until(slow::isInPlace);
+        Awaitility.await("the subscription is in place").atMost(TIMEOUT).until(slow::isInPlace);
         long before = cluster.node(1).residentBytes();
         long slowUntil = System.nanoTime() + SLOW_PHASE.toNanos();
 
         List<ByteString> bodies =
             PublishBurst.publish(cluster.client(2), subject, MESSAGES, BODY_BYTES, history);
         Awaitility.await("the slow phase is over")
-            .atMost(BOUND)
+            .atMost(TIMEOUT)
             .until(() -> System.nanoTime() - slowUntil >= 0);
         long after = cluster.node(1).residentBytes();
 
         int readSlowly = record.size();
         assertThat(readSlowly).isBetween(1, (int) SLOW_PHASE.toSeconds() * 4);
         slow.speedUp();
-        assertThat(slow.awaitId(bodies.size(), BOUND)).as("got all of %d", MESSAGES).isTrue();
+        assertThat(slow.awaitId(bodies.size(), TIMEOUT)).as("got all of %d", MESSAGES).isTrue();
         record.owedAll();
         for (NodeClient node : cluster.clients()) {
-          FinalRead.read(node, subject, MESSAGES, BOUND, history);
+          FinalRead.read(node, subject, MESSAGES, TIMEOUT, history);
         }
         Verdict verdict = HistoryChecker.check(history);
         reporter.publishEntry(

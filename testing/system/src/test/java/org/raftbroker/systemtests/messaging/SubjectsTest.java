@@ -23,7 +23,7 @@ import org.raftbroker.proto.admin.SubjectDescription;
 import org.raftbroker.proto.admin.SubjectSettings;
 import org.raftbroker.proto.admin.UpdateSubjectRequest;
 import org.raftbroker.systemtests.cluster.LocalCluster;
-import org.raftbroker.systemtests.support.Refusal;
+import org.raftbroker.systemtests.support.Rejection;
 import org.raftbroker.systemtests.support.SharedCluster;
 
 /** Subjects can be administered at any node, and the changes apply on every node. */
@@ -52,10 +52,10 @@ class SubjectsTest {
     for (int n = 1; n <= cluster.size(); n++) {
       int node = n;
       assertThat(withoutRoom(describe(cluster, n, subject))).isEqualTo(withoutRoom(description));
-      assertThat(Refusal.of(() -> fetch(cluster, node, subject, 20)).reason())
+      assertThat(Rejection.of(() -> fetch(cluster, node, subject, 20)).reason())
           .isEqualTo("MESSAGE_REMOVED");
       assertThat(fetch(cluster, n, subject, 21)).isEqualTo("m21");
-      assertThat(Refusal.of(() -> publish(cluster, node, subject, "too long")).reason())
+      assertThat(Rejection.of(() -> publish(cluster, node, subject, "too long")).reason())
           .isEqualTo("BODY_TOO_LARGE");
     }
 
@@ -158,9 +158,9 @@ class SubjectsTest {
     assertThat(nextId).isEqualTo(6);
     for (int n = 1; n <= cluster.size(); n++) {
       int node = n;
-      Refusal refusal = Refusal.of(() -> describe(cluster, node, subject));
-      assertThat(refusal.code()).isEqualTo(Code.NOT_FOUND);
-      assertThat(refusal.reason()).isEqualTo("SUBJECT_NOT_FOUND");
+      Rejection rejection = Rejection.of(() -> describe(cluster, node, subject));
+      assertThat(rejection.code()).isEqualTo(Code.NOT_FOUND);
+      assertThat(rejection.reason()).isEqualTo("SUBJECT_NOT_FOUND");
       assertThat(names(cluster, n)).containsExactly("subjects.gone.b");
     }
     assertThat(publish(cluster, 2, subject, "anew")).isEqualTo(6);

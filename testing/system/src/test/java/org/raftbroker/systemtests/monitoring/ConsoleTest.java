@@ -39,8 +39,8 @@ import org.raftbroker.proto.admin.DescribeGroupRequest;
 import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.LocalCluster;
+import org.raftbroker.systemtests.support.AccessibilityCheck;
 import org.raftbroker.systemtests.support.Browser;
-import org.raftbroker.systemtests.support.Legibility;
 import org.raftbroker.systemtests.support.TestLogs;
 
 /**
@@ -52,7 +52,7 @@ import org.raftbroker.systemtests.support.TestLogs;
 @Isolated // timing-sensitive
 @Tag("slow")
 class ConsoleTest {
-  private static final Duration BOUND = Duration.ofSeconds(60);
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
   private static final Duration POLL = Duration.ofMillis(50);
 
   /** The maximum time until the console shows that a node was killed. */
@@ -89,13 +89,13 @@ class ConsoleTest {
     browser.screen(1280, 900, false);
     browser.scheme("light");
     browser.open("about:blank");
-    browser.complaints();
+    browser.errorOutput();
   }
 
   @AfterEach
   void nothingWasWrongWithThePage() {
     // The browser logs every failed request automatically.
-    assertThat(browser.complaints())
+    assertThat(browser.errorOutput())
         .filteredOn(line -> !line.contains("Failed to load resource"))
         .isEmpty();
   }
@@ -105,7 +105,7 @@ class ConsoleTest {
     for (int i = 0; i < SUBJECTS; i++) {
       batch.addMessages(message("orders.%03d".formatted(i), "{\"order\": " + i + "}"));
     }
-    PublishBatchResponse published = cluster.client(1).broker(BOUND).publishBatch(batch.build());
+    PublishBatchResponse published = cluster.client(1).broker(TIMEOUT).publishBatch(batch.build());
     assertThat(published.getResultsList()).allMatch(result -> result.getId() == 1);
   }
 
@@ -167,7 +167,7 @@ class ConsoleTest {
   }
 
   private static void change(ChangeClusterRequest.Builder change) {
-    var unused = cluster.client(1).admin(BOUND).changeCluster(change.build());
+    var unused = cluster.client(1).admin(TIMEOUT).changeCluster(change.build());
   }
 
   /**
@@ -221,14 +221,14 @@ class ConsoleTest {
     MessageResponse typed =
         cluster
             .client(1)
-            .broker(BOUND)
+            .broker(TIMEOUT)
             .fetch(FetchRequest.newBuilder().setSubject("console.live").setId(1).build());
     assertThat(typed.getExpiresAtMillis() - typed.getPublishedAtMillis()).isEqualTo(300_000);
 
     // A second, binary message, published through another node.
     PublishRequest bytes =
         message("console.live", "").toBuilder().setBody(ByteString.fromHex("00ff10")).build();
-    assertThat(cluster.client(3).broker(BOUND).publish(bytes).getId()).isEqualTo(2);
+    assertThat(cluster.client(3).broker(TIMEOUT).publish(bytes).getId()).isEqualTo(2);
     await("that is seen in hexadecimal", () -> watched(2).contains("00 ff 10"));
 
     browser.click(".watch .row button:nth-of-type(2)");
@@ -298,7 +298,7 @@ class ConsoleTest {
     for (int i = 0; i < 300; i++) {
       batch.addMessages(message("console.slow", "x".repeat(10_000)));
     }
-    assertThat(cluster.client(1).broker(BOUND).publishBatch(batch.build()).getResultsCount())
+    assertThat(cluster.client(1).broker(TIMEOUT).publishBatch(batch.build()).getResultsCount())
         .isEqualTo(300);
     ClientCall<SubscribeRequest, MessageResponse> slow =
         cluster
@@ -394,7 +394,7 @@ class ConsoleTest {
         await("one retries", () -> rows("Retrying messages", 5).contains("the mailbox is busy"));
         cluster.client(1).publish("mail.slow", "hangs");
         await("one is held", () -> rows("Held messages", 1).equals(List.of("mail.slow")));
-        assertThat(cluster.client(1).broker(BOUND).publishBatch(batch.build()).getResultsCount())
+        assertThat(cluster.client(1).broker(TIMEOUT).publishBatch(batch.build()).getResultsCount())
             .isEqualTo(700);
         await("the backlog is charted", () -> label(".plot").contains("not settled 702"));
         assertThat(
@@ -428,7 +428,7 @@ class ConsoleTest {
     assertThat(
             cluster
                 .client(1)
-                .admin(BOUND)
+                .admin(TIMEOUT)
                 .describeGroup(DescribeGroupRequest.newBuilder().setName("mailer").build())
                 .getDeadLetters())
         .isOne();
@@ -460,8 +460,8 @@ class ConsoleTest {
   private static void assertFitsAPhoneAndIsLegible(String name) {
     int width = browser.script("return document.documentElement.scrollWidth").number();
     assertThat(width).as("width of %s", name).isLessThanOrEqualTo(360);
-    assertThat(Legibility.unreadable(browser)).as(name).isEmpty();
-    assertThat(Legibility.nameless(browser)).as(name).isEmpty();
+    assertThat(AccessibilityCheck.unreadable(browser)).as(name).isEmpty();
+    assertThat(AccessibilityCheck.nameless(browser)).as(name).isEmpty();
     screenshot(name);
   }
 
@@ -510,7 +510,7 @@ class ConsoleTest {
 
   private static void await(String what, Callable<Boolean> condition) {
     Awaitility.await(what)
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .pollDelay(Duration.ZERO)
         .pollInterval(POLL)
         .until(condition);

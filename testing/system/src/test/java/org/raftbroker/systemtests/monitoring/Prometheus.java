@@ -25,7 +25,7 @@ import org.raftbroker.systemtests.support.Program;
 
 /** A real Prometheus on this machine. Not thread-safe. */
 final class Prometheus implements AutoCloseable {
-  private static final Duration START_BOUND = Duration.ofSeconds(30);
+  private static final Duration START_TIMEOUT = Duration.ofSeconds(30);
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
   private final PortBlock ports = PortBlock.reserve();
@@ -61,7 +61,7 @@ final class Prometheus implements AutoCloseable {
     Prometheus prometheus = new Prometheus(config, directory, log);
     try {
       Awaitility.await("Prometheus answers; " + log + " is its log")
-          .atMost(START_BOUND)
+          .atMost(START_TIMEOUT)
           .ignoreExceptionsInstanceOf(UncheckedIOException.class)
           // During startup, Prometheus already listens but responds with 503.
           .until(() -> prometheus.send("/-/ready").statusCode() == 200);
@@ -151,11 +151,11 @@ final class Prometheus implements AutoCloseable {
 
   private Yaml get(String call) {
     HttpResponse<String> response = send("/api/v1/" + call.replace("[]", "%5B%5D"));
-    Yaml answer = Yaml.parse(response.body());
-    if (!answer.at("status").text().equals("success")) {
+    Yaml reply = Yaml.parse(response.body());
+    if (!reply.at("status").text().equals("success")) {
       throw new IllegalStateException(call + ": " + response.body());
     }
-    return answer.at("data");
+    return reply.at("data");
   }
 
   private HttpResponse<String> send(String path) {

@@ -37,7 +37,7 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 import org.raftbroker.systemtests.support.Inbox;
 import org.raftbroker.systemtests.support.OwnCluster;
-import org.raftbroker.systemtests.support.Refusal;
+import org.raftbroker.systemtests.support.Rejection;
 import org.raftbroker.systemtests.support.TestLogs;
 
 /**
@@ -48,7 +48,7 @@ import org.raftbroker.systemtests.support.TestLogs;
 @Tag("system")
 @Tag("slow")
 class PrometheusTest {
-  private static final Duration BOUND = Duration.ofSeconds(40);
+  private static final Duration TIMEOUT = Duration.ofSeconds(40);
 
   /**
    * Matches an alert's pending period: minutes to hours in the rules, which is too long for a test.
@@ -68,7 +68,8 @@ class PrometheusTest {
    * Panels that are empty in a healthy cluster, which rejects no requests and has no internal
    * errors.
    */
-  private static final Set<String> EMPTY_WHEN_WELL = Set.of("Cluster-side rejections", "INTERNAL");
+  private static final Set<String> EMPTY_WHEN_HEALTHY =
+      Set.of("Cluster-side rejections", "INTERNAL");
 
   @RegisterExtension final OwnCluster own = new OwnCluster();
   @TempDir Path directory;
@@ -80,7 +81,7 @@ class PrometheusTest {
     // Without a group, the nodes export no group metrics.
     cluster
         .client(1)
-        .admin(BOUND)
+        .admin(TIMEOUT)
         .createGroup(
             CreateGroupRequest.newBuilder()
                 .setName("watchers")
@@ -94,10 +95,10 @@ class PrometheusTest {
       Map<String, String> up =
           targets(cluster).stream().collect(Collectors.toMap(target -> target, target -> "up"));
       Awaitility.await("all targets are up")
-          .atMost(BOUND)
+          .atMost(TIMEOUT)
           .untilAsserted(() -> assertThat(prometheus.healthByTarget()).isEqualTo(up));
       Awaitility.await("every rule was evaluated")
-          .atMost(BOUND)
+          .atMost(TIMEOUT)
           .untilAsserted(
               () -> {
                 assertThat(prometheus.healthByRule().keySet())
@@ -105,7 +106,7 @@ class PrometheusTest {
                 assertThat(prometheus.healthByRule().values()).containsOnly("ok");
               });
       Awaitility.await("every panel and recording has a value")
-          .atMost(BOUND)
+          .atMost(TIMEOUT)
           .untilAsserted(
               () -> {
                 useAllNodes(cluster);
@@ -113,14 +114,14 @@ class PrometheusTest {
               });
       // Rules record a new value only at their next evaluation.
       Awaitility.await("all metrics and labels in use exist")
-          .atMost(BOUND)
+          .atMost(TIMEOUT)
           .untilAsserted(() -> assertThat(unknownNames(prometheus.labelsByMetric())).isEmpty());
       assertThat(prometheus.alertsOf(PAGING_ALERTS)).as("pages of a healthy cluster").isEmpty();
 
       String third = targets(cluster).get(2);
       cluster.node(3).kill();
       Awaitility.await("a dead node is noticed by Prometheus, and by the others")
-          .atMost(BOUND)
+          .atMost(TIMEOUT)
           .untilAsserted(
               () -> {
                 assertThat(firing(prometheus))
@@ -130,7 +131,7 @@ class PrometheusTest {
 
       cluster.node(2).kill();
       Awaitility.await("shards without a majority are noticed")
-          .atMost(BOUND)
+          .atMost(TIMEOUT)
           .untilAsserted(
               () -> assertThat(firing(prometheus)).contains("RaftBrokerShardWithoutLeader "));
     }
@@ -157,7 +158,7 @@ class PrometheusTest {
       for (Dashboard.Panel panel : dashboard.panels()) {
         for (String expression : panel.expressions()) {
           if (prometheus.valuesOf(chosen(expression)) == 0
-              && !EMPTY_WHEN_WELL.contains(panel.title())) {
+              && !EMPTY_WHEN_HEALTHY.contains(panel.title())) {
             empty.add(dashboard.file() + ", " + panel.title() + ": " + expression);
           }
         }
@@ -256,7 +257,7 @@ class PrometheusTest {
     for (NodeClient node : cluster.clients()) {
       long id = node.publish("watched", "closely");
       MessageResponse fetched =
-          node.broker(BOUND)
+          node.broker(TIMEOUT)
               .fetch(FetchRequest.newBuilder().setSubject("watched").setId(id).build());
       assertThat(fetched.getBody().toStringUtf8()).isEqualTo("closely");
       PublishRequest wrong =
@@ -264,7 +265,7 @@ class PrometheusTest {
               .setSubject("a..b")
               .setBody(ByteString.copyFromUtf8("nowhere"))
               .build();
-      assertThat(Refusal.of(() -> node.broker(BOUND).publish(wrong)).code())
+      assertThat(Rejection.of(() -> node.broker(TIMEOUT).publish(wrong)).code())
           .isEqualTo(Status.Code.INVALID_ARGUMENT);
     }
   }

@@ -33,7 +33,7 @@ public record Rule(
   }
 
   private static Rule of(Yaml rule) {
-    boolean alert = rule.at("alert").isThere();
+    boolean alert = rule.at("alert").isPresent();
     Yaml annotations = rule.at("annotations");
     return new Rule(
         alert ? Kind.ALERT : Kind.RECORD,

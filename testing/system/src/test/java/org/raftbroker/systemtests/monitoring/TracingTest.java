@@ -31,7 +31,7 @@ import org.raftbroker.systemtests.support.OwnCluster;
 @Tag("system")
 @Tag("slow")
 class TracingTest {
-  private static final Duration BOUND = Duration.ofMinutes(1);
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
   private static final String FOLLOWED = "4bf92f3577b34da6a3ce929d0e0e4736";
   private static final String NOT_SAMPLED = "0af7651916cd43dd8448eb211c80319c";
   private static final String IN_A_BATCH = "5b8aa5a2d2c872e8321cf37308d69df2";
@@ -60,7 +60,7 @@ class TracingTest {
       Iterator<MessageResponse> messages =
           cluster
               .client(2)
-              .broker(BOUND)
+              .broker(TIMEOUT)
               .subscribe(
                   SubscribeRequest.newBuilder().setSubject("traced").setFromEarliest(true).build());
       assertThat(messages.next().getBody().toStringUtf8()).isEqualTo("unsampled");
@@ -83,13 +83,13 @@ class TracingTest {
   }
 
   private static void publish(LocalCluster cluster, String body, String traceId, String flags) {
-    cluster.client(1).broker(BOUND).publish(message("traced", body, traceId, flags));
+    cluster.client(1).broker(TIMEOUT).publish(message("traced", body, traceId, flags));
   }
 
   private static void publishBatch(LocalCluster cluster) {
     cluster
         .client(1)
-        .broker(BOUND)
+        .broker(TIMEOUT)
         .publishBatch(
             PublishBatchRequest.newBuilder()
                 .addMessages(message("batched", "in a batch", IN_A_BATCH, "01"))
@@ -127,7 +127,7 @@ class TracingTest {
   /** Waits for a request from this node that has a span with this name and trace. */
   private void await(String traceId, String name, String node) {
     Awaitility.await(name + " from " + node)
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .until(
             () ->
                 received.stream()

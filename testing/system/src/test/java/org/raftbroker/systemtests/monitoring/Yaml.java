@@ -28,7 +28,7 @@ public record Yaml(@Nullable Object value) {
     }
   }
 
-  public boolean isThere() {
+  public boolean isPresent() {
     return value != null;
   }
 

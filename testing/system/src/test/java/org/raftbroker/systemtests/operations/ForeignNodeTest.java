@@ -22,7 +22,7 @@ import org.raftbroker.systemtests.support.OwnCluster;
 @Tag("system")
 @Tag("slow")
 class ForeignNodeTest {
-  private static final Duration BOUND = Duration.ofMinutes(1);
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
   @RegisterExtension final OwnCluster own = new OwnCluster();
   @TempDir Path directory;
@@ -43,16 +43,18 @@ class ForeignNodeTest {
     String newId = cluster.describeCluster(1).getClusterId();
 
     survivor.terminate();
-    survivor.awaitEnd(BOUND);
+    survivor.awaitEnd(TIMEOUT);
     DirectoryTree.delete(data);
     DirectoryTree.copy(directory.resolve("kept"), data);
     survivor.start();
 
-    String refusal =
+    String rejection =
         "n3 belongs to cluster %s, but n[12] belongs to cluster %s".formatted(oldId, newId);
-    await().atMost(BOUND).untilAsserted(() -> assertThat(survivor.log()).containsPattern(refusal));
+    await()
+        .atMost(TIMEOUT)
+        .untilAsserted(() -> assertThat(survivor.log()).containsPattern(rejection));
     assertThat(cluster.client(1).publish("orders", "new")).isEqualTo(1);
-    await().atMost(BOUND).until(() -> survivor.httpStatus("/readyz") == 503);
+    await().atMost(TIMEOUT).until(() -> survivor.httpStatus("/readyz") == 503);
     cluster.replaceDisk(3);
     assertThat(cluster.describeCluster(3).getClusterId()).isEqualTo(newId);
   }

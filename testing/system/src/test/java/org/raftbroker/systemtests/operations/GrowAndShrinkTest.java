@@ -21,14 +21,14 @@ import org.raftbroker.systemtests.cluster.NodeClient;
 import org.raftbroker.systemtests.history.SlowPublish;
 import org.raftbroker.systemtests.load.Load;
 import org.raftbroker.systemtests.load.LoadPlan;
-import org.raftbroker.systemtests.support.Ending;
+import org.raftbroker.systemtests.support.FinalChecks;
 import org.raftbroker.systemtests.support.OwnCluster;
 
 /** A cluster grows from three nodes to five, and shrinks back to three, under client load. */
 @Tag("system")
 @Tag("slow")
 class GrowAndShrinkTest {
-  private static final Duration BOUND = Duration.ofMinutes(1);
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
   /** How many nodes get a new disk in between; five in the long version of the test. */
   private static final int REPLACED = Integer.getInteger("replacedNodes", 1);
@@ -38,7 +38,7 @@ class GrowAndShrinkTest {
    * goal is three seconds. But here two CPUs run five nodes, their clients and other tests' nodes,
    * so a second election round takes longer.
    */
-  private static final Duration LONGEST_STALL =
+  private static final Duration MAX_STALL =
       Duration.ofSeconds(Integer.getInteger("longestStallSeconds", 10));
 
   @RegisterExtension final OwnCluster clusters = new OwnCluster();
@@ -51,16 +51,16 @@ class GrowAndShrinkTest {
     LocalCluster cluster = clusters.start(ClusterSpec.DEFAULT, directory);
     LoadPlan plan = LoadPlan.mixed("grow").withMessagesPerSecond(20);
     try (Load load = Load.start(plan, cluster.clients(), 11)) {
-      load.awaitAcknowledged(100, BOUND);
+      load.awaitAcknowledged(100, TIMEOUT);
 
       cluster.add();
       cluster.add();
       cluster.awaitSpreadOver(5);
-      load.awaitAcknowledged(100, BOUND);
+      load.awaitAcknowledged(100, TIMEOUT);
       assertThat(cluster.client(4).publish("late", "from a node that came later")).isEqualTo(1);
       // On a busy machine, a new replica may still be too far behind, and rejects the fetch.
       Awaitility.await("fetch at another node that came later")
-          .atMost(BOUND)
+          .atMost(TIMEOUT)
           .ignoreExceptionsInstanceOf(StatusRuntimeException.class)
           .until(() -> fetch(cluster.client(5)).equals("from a node that came later"));
 
@@ -69,34 +69,34 @@ class GrowAndShrinkTest {
       for (int n = REPLACED; n >= 1; n--) {
         cluster.replaceDisk(n);
         cluster.awaitSpreadOver(5);
-        load.awaitAcknowledged(100, BOUND);
+        load.awaitAcknowledged(100, TIMEOUT);
       }
 
       for (int n = 5; n >= 4; n--) {
         remove(cluster, "n" + n);
         cluster.awaitSpreadOver(n - 1);
         cluster.dropLast();
-        load.awaitAcknowledged(100, BOUND);
+        load.awaitAcknowledged(100, TIMEOUT);
       }
       cluster.awaitAllReplicas();
       List<SlowPublish> slowest = load.slowestPublishes(20);
       reporter.publishEntry("slowest publish", slowest.get(0).toString());
-      Ending.verify(load, reporter);
+      FinalChecks.verify(load, reporter);
       assertThat(slowest.get(0).took())
           .as(() -> slowest.stream().map(SlowPublish::toString).collect(joining("\n")))
-          .isLessThan(LONGEST_STALL);
+          .isLessThan(MAX_STALL);
     }
   }
 
   private static String fetch(NodeClient node) {
     FetchRequest request = FetchRequest.newBuilder().setSubject("late").setId(1).build();
-    return node.broker(BOUND).fetch(request).getBody().toStringUtf8();
+    return node.broker(TIMEOUT).fetch(request).getBody().toStringUtf8();
   }
 
   private static void remove(LocalCluster cluster, String id) {
     cluster
         .client(1)
-        .admin(BOUND)
+        .admin(TIMEOUT)
         .changeCluster(ChangeClusterRequest.newBuilder().setRemove(id).build());
   }
 }

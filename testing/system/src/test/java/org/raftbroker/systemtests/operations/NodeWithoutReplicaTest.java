@@ -39,10 +39,10 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 import org.raftbroker.systemtests.load.Load;
 import org.raftbroker.systemtests.load.LoadPlan;
-import org.raftbroker.systemtests.support.Ending;
+import org.raftbroker.systemtests.support.FinalChecks;
 import org.raftbroker.systemtests.support.Inbox;
 import org.raftbroker.systemtests.support.Receiver;
-import org.raftbroker.systemtests.support.Refusal;
+import org.raftbroker.systemtests.support.Rejection;
 import org.raftbroker.systemtests.support.SharedCluster;
 
 /** Four nodes, and one shard with replicas on the first three. The fourth node serves it, too. */
@@ -98,9 +98,9 @@ class NodeWithoutReplicaTest {
     assertThat(cluster.client(1).publish("orders", "m2")).isEqualTo(2);
     assertThat(fetch(outside, "orders", 2)).as("acknowledged elsewhere before").isEqualTo("m2");
     assertThat(fetch(cluster.client(2), "orders", 1)).isEqualTo("m1");
-    assertThat(Refusal.of(() -> fetch(outside, "orders", 99)))
-        .returns(Status.Code.NOT_FOUND, Refusal::code)
-        .returns("ID_NOT_PUBLISHED", Refusal::reason);
+    assertThat(Rejection.of(() -> fetch(outside, "orders", 99)))
+        .returns(Status.Code.NOT_FOUND, Rejection::code)
+        .returns("ID_NOT_PUBLISHED", Rejection::reason);
     try (Inbox<MessageResponse> fresh =
             subscribe(outside, SubscribeRequest.newBuilder().setSubject("orders").build());
         Inbox<MessageResponse> all =
@@ -122,7 +122,7 @@ class NodeWithoutReplicaTest {
 
       assertThat(ids(fresh, 2)).containsExactly(3L, 14L);
       assertThat(ids(all, 4)).containsExactly(1L, 2L, 3L, 14L);
-      assertThat(Refusal.of(() -> fetch(outside, "orders", 5)).reason()).isEqualTo("ID_RESERVED");
+      assertThat(Rejection.of(() -> fetch(outside, "orders", 5)).reason()).isEqualTo("ID_RESERVED");
       BroadcastResponse reached =
           cluster.client(1).broker(TIMEOUT).broadcast(message("orders", "now"));
       assertThat(reached.getReached()).isEqualTo(2);
@@ -134,13 +134,13 @@ class NodeWithoutReplicaTest {
     TransferLeadershipRequest request =
         TransferLeadershipRequest.newBuilder().setToMemberId(cluster.node(OUTSIDE).id()).build();
 
-    Refusal atTheLeader =
-        Refusal.of(
+    Rejection atTheLeader =
+        Rejection.of(
             () -> cluster.client(cluster.leaderOf(0)).admin(TIMEOUT).transferLeadership(request));
     assertThat(atTheLeader.reason()).isEqualTo("TRANSFER_FAILED");
     assertThat(atTheLeader.message()).contains("n1", "n2", "n3");
-    Refusal outside =
-        Refusal.of(() -> cluster.client(OUTSIDE).admin(TIMEOUT).transferLeadership(request));
+    Rejection outside =
+        Rejection.of(() -> cluster.client(OUTSIDE).admin(TIMEOUT).transferLeadership(request));
     assertThat(outside.reason()).isEqualTo("TRANSFER_FAILED");
     // The node names the last leader that it knows. That node knows the current one.
     assertThat(outside.message())
@@ -212,17 +212,17 @@ class NodeWithoutReplicaTest {
                 .stream()
                 .map(SubjectDescription::getSubject))
         .containsExactly("admin.orders");
-    assertThat(Refusal.of(() -> fetch(outside, "admin.orders", 1)).reason())
+    assertThat(Rejection.of(() -> fetch(outside, "admin.orders", 1)).reason())
         .isEqualTo("MESSAGE_REMOVED");
     Awaitility.await("the limit is known there")
         .atMost(TIMEOUT)
         .untilAsserted(
             () ->
-                assertThat(Refusal.of(() -> outside.publish("admin.orders", "too long")).reason())
+                assertThat(Rejection.of(() -> outside.publish("admin.orders", "too long")).reason())
                     .isEqualTo("BODY_TOO_LARGE"));
     admin.deleteSubject(DeleteSubjectRequest.newBuilder().setSubject("admin.orders").build());
     assertThat(
-            Refusal.of(
+            Rejection.of(
                     () ->
                         admin.describeSubject(
                             DescribeSubjectRequest.newBuilder().setSubject("admin.orders").build()))
@@ -246,7 +246,7 @@ class NodeWithoutReplicaTest {
         cluster.restart(killed);
         load.awaitAcknowledged(100, BOUND);
       }
-      Ending.verify(load, reporter);
+      FinalChecks.verify(load, reporter);
     }
   }
 
@@ -266,13 +266,13 @@ class NodeWithoutReplicaTest {
 
     for (int i = 0; i < 3; i++) {
       assertThat(
-              Refusal.of(
+              Rejection.of(
                   () ->
                       outside.broker(Duration.ofSeconds(9)).publish(message("majority", "lost?"))))
-          .returns(Status.Code.UNAVAILABLE, Refusal::code)
-          .returns("NO_QUORUM", Refusal::reason);
+          .returns(Status.Code.UNAVAILABLE, Rejection::code)
+          .returns("NO_QUORUM", Rejection::reason);
     }
-    assertThat(Refusal.of(() -> fetch(outside, "majority", 99)).code())
+    assertThat(Rejection.of(() -> fetch(outside, "majority", 99)).code())
         .isEqualTo(Status.Code.UNAVAILABLE);
     cluster.node(2).start();
     Awaitility.await("publishing where there is no replica")

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.TestReporter;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.load.Load;
 import org.raftbroker.systemtests.load.LoadPlan;
-import org.raftbroker.systemtests.support.Ending;
+import org.raftbroker.systemtests.support.FinalChecks;
 import org.raftbroker.systemtests.support.SharedCluster;
 
 /** Tests a rolling restart under client load. */
@@ -17,7 +17,7 @@ import org.raftbroker.systemtests.support.SharedCluster;
 @SharedCluster.Usual
 @Tag("slow")
 class RollingRestartTest {
-  private static final Duration BOUND = Duration.ofMinutes(1);
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
   /** The default shutdown.timeout, plus time for the JVM to exit. */
   private static final Duration STOP_BOUND = Duration.ofSeconds(25);
@@ -27,17 +27,17 @@ class RollingRestartTest {
       throws InterruptedException {
     try (Load load = Load.start(LoadPlan.mixed("rolling"), cluster.clients(), 4)) {
       for (int n = 1; n <= cluster.size(); n++) {
-        load.awaitAcknowledged(100, BOUND);
+        load.awaitAcknowledged(100, TIMEOUT);
         cluster.node(n).terminate();
         assertThat(cluster.node(n).awaitEnd(STOP_BOUND))
             .as("exit code of %s after SIGTERM", cluster.node(n).id())
             .isZero();
-        load.awaitAcknowledged(100, BOUND);
+        load.awaitAcknowledged(100, TIMEOUT);
         cluster.restart(n);
         cluster.awaitAllReplicas();
       }
-      load.awaitAcknowledged(100, BOUND);
-      Ending.verify(load, reporter);
+      load.awaitAcknowledged(100, TIMEOUT);
+      FinalChecks.verify(load, reporter);
     }
   }
 }

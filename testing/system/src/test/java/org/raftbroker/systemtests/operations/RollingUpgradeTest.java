@@ -37,7 +37,7 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.ServerProgram;
 import org.raftbroker.systemtests.load.Load;
 import org.raftbroker.systemtests.load.LoadPlan;
-import org.raftbroker.systemtests.support.Ending;
+import org.raftbroker.systemtests.support.FinalChecks;
 import org.raftbroker.systemtests.support.OwnCluster;
 import org.raftbroker.systemtests.support.Shell;
 import org.raftbroker.systemtests.workers.WorkCheck;
@@ -51,7 +51,7 @@ import org.raftbroker.systemtests.workers.WorkerProcess;
 @Tag("system")
 @Tag("slow")
 class RollingUpgradeTest {
-  private static final Duration BOUND = Duration.ofMinutes(1);
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
   private static final ByteString FILLER = ByteString.copyFrom(new byte[512 << 10]);
   private static final String GROUP = "billing";
 
@@ -74,7 +74,7 @@ class RollingUpgradeTest {
   void startCluster() throws IOException, InterruptedException {
     old = Path.of(Shell.run("testing/previous-release"), "bin", "broker-server");
     cluster = own.startBuild(old, new ClusterSpec(3, 1, SMALL_LOG), directory);
-    await().atMost(BOUND).until(() -> hasReachedItsLevel(cluster.describeCluster(1)));
+    await().atMost(TIMEOUT).until(() -> hasReachedLevel(cluster.describeCluster(1)));
     oldLevel = cluster.describeCluster(1).getLevel();
     nextLevel = oldLevel + 1;
   }
@@ -83,7 +83,7 @@ class RollingUpgradeTest {
    * A new cluster starts at the first feature level, and automatically advances to the level of its
    * binary.
    */
-  private static boolean hasReachedItsLevel(ClusterDescription map) {
+  private static boolean hasReachedLevel(ClusterDescription map) {
     return map.getVersion() > 0 && map.getLevel() == map.getTargetLevel();
   }
 
@@ -96,7 +96,7 @@ class RollingUpgradeTest {
     brokerctl("retention set 'orders.>' --remove-settled --yes");
     List<String> nodes = Stream.of(1, 2, 3).map(this::address).toList();
     try (BrokerClient client =
-            BrokerClient.builder(nodes.toArray(String[]::new)).timeout(BOUND).build();
+            BrokerClient.builder(nodes.toArray(String[]::new)).timeout(TIMEOUT).build();
         Orders orders = new Orders(client, nodes);
         Load load =
             Load.start(
@@ -105,7 +105,7 @@ class RollingUpgradeTest {
       assertThatThrownBy(() -> brokerctl("cluster finalize --yes"))
           .hasMessageContaining("not supported by n2, n3");
       replace(next, 2, 3);
-      await().atMost(BOUND).until(() -> cluster.describeCluster(1).getFinalizeAtMillis() > 0);
+      await().atMost(TIMEOUT).until(() -> cluster.describeCluster(1).getFinalizeAtMillis() > 0);
       assertThat(brokerctl("cluster"))
           .contains("all members support level " + nextLevel + "; rollback possible until 2");
 
@@ -121,10 +121,10 @@ class RollingUpgradeTest {
           .isEqualTo("the cluster has feature level " + nextLevel);
       assertEnds(cluster.node(3), "cannot continue"); // its disk does not know the level yet
       start(3, next);
-      await().atMost(BOUND).until(() -> cluster.describeCluster(3).getLevel() == nextLevel);
+      await().atMost(TIMEOUT).until(() -> cluster.describeCluster(3).getLevel() == nextLevel);
 
-      load.awaitAcknowledged(100, BOUND);
-      Ending.verify(load, reporter);
+      load.awaitAcknowledged(100, TIMEOUT);
+      FinalChecks.verify(load, reporter);
       orders.assertAllHandledInOrder();
     }
     assertRejected(cluster.node(3));
@@ -145,7 +145,7 @@ class RollingUpgradeTest {
     long missed = cluster.replica(leader, 0).orElseThrow().getCommitIndex();
     int restored = count(cluster.node(n), "store restored from snapshot");
     await()
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .ignoreException(UncheckedIOException.class) // a file was deleted while it was listed
         .until(
             () -> {
@@ -164,7 +164,7 @@ class RollingUpgradeTest {
   private void assertEnds(BrokerProcess node, String how) {
     node.install(old);
     node.start();
-    assertThat(node.awaitEnd(BOUND)).isEqualTo(1);
+    assertThat(node.awaitEnd(TIMEOUT)).isEqualTo(1);
     assertThat(node.log()).containsPattern(how + ".*" + tooOld());
   }
 
@@ -175,14 +175,14 @@ class RollingUpgradeTest {
     DirectoryTree.delete(node.place().dataDirectory());
     node.start();
     await()
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .ignoreExceptions()
         .untilAsserted(() -> assertThat(node.readiness()).contains("the cluster " + tooOld()));
   }
 
   private static void stop(BrokerProcess node) {
     node.terminate();
-    assertThat(node.awaitEnd(BOUND)).as("exit code of %s", node.id()).isZero();
+    assertThat(node.awaitEnd(TIMEOUT)).as("exit code of %s", node.id()).isZero();
   }
 
   private void start(int n, Path version) {
@@ -249,9 +249,9 @@ class RollingUpgradeTest {
 
     void assertAllHandledInOrder() throws IOException, InterruptedException {
       timer.shutdown();
-      assertThat(timer.awaitTermination(BOUND.toSeconds(), TimeUnit.SECONDS)).isTrue();
+      assertThat(timer.awaitTermination(TIMEOUT.toSeconds(), TimeUnit.SECONDS)).isTrue();
       publishes.forEach(CompletableFuture::join);
-      await().atMost(BOUND).until(() -> client.groups().describe(GROUP).join().getBacklog() == 0);
+      await().atMost(TIMEOUT).until(() -> client.groups().describe(GROUP).join().getBacklog() == 0);
       close();
       List<WorkEvent> events =
           Stream.concat(workers.get(0).events().stream(), workers.get(1).events().stream())

@@ -16,7 +16,7 @@ import org.raftbroker.systemtests.cluster.NodeClient;
 import org.raftbroker.systemtests.load.Load;
 import org.raftbroker.systemtests.load.LoadPlan;
 import org.raftbroker.systemtests.scale.Balance;
-import org.raftbroker.systemtests.support.Ending;
+import org.raftbroker.systemtests.support.FinalChecks;
 import org.raftbroker.systemtests.support.TestLogs;
 
 /**
@@ -25,7 +25,7 @@ import org.raftbroker.systemtests.support.TestLogs;
 @Tag("system")
 @Tag("slow")
 class ScaleTest {
-  private static final Duration BOUND = Duration.ofMinutes(1);
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
   private static final ClusterSpec SPEC =
       new ClusterSpec(
           Integer.getInteger("nodes", 4),
@@ -44,8 +44,8 @@ class ScaleTest {
       List<NodeClient> nodes =
           IntStream.rangeClosed(1, cluster.size()).mapToObj(cluster::client).toList();
       try (Load load = Load.start(LoadPlan.mixed("scale").withMessagesPerSecond(20), nodes, 1)) {
-        load.awaitAcknowledged(500, BOUND);
-        Ending.verify(load, reporter);
+        load.awaitAcknowledged(500, TIMEOUT);
+        FinalChecks.verify(load, reporter);
       }
     }
   }

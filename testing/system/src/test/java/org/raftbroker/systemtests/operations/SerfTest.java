@@ -22,7 +22,7 @@ import org.raftbroker.systemtests.support.OwnCluster;
 @Tag("slow")
 class SerfTest {
   /** With few agents to confirm a failure, Serf waits longer before it reports one. */
-  private static final Duration BOUND = Duration.ofSeconds(90);
+  private static final Duration TIMEOUT = Duration.ofSeconds(90);
 
   @RegisterExtension final OwnCluster own = new OwnCluster();
   @TempDir Path directory;
@@ -38,7 +38,7 @@ class SerfTest {
               n -> "membership: {provider: serf, serf: {rpc: \"" + agents.rpc(n) + "\"}}\n");
 
       Awaitility.await("all brokers see each other")
-          .atMost(BOUND)
+          .atMost(TIMEOUT)
           .untilAsserted(
               () -> {
                 for (int n = 1; n <= 3; n++) {
@@ -47,7 +47,7 @@ class SerfTest {
                 }
               });
       Awaitility.await("serf members lists the brokers")
-          .atMost(BOUND)
+          .atMost(TIMEOUT)
           .untilAsserted(
               () -> {
                 for (int n = 1; n <= 3; n++) {
@@ -69,7 +69,7 @@ class SerfTest {
       agents.kill(3);
 
       Awaitility.await("one has left, one has failed")
-          .atMost(BOUND)
+          .atMost(TIMEOUT)
           .untilAsserted(
               () ->
                   assertThat(states(cluster, 1))

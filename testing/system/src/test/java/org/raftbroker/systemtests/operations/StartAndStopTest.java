@@ -21,7 +21,7 @@ import org.raftbroker.systemtests.support.SharedCluster;
 @SharedCluster.Usual
 @Tag("slow")
 class StartAndStopTest {
-  private static final Duration REFUSAL_BOUND = Duration.ofSeconds(30);
+  private static final Duration REJECTION_TIMEOUT = Duration.ofSeconds(30);
 
   /** The default shutdown.timeout, plus time for the JVM to exit. */
   private static final Duration STOP_BOUND = Duration.ofSeconds(25);
@@ -36,7 +36,7 @@ class StartAndStopTest {
 
     second.start();
 
-    assertThat(second.awaitEnd(REFUSAL_BOUND)).as(second.log()).isEqualTo(1);
+    assertThat(second.awaitEnd(REJECTION_TIMEOUT)).as(second.log()).isEqualTo(1);
     assertThat(second.log()).contains(first.place().dataDirectory().toString()).contains("in use");
     assertThat(cluster.client(1).publish("start-and-stop.first", "still here")).isPositive();
   }
@@ -57,7 +57,7 @@ class StartAndStopTest {
 
     node.start();
 
-    assertThat(node.awaitEnd(REFUSAL_BOUND)).as(node.log()).isEqualTo(2);
+    assertThat(node.awaitEnd(REJECTION_TIMEOUT)).as(node.log()).isEqualTo(2);
     assertThat(node.log())
         .contains("cluster.shards")
         .contains("cluster.name")

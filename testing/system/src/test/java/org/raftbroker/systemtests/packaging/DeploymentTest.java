@@ -1,11 +1,11 @@
 package org.raftbroker.systemtests.packaging;
 
-import org.raftbroker.systemtests.support.Program;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
+import org.raftbroker.systemtests.support.Program;
 import org.raftbroker.systemtests.support.Shell;
 
 /**

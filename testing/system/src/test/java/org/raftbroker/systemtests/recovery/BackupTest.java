@@ -41,7 +41,7 @@ import org.raftbroker.systemtests.support.SteadyPublisher;
 @Tag("slow")
 @Timeout(value = 8, unit = TimeUnit.MINUTES)
 class BackupTest {
-  private static final Duration BOUND = LocalCluster.START_BOUND;
+  private static final Duration TIMEOUT = LocalCluster.START_TIMEOUT;
   private static final List<String> SUBJECTS = List.of("load.a", "load.b", "load.c", "load.d");
 
   @RegisterExtension final OwnCluster clusters = new OwnCluster();
@@ -121,7 +121,7 @@ class BackupTest {
           Program.start(
               output, command(old, "backup create --follow " + backups).toArray(String[]::new))) {
         Awaitility.await()
-            .atMost(BOUND)
+            .atMost(TIMEOUT)
             .until(() -> Files.readString(output).contains("were sent"));
         old.node(2).kill(); // the log continues at another replica
         ctl(old, "publish jobs second");
@@ -129,7 +129,9 @@ class BackupTest {
         beforePurge = Instant.now();
         ctl(old, "subjects purge jobs --yes");
         Instant purged = Instant.now();
-        Awaitility.await().atMost(BOUND).until(() -> latestMoment(old, backups).isAfter(purged));
+        Awaitility.await()
+            .atMost(TIMEOUT)
+            .until(() -> latestPointInTime(old, backups).isAfter(purged));
         follower.requireRunning();
       }
       assertThat(ctl(old, "backup verify " + backups)).endsWith(" ok\n");
@@ -154,7 +156,9 @@ class BackupTest {
     try (Program follower =
         Program.start(
             output, command(old, "backup create --follow " + followed).toArray(String[]::new))) {
-      Awaitility.await().atMost(BOUND).until(() -> Files.readString(output).contains("were sent"));
+      Awaitility.await()
+          .atMost(TIMEOUT)
+          .until(() -> Files.readString(output).contains("were sent"));
       SUBJECTS.forEach(subject -> old.client(1).publish(subject, "of 1"));
       beforeSplits = Instant.now();
       for (int shards : List.of(2, 4)) {
@@ -162,7 +166,7 @@ class BackupTest {
         SUBJECTS.forEach(subject -> old.client(1).publish(subject, "of " + shards));
       }
       Instant end = Instant.now();
-      Awaitility.await().atMost(BOUND).until(() -> latestMoment(old, followed).isAfter(end));
+      Awaitility.await().atMost(TIMEOUT).until(() -> latestPointInTime(old, followed).isAfter(end));
       follower.requireRunning();
     }
     ctl(old, "backup create " + later);
@@ -269,7 +273,7 @@ class BackupTest {
     DirectoryTree.delete(node.place().dataDirectory());
     node.start();
     Awaitility.await()
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .untilAsserted(() -> assertThat(node.readiness()).contains(why));
   }
 
@@ -285,10 +289,10 @@ class BackupTest {
     long lostId = Long.parseLong(ctl(cluster, "publish load.a lost").strip());
     cluster.killAll();
 
-    String said = forceNewCluster(cluster);
+    String reported = forceNewCluster(cluster);
     cluster.restart(1);
 
-    assertThat(said)
+    assertThat(reported)
         .contains(
             "shard 2\n  source: the replica on n1\n  recovery point: 20", "not responding: n2, n3");
     SUBJECTS.forEach(subject -> assertThat(fetch(cluster, subject, 1)).isEqualTo("kept"));
@@ -297,7 +301,7 @@ class BackupTest {
 
     cluster.node(2).start();
     Awaitility.await()
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .until(() -> cluster.node(2).log().contains("request rejected by a member"));
     cluster.replaceDisk(2);
     cluster.replaceDisk(3);
@@ -324,7 +328,7 @@ class BackupTest {
                 commandPrefix));
   }
 
-  private Instant latestMoment(LocalCluster cluster, String backups) {
+  private Instant latestPointInTime(LocalCluster cluster, String backups) {
     return Instant.parse(
         ctl(cluster, "backup list --output json " + backups)
             .replaceFirst("(?s).*\"until\":\"([^\"]+)\".*", "$1"));
@@ -337,12 +341,12 @@ class BackupTest {
             .setBody(ByteString.copyFromUtf8("once"))
             .setIdempotencyKey("key")
             .build();
-    return cluster.client(1).broker(BOUND).publish(request).getId();
+    return cluster.client(1).broker(TIMEOUT).publish(request).getId();
   }
 
   private static String fetch(LocalCluster cluster, String subject, long id) {
     FetchRequest request = FetchRequest.newBuilder().setSubject(subject).setId(id).build();
-    return cluster.client(1).broker(BOUND).fetch(request).getBody().toStringUtf8();
+    return cluster.client(1).broker(TIMEOUT).fetch(request).getBody().toStringUtf8();
   }
 
   private String ctl(LocalCluster cluster, String words) {

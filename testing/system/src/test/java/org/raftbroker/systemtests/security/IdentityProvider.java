@@ -31,7 +31,7 @@ final class IdentityProvider implements AutoCloseable {
       HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
 
   IdentityProvider() throws IOException, JOSEException {
-    server.createContext("/keys", request -> answer(request, 200, new JWKSet(key).toString()));
+    server.createContext("/keys", request -> reply(request, 200, new JWKSet(key).toString()));
     server.createContext("/authorize", IdentityProvider::authorize);
     server.createContext("/token", this::exchange);
     server.start();
@@ -73,16 +73,16 @@ final class IdentityProvider implements AutoCloseable {
                     field(query, "redirect_uri"),
                     field(query, "state"),
                     field(query, "code_challenge")));
-    answer(request, 302, "");
+    reply(request, 302, "");
   }
 
   private void exchange(HttpExchange request) throws IOException {
     String form = new String(request.getRequestBody().readAllBytes(), UTF_8);
     byte[] challenge = Base64.getUrlDecoder().decode(field(form, "code"));
     if (Arrays.equals(challenge, SecuredCluster.sha256(field(form, "code_verifier")))) {
-      answer(request, 200, "{\"id_token\": \"" + token("alice", Duration.ofHours(1)) + "\"}");
+      reply(request, 200, "{\"id_token\": \"" + token("alice", Duration.ofHours(1)) + "\"}");
     } else {
-      answer(request, 400, "{\"error\": \"invalid_grant\"}");
+      reply(request, 400, "{\"error\": \"invalid_grant\"}");
     }
   }
 
@@ -90,7 +90,7 @@ final class IdentityProvider implements AutoCloseable {
     return URLDecoder.decode(("&" + form).replaceFirst(".*&" + name + "=([^&]*).*", "$1"), UTF_8);
   }
 
-  private static void answer(HttpExchange request, int status, String body) throws IOException {
+  private static void reply(HttpExchange request, int status, String body) throws IOException {
     request.getResponseHeaders().set("Access-Control-Allow-Origin", "*");
     request.sendResponseHeaders(status, 0);
     request.getResponseBody().write(body.getBytes(UTF_8));

@@ -86,7 +86,7 @@ final class KubernetesApi implements AutoCloseable {
             "--service-account-key-file=" + certificate,
             "--service-account-signing-key-file=" + key));
     Awaitility.await("the API server is ready")
-        .atMost(LocalCluster.START_BOUND)
+        .atMost(LocalCluster.START_TIMEOUT)
         .ignoreExceptionsInstanceOf(IOException.class)
         .until(
             () -> {

@@ -3,7 +3,7 @@ package org.raftbroker.systemtests.security;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.raftbroker.systemtests.security.SecuredCluster.BOUND;
+import static org.raftbroker.systemtests.security.SecuredCluster.TIMEOUT;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
@@ -71,7 +71,7 @@ import org.raftbroker.systemtests.support.Browser;
 import org.raftbroker.systemtests.support.ClientDriver;
 import org.raftbroker.systemtests.support.Inbox;
 import org.raftbroker.systemtests.support.Receiver;
-import org.raftbroker.systemtests.support.Refusal;
+import org.raftbroker.systemtests.support.Rejection;
 import org.raftbroker.systemtests.support.TestLogs;
 
 /** Tests the permissions and quotas of authenticated callers. */
@@ -99,7 +99,7 @@ class PermissionsTest {
     NodeClient billing = cluster.client(key);
 
     assertThat(billing.publish("billing.a", "a")).isEqualTo(1);
-    assertThat(Refusal.of(() -> billing.publish("billing.a.b", "a")).message())
+    assertThat(Rejection.of(() -> billing.publish("billing.a.b", "a")).message())
         .contains("key:billing", "publish", "billing.a.b", "permissions grant");
     assertThat(cluster.administer("can-i fetch billing.* --as key:billing")).isEqualTo("yes");
     assertThatThrownBy(() -> cluster.administer("can-i fetch billing.> --as key:billing"))
@@ -132,11 +132,11 @@ class PermissionsTest {
                     .build())
             .build();
 
-    var unused = copier.admin(BOUND).recordBackup(RecordBackupRequest.getDefaultInstance());
-    assertThat(Refusal.of(() -> copier.admin(BOUND).purgeSubject(padded)).reason())
+    var unused = copier.admin(TIMEOUT).recordBackup(RecordBackupRequest.getDefaultInstance());
+    assertThat(Rejection.of(() -> copier.admin(TIMEOUT).purgeSubject(padded)).reason())
         .isEqualTo("NOT_PERMITTED");
     cluster.change(ChangeAccessRequest.newBuilder().setRevokeKey("copier"));
-    assertThat(Refusal.of(() -> copier.admin(BOUND).purgeSubject(padded)).reason())
+    assertThat(Rejection.of(() -> copier.admin(TIMEOUT).purgeSubject(padded)).reason())
         .isEqualTo("CREDENTIAL_INVALID");
 
     assertThat(cluster.nodes.node(2).log())
@@ -171,16 +171,16 @@ class PermissionsTest {
         cluster.nodes.client(1),
         "payroll",
         GroupSettings.newBuilder().addSubjects("other.>").addSubjects("payroll"));
-    Set<String> answerInPart =
+    Set<String> respondPartially =
         Set.of("PublishBatch", "PublishStream", "ListSubjects", "ListGroups", "ListRetention");
     assertThat(
-            other.admin(BOUND).listGroups(ListGroupsRequest.getDefaultInstance()).getGroupsList())
+            other.admin(TIMEOUT).listGroups(ListGroupsRequest.getDefaultInstance()).getGroupsList())
         .isEmpty();
     assertThat(
-            Refusal.of(
+            Rejection.of(
                     () ->
                         other
-                            .broker(BOUND)
+                            .broker(TIMEOUT)
                             .subscribe(SubscribeRequest.newBuilder().setSubject("*.a").build())
                             .next())
                 .reason())
@@ -190,14 +190,14 @@ class PermissionsTest {
     assertThat(
             Stream.of(BrokerGrpc.getServiceDescriptor(), AdminGrpc.getServiceDescriptor())
                 .flatMap(service -> service.getMethods().stream()))
-        .filteredOn(method -> !answerInPart.contains(method.getBareMethodName()))
+        .filteredOn(method -> !respondPartially.contains(method.getBareMethodName()))
         .allSatisfy(
-            method -> assertThat(refusal(other, method).reason()).isEqualTo("NOT_PERMITTED"));
+            method -> assertThat(rejection(other, method).reason()).isEqualTo("NOT_PERMITTED"));
     assertThat(cluster.nodes.node(2).log())
         .contains("principal=key:other method=DeleteSubject outcome=NOT_PERMITTED");
   }
 
-  private static <Q> Refusal refusal(NodeClient client, MethodDescriptor<Q, ?> method) {
+  private static <Q> Rejection rejection(NodeClient client, MethodDescriptor<Q, ?> method) {
     Message.Builder request =
         ((Message) method.parseRequest(InputStream.nullInputStream())).toBuilder();
     request.getDescriptorForType().getFields().stream()
@@ -225,12 +225,12 @@ class PermissionsTest {
     } else if (request instanceof DeleteRetentionRequest.Builder delete) {
       delete.setSubjects("payroll");
     }
-    return Refusal.of(
+    return Rejection.of(
         () ->
             ClientCalls.blockingUnaryCall(
                 client.channel(),
                 method,
-                CallOptions.DEFAULT.withDeadlineAfter(BOUND),
+                CallOptions.DEFAULT.withDeadlineAfter(TIMEOUT),
                 method.parseRequest(request.build().toByteString().newInput())));
   }
 
@@ -262,7 +262,7 @@ class PermissionsTest {
     do {
       ListSubjectsResponse page =
           lister
-              .admin(BOUND)
+              .admin(TIMEOUT)
               .listSubjects(
                   ListSubjectsRequest.newBuilder().setPageSize(1).setPageToken(token).build());
       page.getSubjectsList().forEach(subject -> listed.add(subject.getSubject()));
@@ -272,7 +272,7 @@ class PermissionsTest {
 
     assertThat(listed).isEqualTo(visible);
     var level = ListSubjectsRequest.newBuilder().setPrefix("mixed.").setOneLevel(true).build();
-    assertThat(lister.admin(BOUND).listSubjects(level).getBranchesList())
+    assertThat(lister.admin(TIMEOUT).listSubjects(level).getBranchesList())
         .containsExactly("mixed.1.", "mixed.999.");
   }
 
@@ -282,7 +282,7 @@ class PermissionsTest {
     Receiver.create(
         cluster.nodes.client(1), "worker", GroupSettings.newBuilder().addSubjects("worker.>"));
     Iterator<ConsumeResponse> frames =
-        worker.broker(BOUND).receive(Worker.newBuilder().setGroup("worker").build());
+        worker.broker(TIMEOUT).receive(Worker.newBuilder().setGroup("worker").build());
     assertThat(frames.next().hasStatus()).isTrue();
 
     cluster.administer("permissions revoke key:worker consume worker.>");
@@ -343,7 +343,7 @@ class PermissionsTest {
     Files.writeString(secrets.resolve("token"), cluster.key(language, Action.PUBLISH));
     cluster.tenant(language, Tenant.newBuilder().setMessagesPerSecond(500));
     try (ClientDriver client = ClientDriver.start(language)) {
-      client.connect(cluster.address(2), BOUND, secrets.toString());
+      client.connect(cluster.address(2), TIMEOUT, secrets.toString());
       assertThat(client.publish("forbidden", "a")).startsWith("error NOT_PERMITTED");
       long begin = System.nanoTime();
 
@@ -375,7 +375,7 @@ class PermissionsTest {
     cluster.tenant("small", Tenant.newBuilder().setMaxSubjects(1).setMaxStoredBytes(100_000));
     NodeClient first = cluster.nodes.client(1);
     NodeClient second = cluster.nodes.client(2);
-    var soon = Awaitility.await().atMost(BOUND);
+    var soon = Awaitility.await().atMost(TIMEOUT);
 
     first.publish("small.a", "x");
     assertExceeded("1 subjects", () -> first.publish("small.b", "x"));
@@ -384,7 +384,7 @@ class PermissionsTest {
         () -> assertExceeded("100000 stored bytes", () -> second.publish("small.a", "x")));
     var unused =
         first
-            .admin(BOUND)
+            .admin(TIMEOUT)
             .deleteSubject(DeleteSubjectRequest.newBuilder().setSubject("small.a").build());
 
     soon.ignoreExceptionsInstanceOf(StatusRuntimeException.class)
@@ -401,7 +401,7 @@ class PermissionsTest {
     try (Inbox<MessageResponse> first =
         Inbox.open(client, BrokerGrpc.getSubscribeMethod(), request)) {
       first.take();
-      assertExceeded("1 subscriptions", () -> client.broker(BOUND).subscribe(request).next());
+      assertExceeded("1 subscriptions", () -> client.broker(TIMEOUT).subscribe(request).next());
     }
 
     Inbox.open(client, BrokerGrpc.getSubscribeMethod(), request).close();
@@ -432,7 +432,8 @@ class PermissionsTest {
     }
     assertThat(cluster.get(cluster.https(2) + "/api/watch?subject=rival.orders", key).body())
         .contains("NOT_PERMITTED");
-    assertThat(cluster.get(cluster.https(2) + "/metrics", cluster.sso.token("alice", BOUND)).body())
+    assertThat(
+            cluster.get(cluster.https(2) + "/metrics", cluster.sso.token("alice", TIMEOUT)).body())
         .contains("broker_certificate_expiry");
 
     try (Browser browser =
@@ -465,21 +466,23 @@ class PermissionsTest {
   private static void awaitText(Browser browser, String selector, String text) {
     // A script fails while the page reloads.
     Awaitility.await()
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .ignoreExceptionsInstanceOf(WebDriverException.class)
         .untilAsserted(() -> assertThat(browser.text(selector)).containsIgnoringCase(text));
   }
 
   private static void assertExceeded(String quota, Supplier<?> call) {
-    Refusal refusal = Refusal.of(call);
-    assertThat(refusal.toString()).startsWith("RESOURCE_EXHAUSTED/QUOTA_EXCEEDED").contains(quota);
-    assertThat(refusal.hasRetryInfo()).isTrue();
+    Rejection rejection = Rejection.of(call);
+    assertThat(rejection.toString())
+        .startsWith("RESOURCE_EXHAUSTED/QUOTA_EXCEEDED")
+        .contains(quota);
+    assertThat(rejection.hasRetryInfo()).isTrue();
   }
 
   private static List<PublishResult> publishAll(NodeClient client, Stream<String> subjects) {
     PublishBatchRequest.Builder batch = PublishBatchRequest.newBuilder();
     subjects.forEach(subject -> batch.addMessagesBuilder().setSubject(subject));
-    return client.broker(BOUND).publishBatch(batch.build()).getResultsList();
+    return client.broker(TIMEOUT).publishBatch(batch.build()).getResultsList();
   }
 
   private static BrokerClient connect(Supplier<String> token) throws Exception {

@@ -56,7 +56,7 @@ import org.raftbroker.systemtests.support.TestLogs;
  * clients. Not thread-safe.
  */
 final class SecuredCluster implements AutoCloseable {
-  static final Duration BOUND = Duration.ofSeconds(60);
+  static final Duration TIMEOUT = Duration.ofSeconds(60);
 
   final Path certs;
   final IdentityProvider sso = new IdentityProvider();
@@ -142,7 +142,7 @@ final class SecuredCluster implements AutoCloseable {
 
   void change(ChangeAccessRequest.Builder change) {
     assertThat(
-            nodes.client(1).admin(BOUND).changeAccess(change.build()).getUnconfirmedMembersList())
+            nodes.client(1).admin(TIMEOUT).changeAccess(change.build()).getUnconfirmedMembersList())
         .isEmpty();
   }
 
@@ -245,7 +245,7 @@ final class SecuredCluster implements AutoCloseable {
         .build()
         .send(
             HttpRequest.newBuilder(URI.create(url))
-                .timeout(BOUND)
+                .timeout(TIMEOUT)
                 .header("Authorization", "Bearer " + token)
                 .build(),
             HttpResponse.BodyHandlers.ofString());

@@ -3,7 +3,7 @@ package org.raftbroker.systemtests.security;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
-import static org.raftbroker.systemtests.security.SecuredCluster.BOUND;
+import static org.raftbroker.systemtests.security.SecuredCluster.TIMEOUT;
 
 import io.grpc.CallOptions;
 import io.grpc.ConnectivityState;
@@ -61,7 +61,7 @@ import org.raftbroker.systemtests.cluster.NodeClient;
 import org.raftbroker.systemtests.cluster.NodePlace;
 import org.raftbroker.systemtests.support.ClientProgram;
 import org.raftbroker.systemtests.support.Envoy;
-import org.raftbroker.systemtests.support.Refusal;
+import org.raftbroker.systemtests.support.Rejection;
 import org.raftbroker.systemtests.support.SteadyPublisher;
 
 /** Tests authentication on each port of a secured cluster. */
@@ -146,12 +146,12 @@ class SecuredPortsTest {
 
   private static boolean greets(Socket socket) {
     try (socket) {
-      socket.setSoTimeout((int) BOUND.toMillis());
+      socket.setSoTimeout((int) TIMEOUT.toMillis());
       DataOutputStream out = new DataOutputStream(socket.getOutputStream());
       out.writeUTF(N3);
       out.writeUTF(""); // no cluster ID
       return new DataInputStream(socket.getInputStream()).readUTF().endsWith("/n1");
-    } catch (IOException refused) {
+    } catch (IOException rejected) {
       return false;
     }
   }
@@ -159,7 +159,7 @@ class SecuredPortsTest {
   @Test
   void rejectsClientWithoutCredentials() throws Exception {
     NodePlace place = cluster.nodes.node(1).place();
-    NodeClient stranger = cluster.client(cluster.address(1), null, Map.of());
+    NodeClient outsider = cluster.client(cluster.address(1), null, Map.of());
 
     assertThat(
             Stream.of(
@@ -167,11 +167,11 @@ class SecuredPortsTest {
                     AdminGrpc.getServiceDescriptor(),
                     HealthGrpc.getServiceDescriptor())
                 .flatMap(service -> service.getMethods().stream()))
-        .allMatch(method -> outcome(stranger, method) == Status.Code.UNAUTHENTICATED);
+        .allMatch(method -> outcome(outsider, method) == Status.Code.UNAUTHENTICATED);
     assertThat(
             Stream.of(PeerGrpc.getServiceDescriptor(), ClusterGrpc.getServiceDescriptor())
                 .flatMap(service -> service.getMethods().stream()))
-        .allMatch(method -> outcome(stranger, method) == Status.Code.PERMISSION_DENIED);
+        .allMatch(method -> outcome(outsider, method) == Status.Code.PERMISSION_DENIED);
     assertThat(greets(new Socket(place.host(), place.raftPort()))).isFalse();
     assertThat(greets(new Socket(place.host(), place.gossipPort()))).isFalse();
     for (String path :
@@ -194,7 +194,7 @@ class SecuredPortsTest {
     NodeClient known = cluster.client(cluster.key("known", Action.PUBLISH));
     known.publish("known.a", "before");
     byte[] headers = HexFormat.of().parseHex("838784"); // POST, https, /
-    List<Socket> strangers = new ArrayList<>();
+    List<Socket> unknownPeers = new ArrayList<>();
     try {
       for (int i = 0; i < 20; i++) {
         var socket =
@@ -203,7 +203,7 @@ class SecuredPortsTest {
                     .context(null)
                     .getSocketFactory()
                     .createSocket("127.0.0.1", cluster.nodes.node(2).place().grpcPort());
-        strangers.add(socket);
+        unknownPeers.add(socket);
         var parameters = socket.getSSLParameters();
         parameters.setApplicationProtocols(new String[] {"h2"});
         socket.setSSLParameters(parameters);
@@ -218,13 +218,13 @@ class SecuredPortsTest {
         socket.getOutputStream().write(frames.array(), 0, frames.position());
       }
 
-      strangers.get(0).setSoTimeout(20_000); // before keepalive would close it
-      Throwable end = catchThrowable(strangers.get(0).getInputStream()::readAllBytes);
+      unknownPeers.get(0).setSoTimeout(20_000); // before keepalive would close it
+      Throwable end = catchThrowable(unknownPeers.get(0).getInputStream()::readAllBytes);
 
       assertThat(end instanceof SocketTimeoutException).as("still open").isFalse();
       assertThat(known.publish("known.a", "after")).isEqualTo(2);
     } finally {
-      for (Socket socket : strangers) {
+      for (Socket socket : unknownPeers) {
         socket.close();
       }
     }
@@ -237,7 +237,7 @@ class SecuredPortsTest {
           ClientCalls.blockingUnaryCall(
               client.channel(),
               method,
-              CallOptions.DEFAULT.withDeadlineAfter(BOUND),
+              CallOptions.DEFAULT.withDeadlineAfter(TIMEOUT),
               method.parseRequest(InputStream.nullInputStream()));
       return Status.Code.OK;
     } catch (StatusRuntimeException e) {
@@ -265,13 +265,13 @@ class SecuredPortsTest {
 
     assertThat(brief.publish("brief", "in time")).isEqualTo(1);
     Iterator<MessageResponse> stream =
-        brief.broker(BOUND).subscribe(SubscribeRequest.newBuilder().setSubject("brief").build());
+        brief.broker(TIMEOUT).subscribe(SubscribeRequest.newBuilder().setSubject("brief").build());
 
-    assertThat(Refusal.of(stream::next).reason()).isEqualTo("CREDENTIAL_EXPIRED");
-    assertThat(Refusal.of(() -> brief.publish("brief", "late")).reason())
+    assertThat(Rejection.of(stream::next).reason()).isEqualTo("CREDENTIAL_EXPIRED");
+    assertThat(Rejection.of(() -> brief.publish("brief", "late")).reason())
         .isEqualTo("CREDENTIAL_EXPIRED");
     Awaitility.await("the connection is closed")
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .until(() -> brief.channel().getState(false) != ConnectivityState.READY);
     assertThat(outcome(brief, BrokerGrpc.getPublishMethod())).isEqualTo(Status.Code.UNAVAILABLE);
   }
@@ -291,9 +291,9 @@ class SecuredPortsTest {
     assertThat(billing.publish("pods.billing", "a")).isEqualTo(1);
     cluster.kubernetes.stop();
     assertThat(neighbour.publish("pods.all", "a")).isEqualTo(1);
-    assertThat(Refusal.of(() -> neighbour.publish("pods.billing", "a")).reason())
+    assertThat(Rejection.of(() -> neighbour.publish("pods.billing", "a")).reason())
         .isEqualTo("NOT_PERMITTED");
-    assertThat(Refusal.of(() -> forApiServer.publish("pods.billing", "a")).reason())
+    assertThat(Rejection.of(() -> forApiServer.publish("pods.billing", "a")).reason())
         .isEqualTo("CREDENTIAL_INVALID");
   }
 
@@ -346,7 +346,7 @@ class SecuredPortsTest {
                 cluster.client(address, shop, Map.of()),
                 cluster.client(address, null, Map.of("authorization", "Bearer " + key)))) {
           assertThat(client.publish("proxied.a", "a")).isPositive();
-          assertThat(Refusal.of(() -> client.publish("other", "a")).reason())
+          assertThat(Rejection.of(() -> client.publish("other", "a")).reason())
               .isEqualTo("NOT_PERMITTED");
           assertThat(outcome(client, AdminGrpc.getListSubjectsMethod())).isEqualTo(Status.Code.OK);
           assertThat(outcome(client, AdminGrpc.getDescribeAccessMethod()))
@@ -389,14 +389,14 @@ class SecuredPortsTest {
             cluster.client(cluster.key("renewal", Action.PUBLISH)), "renewal.a", 100)) {
       cluster.renew();
       Awaitility.await("every port has a new certificate")
-          .atMost(BOUND)
+          .atMost(TIMEOUT)
           .until(() -> Collections.disjoint(before, presented()));
       // An election opens new connections between the nodes.
       var unused =
           cluster
               .nodes
               .client(cluster.nodes.leaderOf(0))
-              .admin(BOUND)
+              .admin(TIMEOUT)
               .transferLeadership(TransferLeadershipRequest.getDefaultInstance());
       load.stop();
 
@@ -429,7 +429,7 @@ class SecuredPortsTest {
     cluster.nodes.node(2).start();
 
     Awaitility.await()
-        .atMost(LocalCluster.START_BOUND)
+        .atMost(LocalCluster.START_TIMEOUT)
         .pollInterval(Duration.ofMillis(20))
         .until(
             () -> {

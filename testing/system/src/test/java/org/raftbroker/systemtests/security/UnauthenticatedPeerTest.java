@@ -67,7 +67,7 @@ class UnauthenticatedPeerTest {
       NodePlace place = cluster.node(n).place();
       for (int port : new int[] {place.raftPort(), place.gossipPort()}) {
         send(place.host(), port, noise);
-        send(place.host(), port, likeAMember());
+        send(place.host(), port, memberHandshake());
       }
     }
   }
@@ -76,7 +76,7 @@ class UnauthenticatedPeerTest {
    * Returns the greeting of JGroups 5.5, from the address 127.0.0.1:1, and the header of a message
    * that claims to be larger than any array.
    */
-  private static byte[] likeAMember() throws IOException {
+  private static byte[] memberHandshake() throws IOException {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     DataOutputStream out = new DataOutputStream(bytes);
     int version = 5 << 11 | 5 << 6 | 7;

@@ -16,14 +16,14 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.disk.BitFlips;
 import org.raftbroker.systemtests.load.Load;
 import org.raftbroker.systemtests.load.LoadPlan;
-import org.raftbroker.systemtests.support.Ending;
+import org.raftbroker.systemtests.support.FinalChecks;
 import org.raftbroker.systemtests.support.OwnCluster;
 
 /** Tests bit flips on disk. */
 @Tag("system")
 @Tag("slow")
 class BitFlipTest {
-  private static final Duration BOUND = Duration.ofMinutes(1);
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
   private static final String LOG = "raft/*/current/log_*";
   private static final String VOTE = "raft/*/current/raft-meta";
@@ -60,7 +60,7 @@ class BitFlipTest {
     BrokerProcess running = cluster.node(2);
     LoadPlan plan = LoadPlan.mixed("bit-flips").withBodyBytes(20_000);
     try (Load load = Load.start(plan, cluster.clients(), 1)) {
-      load.awaitAcknowledged(300, BOUND);
+      load.awaitAcknowledged(300, TIMEOUT);
 
       stopped.kill();
       for (String files : List.of(LOG, VOTE, MANIFEST)) {
@@ -68,14 +68,14 @@ class BitFlipTest {
       }
       cluster.restart(1);
       cluster.awaitAllReplicas();
-      load.awaitAcknowledged(100, BOUND);
+      load.awaitAcknowledged(100, TIMEOUT);
 
       for (int i = 0; i < TABLE_FLIPS; i++) {
         reporter.publishEntry("running", flips.flip(running.place().dataDirectory(), TABLE));
       }
-      load.awaitAcknowledged(100, BOUND);
+      load.awaitAcknowledged(100, TIMEOUT);
 
-      Ending.verify(load, reporter);
+      FinalChecks.verify(load, reporter);
       assertThat(stopped.log()).contains(NOTICED);
       assertThat(running.log()).contains(NOTICED);
     }

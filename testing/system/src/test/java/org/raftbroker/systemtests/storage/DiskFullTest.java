@@ -25,10 +25,10 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 import org.raftbroker.systemtests.load.Load;
 import org.raftbroker.systemtests.load.LoadPlan;
-import org.raftbroker.systemtests.support.Ending;
+import org.raftbroker.systemtests.support.FinalChecks;
 import org.raftbroker.systemtests.support.OwnCluster;
 import org.raftbroker.systemtests.support.Receiver;
-import org.raftbroker.systemtests.support.Refusal;
+import org.raftbroker.systemtests.support.Rejection;
 
 /**
  * Tests disks that fill up with messages or with the files of another program. No node is
@@ -37,7 +37,7 @@ import org.raftbroker.systemtests.support.Refusal;
 @Tag("system")
 @Tag("slow")
 class DiskFullTest {
-  private static final Duration BOUND = Duration.ofMinutes(2);
+  private static final Duration TIMEOUT = Duration.ofMinutes(2);
   private static final int MIB = 1 << 20;
   private static final int DISK_MIB = 400;
   private static final List<Integer> NODES = List.of(1, 2, 3);
@@ -56,11 +56,11 @@ class DiskFullTest {
     long emptyBytes = disks.freeBytes(1);
 
     for (int n : NODES) {
-      Refusal refusal = Refusal.of(() -> publishLarge(cluster.client(n), DISK_MIB));
-      assertThat(refusal.code()).as("%s", refusal).isEqualTo(Status.Code.RESOURCE_EXHAUSTED);
-      assertThat(refusal.reason()).isEqualTo("DISK_FULL");
-      assertThat(refusal.message()).contains("bytes free", "purge");
-      assertThat(refusal.hasRetryInfo()).isTrue();
+      Rejection rejection = Rejection.of(() -> publishLarge(cluster.client(n), DISK_MIB));
+      assertThat(rejection.code()).as("%s", rejection).isEqualTo(Status.Code.RESOURCE_EXHAUSTED);
+      assertThat(rejection.reason()).isEqualTo("DISK_FULL");
+      assertThat(rejection.message()).contains("bytes free", "purge");
+      assertThat(rejection.hasRetryInfo()).isTrue();
       assertThat(cluster.node(n).httpStatus("/readyz")).isEqualTo(200);
     }
     try (Receiver worker = new Receiver(cluster.client(2), "jobs", 1)) {
@@ -70,14 +70,14 @@ class DiskFullTest {
 
     // Exclude the ballast, which may have been incomplete at first.
     await()
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .until(() -> NODES.stream().allMatch(n -> disks.freeBytes(n) > emptyBytes - 50 * MIB));
     awaitPublishes(cluster);
 
     publishLarge(cluster.client(1), 120);
     NODES.forEach(n -> disks.fill(n, 0));
     await()
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .ignoreException(StatusRuntimeException.class) // until the ballast is gone
         .untilAsserted(() -> purge(cluster.client(3)));
     awaitPublishes(cluster);
@@ -94,7 +94,7 @@ class DiskFullTest {
     // Low disk space makes the node drop its log and old snapshots, which can free enough to
     // recover.
     await()
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .until(
             () -> {
               disks.fill(full, 30 * MIB);
@@ -105,18 +105,18 @@ class DiskFullTest {
     assertThat(disks.freeBytes(full)).as("it is sent nothing more").isGreaterThan(5L * MIB);
 
     purge(other);
-    await().atMost(BOUND).until(() -> disks.freeBytes(full) > 110L * MIB);
+    await().atMost(TIMEOUT).until(() -> disks.freeBytes(full) > 110L * MIB);
     cluster.awaitAllReplicas();
 
     try (Load load =
         Load.start(LoadPlan.mixed("disk-full").withBodyBytes(20_000), cluster.clients(), 7)) {
-      load.awaitAcknowledged(100, BOUND);
+      load.awaitAcknowledged(100, TIMEOUT);
       disks.fill(full, 0);
-      load.awaitAcknowledged(300, BOUND);
+      load.awaitAcknowledged(300, TIMEOUT);
       disks.unfill(full);
       cluster.awaitAllReplicas();
-      load.awaitAcknowledged(100, BOUND);
-      Ending.verify(load, reporter);
+      load.awaitAcknowledged(100, TIMEOUT);
+      FinalChecks.verify(load, reporter);
     }
   }
 
@@ -130,7 +130,7 @@ class DiskFullTest {
     for (int i = 0; i < mebibytes; i++) {
       random.nextBytes(body);
       var unused =
-          node.broker(BOUND)
+          node.broker(TIMEOUT)
               .publish(
                   PublishRequest.newBuilder()
                       .setSubject("large")
@@ -142,13 +142,13 @@ class DiskFullTest {
 
   private static void purge(NodeClient node) {
     var unused =
-        node.admin(BOUND)
+        node.admin(TIMEOUT)
             .purgeSubject(PurgeSubjectRequest.newBuilder().setSubject("large").build());
   }
 
   private static void awaitPublishes(LocalCluster cluster) {
     await()
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .ignoreException(StatusRuntimeException.class)
         .untilAsserted(() -> cluster.clients().forEach(node -> node.publish("small", "again")));
   }

@@ -14,7 +14,7 @@ import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.load.Load;
 import org.raftbroker.systemtests.load.LoadPlan;
-import org.raftbroker.systemtests.support.Ending;
+import org.raftbroker.systemtests.support.FinalChecks;
 import org.raftbroker.systemtests.support.OwnCluster;
 
 /**
@@ -24,7 +24,7 @@ import org.raftbroker.systemtests.support.OwnCluster;
 @Tag("system")
 @Tag("slow")
 class HangingDiskTest {
-  private static final Duration BOUND = Duration.ofMinutes(1);
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
   @TempDir Path directory;
   @RegisterExtension final OwnCluster own = new OwnCluster();
@@ -35,8 +35,8 @@ class HangingDiskTest {
     LocalCluster cluster =
         own.start(new ClusterSpec(3, 1, ""), directory, place -> disks.onOwnDisk(place, 1_000));
     try (Load load = Load.start(LoadPlan.mixed("hanging"), cluster.clients(), 11)) {
-      await().atMost(BOUND).until(() -> cluster.leaderOf(0) == 1); // the preferred leader
-      load.awaitAcknowledged(100, BOUND);
+      await().atMost(TIMEOUT).until(() -> cluster.leaderOf(0) == 1); // the preferred leader
+      load.awaitAcknowledged(100, TIMEOUT);
 
       disks.freeze(1);
       try {
@@ -44,15 +44,15 @@ class HangingDiskTest {
         assertThat(cluster.client(3).publish("probe", "does not")).isEqualTo(2);
         assertThat(cluster.node(1).httpStatus("/readyz")).isEqualTo(503);
         assertThat(cluster.node(1).readiness()).contains("disk I/O has stalled");
-        load.awaitAcknowledged(200, BOUND);
+        load.awaitAcknowledged(200, TIMEOUT);
         assertThat(cluster.node(2).httpStatus("/readyz")).isEqualTo(200);
       } finally {
         disks.thaw();
       }
 
       cluster.awaitAllReplicas();
-      load.awaitAcknowledged(100, BOUND);
-      Ending.verify(load, reporter);
+      load.awaitAcknowledged(100, TIMEOUT);
+      FinalChecks.verify(load, reporter);
     }
   }
 }

@@ -60,7 +60,7 @@ class InstalledSnapshotTest {
       cluster.replaceDisk(RECEIVER);
       receiver.start();
       Awaitility.await("its replica has arrived")
-          .atMost(LocalCluster.START_BOUND)
+          .atMost(LocalCluster.START_TIMEOUT)
           .until(() -> receiver.log().contains("replica has caught up and is a voter"));
       assertThat(digests(receiver.place().dataDirectory())).as("it was a snapshot").isNotEmpty();
 

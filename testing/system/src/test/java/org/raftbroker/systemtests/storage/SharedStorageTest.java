@@ -51,10 +51,10 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 import org.raftbroker.systemtests.load.Load;
 import org.raftbroker.systemtests.load.LoadPlan;
-import org.raftbroker.systemtests.support.Ending;
+import org.raftbroker.systemtests.support.FinalChecks;
 import org.raftbroker.systemtests.support.Inbox;
 import org.raftbroker.systemtests.support.Receiver;
-import org.raftbroker.systemtests.support.Refusal;
+import org.raftbroker.systemtests.support.Rejection;
 import org.raftbroker.systemtests.support.Shell;
 import org.raftbroker.testservers.NeedsCassandra;
 import org.raftbroker.testservers.NeedsPostgres;
@@ -68,7 +68,7 @@ import org.raftbroker.testservers.TestServers;
 @Tag("slow")
 @Order(1)
 class SharedStorageTest {
-  private static final Duration BOUND = Duration.ofMinutes(2);
+  private static final Duration TIMEOUT = Duration.ofMinutes(2);
   private static final Duration OUTAGE = Duration.ofSeconds(Long.getLong("outageSeconds", 0));
 
   private static @Nullable TestServer postgres;
@@ -141,7 +141,7 @@ class SharedStorageTest {
 
     update(nodes.client(2), subject, SubjectSettings.newBuilder().setMaxMessages(2_000));
     Awaitility.await("the catalog has the settings, and the archive only the newest messages")
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .untilAsserted(
             () -> {
               assertThat(catalogRow(subject))
@@ -153,7 +153,7 @@ class SharedStorageTest {
 
     update(nodes.client(3), subject, SubjectSettings.newBuilder().setMaxAgeSeconds(1));
     Awaitility.await("the archive has no old messages")
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .untilAsserted(
             () -> {
               assertThat(catalogRow(subject))
@@ -189,7 +189,7 @@ class SharedStorageTest {
       }
     }
     assertThat(
-            node.admin(BOUND)
+            node.admin(TIMEOUT)
                 .readDeadLetter(
                     DeadLetterRequest.newBuilder()
                         .setGroup("archived")
@@ -215,10 +215,10 @@ class SharedStorageTest {
 
     try (Receiver worker = new Receiver(node, "ledger", 1)) {
       assertThat(worker.settle(node, worker.next(), Settlement.Action.ACK)).isEmpty();
-      assertThat(Refusal.of(() -> fetch(node, "ledger", 3)).reason()).isEqualTo("MESSAGE_LOST");
+      assertThat(Rejection.of(() -> fetch(node, "ledger", 3)).reason()).isEqualTo("MESSAGE_LOST");
       assertThat(Shell.succeeds(brokerctl(cluster(), "verify ledger"))).isFalse();
       Awaitility.await()
-          .atMost(BOUND)
+          .atMost(TIMEOUT)
           .until(
               () ->
                   Shell.succeeds(
@@ -231,7 +231,7 @@ class SharedStorageTest {
       assertThat(worker.next().getMessage().getId()).isEqualTo(4);
     }
     Awaitility.await()
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .until(() -> Shell.succeeds(brokerctl(cluster(), "storage check")));
   }
 
@@ -243,9 +243,9 @@ class SharedStorageTest {
         Load load = Load.start(LoadPlan.mixed("enabled"), nodes.clients(), 3)) {
       publishAll(nodes.client(1), "before", 1, 1_000);
       for (int n = 1; n <= nodes.size(); n++) {
-        load.awaitAcknowledged(100, BOUND);
+        load.awaitAcknowledged(100, TIMEOUT);
         nodes.node(n).terminate();
-        nodes.node(n).awaitEnd(BOUND);
+        nodes.node(n).awaitEnd(TIMEOUT);
         nodes.node(n).environment().putAll(databaseSettings("enabled"));
         nodes.restart(n);
         nodes.awaitAllReplicas();
@@ -255,7 +255,7 @@ class SharedStorageTest {
 
       assertThat(fetch(nodes.client(2), "before", 1_000)).isEqualTo("m1000");
       assertThat(load.givenUp()).isZero();
-      Ending.verify(load, reporter);
+      FinalChecks.verify(load, reporter);
       assertThat(Shell.run(brokerctl(nodes, "storage check")))
           .contains("keyspace enabled, version 3");
     }
@@ -287,7 +287,7 @@ class SharedStorageTest {
 
   private static void awaitEvicted(LocalCluster nodes, String subject) {
     Awaitility.await("no node has a message of " + subject)
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .until(
             () ->
                 nodes.clients().stream()
@@ -297,7 +297,7 @@ class SharedStorageTest {
   private static void update(NodeClient client, String subject, SubjectSettings.Builder settings) {
     SubjectDescription updated =
         client
-            .admin(BOUND)
+            .admin(TIMEOUT)
             .updateSubject(
                 UpdateSubjectRequest.newBuilder()
                     .setSubject(subject)
@@ -314,13 +314,13 @@ class SharedStorageTest {
               .setSubject(subject)
               .setBody(ByteString.copyFromUtf8("m" + id)));
     }
-    assertThat(client.broker(BOUND).publishBatch(batch.build()).getResultsList())
+    assertThat(client.broker(TIMEOUT).publishBatch(batch.build()).getResultsList())
         .allSatisfy(result -> assertThat(result.getId()).isBetween((long) from, (long) to));
   }
 
   private static String fetch(NodeClient client, String subject, long id) {
     return client
-        .broker(BOUND)
+        .broker(TIMEOUT)
         .fetch(FetchRequest.newBuilder().setSubject(subject).setId(id).build())
         .getBody()
         .toStringUtf8();
@@ -328,7 +328,7 @@ class SharedStorageTest {
 
   private static SubjectDescription describe(NodeClient client, String subject) {
     return client
-        .admin(BOUND)
+        .admin(TIMEOUT)
         .describeSubject(DescribeSubjectRequest.newBuilder().setSubject(subject).build());
   }
 
@@ -383,14 +383,14 @@ class SharedStorageTest {
   void leaderKilledWhileItArchivesLosesNothing(TestReporter reporter) throws InterruptedException {
     LocalCluster nodes = cluster();
     try (Load load = Load.start(LoadPlan.mixed("archived"), nodes.clients(), 1)) {
-      load.awaitAcknowledged(100, BOUND);
+      load.awaitAcknowledged(100, TIMEOUT);
 
       int killed = nodes.killLeader(0);
-      load.awaitAcknowledged(100, BOUND);
+      load.awaitAcknowledged(100, TIMEOUT);
       nodes.restart(killed);
-      load.awaitAcknowledged(100, BOUND);
+      load.awaitAcknowledged(100, TIMEOUT);
 
-      Ending.verify(load, reporter);
+      FinalChecks.verify(load, reporter);
     }
     awaitAllArchived(nodes);
     assertThat(archived(nodes)).isGreaterThan(0);
@@ -432,7 +432,7 @@ class SharedStorageTest {
         outage.begin(database);
         try {
           do {
-            load.awaitAcknowledged(100, BOUND);
+            load.awaitAcknowledged(100, TIMEOUT);
           } while (System.nanoTime() - begun < OUTAGE.toNanos());
           assertThat(load.givenUp()).isZero();
           load.stop();
@@ -440,14 +440,14 @@ class SharedStorageTest {
           outage.end(database);
         }
         awaitAllArchived(nodes);
-        Ending.verify(load, reporter);
+        FinalChecks.verify(load, reporter);
       }
     }
   }
 
   private static void awaitAllArchived(LocalCluster nodes) {
     Awaitility.await("everything is archived")
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .until(
             () -> {
               long left = 0;

@@ -129,7 +129,7 @@ public final class Browser implements AutoCloseable {
   }
 
   /** Returns the browser's log messages since the last call. */
-  public List<String> complaints() {
+  public List<String> errorOutput() {
     return driver.manage().logs().get(LogType.BROWSER).getAll().stream()
         .filter(entry -> !entry.getMessage().startsWith("chrome://")) // the initial tab
         .map(entry -> entry.getLevel() + ": " + entry.getMessage())

@@ -10,7 +10,7 @@ import org.awaitility.Awaitility;
 
 /**
  * Controls a client through its driver, a small program that is built against the installed
- * package. A driver reads a command per line, and prints {@code answer RESULT} or {@code answer
+ * package. A driver reads a command per line, and prints {@code response RESULT} or {@code response
  * error REASON TEXT}. Not thread-safe.
  *
  * <pre>
@@ -65,7 +65,7 @@ import org.awaitility.Awaitility;
  * <p>The driver's observer prints {@code event METHOD NODE COUNT HAS_DURATION SUCCEEDED}.
  */
 public final class ClientDriver implements AutoCloseable {
-  public static final Duration BOUND = Duration.ofMinutes(1);
+  public static final Duration TIMEOUT = Duration.ofMinutes(1);
 
   private final String name;
   private final ClientProgram program;
@@ -85,7 +85,7 @@ public final class ClientDriver implements AutoCloseable {
 
   /** Replaces the client with a plaintext client. */
   public void connect(String... addresses) {
-    connect(String.join(",", addresses), BOUND.dividedBy(2), "");
+    connect(String.join(",", addresses), TIMEOUT.dividedBy(2), "");
   }
 
   /** Replaces the client and clears the recorded output. */
@@ -105,9 +105,9 @@ public final class ClientDriver implements AutoCloseable {
     await("progress", 1);
   }
 
-  /** Starts a worker. Its result is the next {@link #answer}. */
+  /** Starts a worker. Its result is the next {@link #response}. */
   public void consume(String group, int concurrency) {
-    send("consume", group, concurrency, BOUND.toMillis(), BOUND.multipliedBy(5).toMillis());
+    send("consume", group, concurrency, TIMEOUT.toMillis(), TIMEOUT.multipliedBy(5).toMillis());
   }
 
   public String publish(String subject, String body) {
@@ -116,7 +116,7 @@ public final class ClientDriver implements AutoCloseable {
 
   public String ask(Object... words) {
     send(words);
-    return answer();
+    return response();
   }
 
   public void send(Object... words) {
@@ -125,18 +125,20 @@ public final class ClientDriver implements AutoCloseable {
   }
 
   /** Waits for the response to the last command. */
-  public String answer() {
+  public String response() {
     return await("answer", commands).get(commands - 1).strip();
   }
 
   /** Waits for lines with the given prefix, and returns them all without the prefix. */
   public List<String> await(String words, int count) {
     Awaitility.await(name + " prints " + words)
-        .atMost(BOUND)
+        .atMost(TIMEOUT)
         .pollDelay(Duration.ZERO)
         .pollInterval(Duration.ofMillis(10))
         .until(() -> printed(words).size() >= count || !program.isRunning());
-    assertThat(program.isRunning()).as("%s runs; it said: %s", name, program.complaints()).isTrue();
+    assertThat(program.isRunning())
+        .as("%s runs; it said: %s", name, program.errorOutput())
+        .isTrue();
     return printed(words);
   }
 
@@ -145,7 +147,7 @@ public final class ClientDriver implements AutoCloseable {
   }
 
   public int awaitEnd() throws InterruptedException {
-    return program.awaitEnd(BOUND);
+    return program.awaitEnd(TIMEOUT);
   }
 
   public List<String> printed(String words) {
@@ -154,7 +156,7 @@ public final class ClientDriver implements AutoCloseable {
 
   /** Returns the standard error lines that contain the given text. */
   public List<String> warnings(String text) {
-    return program.complaints().lines().filter(line -> line.contains(text)).toList();
+    return program.errorOutput().lines().filter(line -> line.contains(text)).toList();
   }
 
   @Override

@@ -33,7 +33,7 @@ public final class ClientProgram implements AutoCloseable {
   private final Process process;
   private final Writer input;
   private final List<String> output = Collections.synchronizedList(new ArrayList<>());
-  private final List<String> complaints = new CopyOnWriteArrayList<>();
+  private final List<String> errorOutput = new CopyOnWriteArrayList<>();
   private final List<Thread> readers;
 
   private ClientProgram(Process process) {
@@ -41,7 +41,8 @@ public final class ClientProgram implements AutoCloseable {
     this.input = process.outputWriter(UTF_8);
     this.readers =
         List.of(
-            read(process.inputReader(UTF_8), output), read(process.errorReader(UTF_8), complaints));
+            read(process.inputReader(UTF_8), output),
+            read(process.errorReader(UTF_8), errorOutput));
   }
 
   /** Builds a client. Skips the test, with a message, if its language is not installed. */
@@ -52,13 +53,14 @@ public final class ClientProgram implements AutoCloseable {
       }
       try (ClientProgram build = launch(List.of(CLIENTS.resolve("build").toString(), name))) {
         int code = build.awaitEnd(Duration.ofMinutes(10));
-        String said = String.join("\n", build.printed()) + "\n" + build.complaints();
+        String reported = String.join("\n", build.printed()) + "\n" + build.errorOutput();
         if (code == EXIT_MISSING_TOOLCHAIN) {
-          System.err.println("!!! " + build.complaints());
+          System.err.println("!!! " + build.errorOutput());
         }
-        assumeTrue(code != EXIT_MISSING_TOOLCHAIN, said);
+        assumeTrue(code != EXIT_MISSING_TOOLCHAIN, reported);
         if (code != 0) {
-          throw new AssertionError("clients/build " + name + " ended with " + code + ": " + said);
+          throw new AssertionError(
+              "clients/build " + name + " ended with " + code + ": " + reported);
         }
       }
       BUILT.add(name);
@@ -102,13 +104,13 @@ public final class ClientProgram implements AutoCloseable {
       input.write(line + "\n");
       input.flush();
     } catch (IOException e) {
-      throw new UncheckedIOException("it has ended: " + complaints(), e);
+      throw new UncheckedIOException("it has ended: " + errorOutput(), e);
     }
   }
 
   void forgetPrinted() {
     output.clear();
-    complaints.clear();
+    errorOutput.clear();
   }
 
   /** Sends SIGTERM. Unlike {@link Process#destroy}, this keeps the output open. */
@@ -134,8 +136,8 @@ public final class ClientProgram implements AutoCloseable {
   }
 
   /** Returns the program's standard error output so far. */
-  public String complaints() {
-    return String.join("\n", complaints);
+  public String errorOutput() {
+    return String.join("\n", errorOutput);
   }
 
   /**
@@ -144,7 +146,7 @@ public final class ClientProgram implements AutoCloseable {
   public int awaitEnd(Duration bound) throws InterruptedException {
     if (!process.waitFor(bound.toMillis(), TimeUnit.MILLISECONDS)) {
       throw new AssertionError(
-          "it has not ended after " + bound + "; it printed: " + printed() + complaints());
+          "it has not ended after " + bound + "; it printed: " + printed() + errorOutput());
     }
     for (Thread reader : readers) {
       reader.join(bound.toMillis());

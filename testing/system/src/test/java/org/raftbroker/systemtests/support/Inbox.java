@@ -16,7 +16,7 @@ import org.raftbroker.systemtests.cluster.NodeClient;
 
 /** Collects the messages of a server stream, so that a test can take them one by one. */
 public final class Inbox<R> extends ClientCall.Listener<R> implements AutoCloseable {
-  private static final Duration BOUND = Duration.ofSeconds(20);
+  private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
   private final BlockingQueue<R> arrived = new LinkedBlockingQueue<>();
   private final CompletableFuture<Void> inPlace = new CompletableFuture<>();
@@ -34,14 +34,14 @@ public final class Inbox<R> extends ClientCall.Listener<R> implements AutoClosea
     call.request(Integer.MAX_VALUE);
     call.sendMessage(request);
     call.halfClose();
-    assertThat(inbox.inPlace).succeedsWithin(BOUND);
+    assertThat(inbox.inPlace).succeedsWithin(TIMEOUT);
     return inbox;
   }
 
   public R take() throws InterruptedException {
-    R next = arrived.poll(BOUND.toSeconds(), TimeUnit.SECONDS);
+    R next = arrived.poll(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
     if (next == null) {
-      throw new AssertionError("nothing came within " + BOUND.toSeconds() + " s");
+      throw new AssertionError("nothing came within " + TIMEOUT.toSeconds() + " s");
     }
     return next;
   }

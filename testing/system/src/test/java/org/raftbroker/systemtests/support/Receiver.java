@@ -22,7 +22,7 @@ import org.raftbroker.systemtests.cluster.NodeClient;
 
 /** A worker that uses only {@code Receive} and {@code Settle}, as curl would. */
 public final class Receiver implements AutoCloseable {
-  private static final Duration BOUND = Duration.ofSeconds(30);
+  private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
   private final String group;
   private final Inbox<ConsumeResponse> frames;
@@ -44,7 +44,7 @@ public final class Receiver implements AutoCloseable {
   /** Creates a group. */
   public static GroupDescription create(
       NodeClient node, String group, GroupSettings.Builder settings) {
-    return node.admin(BOUND)
+    return node.admin(TIMEOUT)
         .createGroup(CreateGroupRequest.newBuilder().setName(group).setSettings(settings).build());
   }
 
@@ -62,7 +62,7 @@ public final class Receiver implements AutoCloseable {
   }
 
   private void readUntil(Predicate<ConsumeResponse> wanted) throws InterruptedException {
-    long deadlineNanos = System.nanoTime() + BOUND.toNanos();
+    long deadlineNanos = System.nanoTime() + TIMEOUT.toNanos();
     ConsumeResponse frame;
     do {
       frame = frames.take();
@@ -76,7 +76,7 @@ public final class Receiver implements AutoCloseable {
   /** Returns the error reason; empty if the settlement took effect. */
   public String settle(NodeClient node, LeasedMessage message, Settlement.Action action) {
     SettleResult result =
-        node.broker(BOUND)
+        node.broker(TIMEOUT)
             .settle(
                 SettleRequest.newBuilder()
                     .setGroup(group)
@@ -87,7 +87,7 @@ public final class Receiver implements AutoCloseable {
                             .setReason("because"))
                     .build())
             .getResults(0);
-    return Refusal.of(result.getError(), Status.OK).reason();
+    return Rejection.of(result.getError(), Status.OK).reason();
   }
 
   @Override

@@ -20,9 +20,9 @@ import org.junit.jupiter.api.DynamicTest;
  */
 public final class Shell implements AutoCloseable {
   /** Enough to build an image on a slow machine. */
-  private static final Duration BOUND = Duration.ofMinutes(20);
+  private static final Duration TIMEOUT = Duration.ofMinutes(20);
 
-  private static final Duration CLEANUP_BOUND = Duration.ofMinutes(1);
+  private static final Duration CLEANUP_TIMEOUT = Duration.ofMinutes(1);
   private static final Pattern CHECK = Pattern.compile("(passed|FAILED|skipped): (.*)");
 
   private final String line;
@@ -112,8 +112,9 @@ public final class Shell implements AutoCloseable {
   }
 
   private int awaitEnd() throws IOException, InterruptedException {
-    if (!process.waitFor(BOUND.toSeconds(), TimeUnit.SECONDS)) {
-      throw new AssertionError(line + " still runs after " + BOUND + "; it printed:\n" + printed());
+    if (!process.waitFor(TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
+      throw new AssertionError(
+          line + " still runs after " + TIMEOUT + "; it printed:\n" + printed());
     }
     return process.exitValue();
   }
@@ -125,7 +126,7 @@ public final class Shell implements AutoCloseable {
   public void close() throws IOException {
     process.destroy();
     try {
-      if (!process.waitFor(CLEANUP_BOUND.toSeconds(), TimeUnit.SECONDS)) {
+      if (!process.waitFor(CLEANUP_TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
         process.descendants().forEach(ProcessHandle::destroyForcibly);
         process.destroyForcibly();
       }

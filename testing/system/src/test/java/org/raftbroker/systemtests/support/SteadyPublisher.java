@@ -34,7 +34,7 @@ public final class SteadyPublisher implements AutoCloseable {
   private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
   private final AtomicInteger offered = new AtomicInteger();
   private final AtomicInteger limited = new AtomicInteger();
-  private final AtomicInteger answered = new AtomicInteger();
+  private final AtomicInteger responded = new AtomicInteger();
   private final Map<Long, String> acknowledged = new ConcurrentHashMap<>();
   private final List<Throwable> failures = new CopyOnWriteArrayList<>();
 
@@ -75,23 +75,24 @@ public final class SteadyPublisher implements AutoCloseable {
                 } else {
                   failures.add(failure);
                 }
-                answered.incrementAndGet();
+                responded.incrementAndGet();
               }
 
               @Override
               public void onCompleted() {
-                answered.incrementAndGet();
+                responded.incrementAndGet();
               }
             });
   }
 
   /** Returns whether a failure is a well-formed rate limit error, including a retry delay. */
   private static boolean isLimit(Throwable failure) {
-    Refusal refusal = Refusal.of(StatusProto.fromThrowable(failure), Status.fromThrowable(failure));
+    Rejection rejection =
+        Rejection.of(StatusProto.fromThrowable(failure), Status.fromThrowable(failure));
     Metadata trailers = Status.trailersFromThrowable(failure);
-    return refusal.code() == Status.Code.RESOURCE_EXHAUSTED
-        && refusal.reason().equals("RATE_LIMITED")
-        && refusal.hasRetryInfo()
+    return rejection.code() == Status.Code.RESOURCE_EXHAUSTED
+        && rejection.reason().equals("RATE_LIMITED")
+        && rejection.hasRetryInfo()
         && trailers != null
         && "1000".equals(trailers.get(PUSHBACK));
   }
@@ -120,7 +121,7 @@ public final class SteadyPublisher implements AutoCloseable {
     timer.shutdown();
     Awaitility.await("every publish is answered")
         .atMost(DEADLINE.plusSeconds(5))
-        .until(() -> timer.isTerminated() && answered.get() == offered.get());
+        .until(() -> timer.isTerminated() && responded.get() == offered.get());
   }
 
   @Override

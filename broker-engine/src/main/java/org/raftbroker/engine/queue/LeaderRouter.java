@@ -1,0 +1,137 @@
+package org.raftbroker.engine.queue;
+
+import static java.util.concurrent.CompletableFuture.failedFuture;
+
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.engine.queue.dispatch.Dispatchers;
+import org.raftbroker.engine.queue.dispatch.GroupErrors;
+import org.raftbroker.engine.queue.dispatch.Link;
+import org.raftbroker.engine.queue.dispatch.RemoteDispatchers;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Layout;
+import org.raftbroker.message.Reason;
+import org.raftbroker.message.Subject;
+import org.raftbroker.proto.peer.Attach;
+import org.raftbroker.proto.peer.DispatchResponse;
+import org.raftbroker.proto.peer.GroupRequest;
+import org.raftbroker.proto.peer.GroupResponse;
+import org.raftbroker.raft.Shard;
+import org.raftbroker.raft.Shards;
+import org.raftbroker.time.Scheduler;
+
+/**
+ * Routes requests to the local or remote dispatcher on each shard's leader. Thread-safe and
+ * non-blocking.
+ */
+public record LeaderRouter(
+    String selfId, Shards shards, Dispatchers own, RemoteDispatchers peers, Scheduler scheduler) {
+  /** Longer than an election takes. */
+  private static final Duration TIMEOUT = Duration.ofSeconds(5);
+
+  private static final Duration RETRY = Duration.ofMillis(50);
+
+  int count() {
+    return shards.all().size();
+  }
+
+  static int shardOf(String subject, Layout layout) {
+    return layout.count() == 1 ? 0 : layout.shardOf(Subject.accepted(subject));
+  }
+
+  /** Returns a shard's leader, or null if it is unknown. */
+  @Nullable String of(int shard) {
+    Shard wanted = shards.get(shard);
+    // Without a local replica, only a status request triggers a leader search.
+    return wanted.servesLocally() || wanted.leaderId() != null
+        ? wanted.leaderId()
+        : wanted.status().leaderId();
+  }
+
+  /** Records that a member may no longer be a shard's leader. */
+  void suspect(int shard, String memberId) {
+    shards.get(shard).verifyLeader(memberId);
+  }
+
+  Link attach(String memberId, Attach attach, Consumer<DispatchResponse> frames) {
+    return memberId.equals(selfId)
+        ? own.attach(attach, frames)
+        : peers.attach(memberId, attach, frames);
+  }
+
+  /**
+   * Sends a request to a shard's leader. It is retried during an election, and may therefore take
+   * effect twice. Fails with a {@link BrokerException}.
+   */
+  public CompletableFuture<GroupResponse> ask(int shard, GroupRequest.Builder request) {
+    CompletableFuture<GroupResponse> response = new CompletableFuture<>();
+    ask(request.setShard(shard).build(), scheduler.nanoTime() + TIMEOUT.toNanos(), response);
+    return response;
+  }
+
+  /**
+   * Sends a request to a shard's leader, and fails unless the shard's hash range matches the given
+   * layout.
+   */
+  CompletableFuture<GroupResponse> ask(int shard, Layout layout, GroupRequest.Builder request) {
+    return ask(shard, request.setModulus(layout.range(shard).modulus()));
+  }
+
+  /** Sends a request to the leader of a subject's shard, following any concurrent split. */
+  CompletableFuture<GroupResponse> ask(Subject subject, GroupRequest.Builder request) {
+    Layout layout = shards.layout();
+    int shard = layout.shardOf(subject);
+    return ask(shard, layout, request)
+        .exceptionallyCompose(
+            failure ->
+                shards.layout().range(shard).equals(layout.range(shard))
+                    ? failedFuture(failure)
+                    : ask(subject, request));
+  }
+
+  private boolean isOutdated(GroupRequest request) {
+    return request.getModulus() != 0
+        && request.getModulus() != shards.layout().range(request.getShard()).modulus();
+  }
+
+  private void ask(
+      GroupRequest request, long deadlineNanos, CompletableFuture<GroupResponse> response) {
+    String leader = of(request.getShard());
+    var unused =
+        askOnce(leader, request)
+            .whenComplete(
+                (found, failure) -> {
+                  if (failure == null && !found.hasRefusal()) {
+                    response.complete(found);
+                    return;
+                  }
+                  BrokerException rejection =
+                      failure == null
+                          ? BrokerException.of(found.getRefusal())
+                          : BrokerException.of(failure, Reason.REPLICA_UNAVAILABLE);
+                  if (!rejection.reason().isOutage()
+                      || isOutdated(request)
+                      || scheduler.nanoTime() - deadlineNanos > 0) {
+                    response.completeExceptionally(rejection);
+                    return;
+                  }
+                  if (leader != null) {
+                    suspect(request.getShard(), leader);
+                  }
+                  scheduler.schedule(RETRY, () -> ask(request, deadlineNanos, response));
+                });
+  }
+
+  private CompletableFuture<GroupResponse> askOnce(@Nullable String leader, GroupRequest request) {
+    if (leader == null) {
+      return failedFuture(
+          GroupErrors.noLeader(
+              request.getShard(), "too few of its replicas are up or reachable from this node"));
+    }
+    return leader.equals(selfId)
+        ? own.get(request.getShard()).ask(request)
+        : peers.askLeader(leader, request);
+  }
+}

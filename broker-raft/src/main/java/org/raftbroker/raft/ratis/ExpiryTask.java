@@ -1,0 +1,66 @@
+package org.raftbroker.raft.ratis;
+
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicLong;
+import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.raft.command.Command.Expire;
+import org.raftbroker.storage.Changes;
+import org.raftbroker.storage.StoreException;
+
+/**
+ * Removes expired and unreadable data from a shard that this node leads, one log entry at a time.
+ * Each entry removes more than was published during the previous entry, so removal keeps up with
+ * any publish rate. One thread calls {@link #removeSome}, which blocks.
+ */
+final class ExpiryTask {
+  /** The number of rows removed per entry on an idle shard, which takes a few milliseconds. */
+  private static final int MIN_ROWS = 4_000;
+
+  /** Bounds the memory of an entry; twice what three nodes can have in flight. */
+  private static final int MAX_ROWS = 100_000;
+
+  /** Converts bytes to rows, so that an entry's byte limit corresponds to {@link #MIN_ROWS}. */
+  private static final int BYTES_PER_ROW = 2_048;
+
+  private static final long ENTRY_SECONDS = 5;
+
+  private final AtomicLong publishedRows = new AtomicLong();
+  private final AtomicLong removedRows = new AtomicLong();
+  private int rows = MIN_ROWS;
+
+  /** Counts what an entry has added and removed. Runs on the apply thread. */
+  void onApplied(Changes changes) {
+    long removed = (long) changes.expiredMessages().size() + changes.expiredKeys().size();
+    for (Changes.RemovedRange run : changes.kept().removed()) {
+      removed += 1 + Math.max(run.messages(), run.bytes() / BYTES_PER_ROW);
+    }
+    removedRows.addAndGet(removed);
+    publishedRows.addAndGet(changes.messages().size());
+  }
+
+  /**
+   * Removes a batch of due rows, and continues the groups' scans for pending work. Returns whether
+   * more work probably remains.
+   */
+  boolean removeSome(ReplicatedShard shard, long nowMillis)
+      throws InterruptedException, ExecutionException, TimeoutException {
+    if (!shard.leads() || !hasRemovable(shard, nowMillis)) {
+      return false;
+    }
+    publishedRows.set(0);
+    removedRows.set(0);
+    shard.propose(new Expire(rows)).get(ENTRY_SECONDS, TimeUnit.SECONDS);
+    rows = (int) Math.min(MIN_ROWS + 2 * publishedRows.get(), MAX_ROWS);
+    return removedRows.get() >= MIN_ROWS || !shard.reader().searchingGroups().isEmpty();
+  }
+
+  private static boolean hasRemovable(ReplicatedShard shard, long nowMillis) {
+    try {
+      return shard.reader().hasRemovable(nowMillis) || !shard.reader().searchingGroups().isEmpty();
+    } catch (StoreException e) {
+      return false; // not serving: nothing can be removed
+    }
+  }
+}

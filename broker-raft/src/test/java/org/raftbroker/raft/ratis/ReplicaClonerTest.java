@@ -1,0 +1,182 @@
+package org.raftbroker.raft.ratis;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.google.protobuf.ByteString;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.message.HashRange;
+import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.Subject;
+import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.raft.command.Command.SplitShard;
+
+/**
+ * Tests splits with real Raft groups, to cover what the simulator lacks: files, votes and
+ * snapshots.
+ */
+@Tag("integration")
+class ReplicaClonerTest {
+  private static final RaftConfig SHORT_LOG =
+      new RaftConfig(Duration.ofMillis(400), 16 << 10, 96 << 20, 1 << 20, 20, 2, 64 << 20);
+  private static final List<Subject> SUBJECTS =
+      IntStream.range(0, 8).mapToObj(i -> new Subject("orders." + i)).toList();
+  private static final List<List<String>> TWO_SHARDS =
+      List.of(ThreeReplicas.IDS, ThreeReplicas.IDS);
+
+  @TempDir Path directory;
+  private long rounds;
+
+  @Test
+  void followerRejoinsAfterMissingSplitAndSnapshot() throws IOException {
+    try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, SHORT_LOG)) {
+      publish(cluster, "n3");
+      cluster.stop("n3");
+      cluster.split(HashRange.ALL);
+      long splitIndex = cluster.node("n1").shard(0).reader().split().logIndex();
+      await()
+          .atMost(ThreeReplicas.TIMEOUT)
+          .until(
+              () -> {
+                publish(cluster, "n1");
+                return hasDropped(cluster, "n1", splitIndex)
+                    && hasDropped(cluster, "n2", splitIndex);
+              });
+
+      cluster.place(TWO_SHARDS);
+      cluster.start("n3");
+
+      assertEverythingIsOn(cluster, "n3");
+      assertThat(cluster.node("n3").skipsAhead)
+          .as("two starts and two snapshots")
+          .hasValueGreaterThan(3);
+    }
+  }
+
+  private boolean hasDropped(ThreeReplicas cluster, String id, long index) throws IOException {
+    Path group =
+        directory
+            .resolve(id)
+            .resolve("raft")
+            .resolve(RaftGroupHandle.id("test", 0).getUuid().toString());
+    return cluster.node(id).shard(0).status().snapshotIndex() > index
+        && new LogFiles(group).segments().get(0).first() > index;
+  }
+
+  @Test
+  void laggingFollowerClonesChildLocallyAndKeepsItAcrossRestarts() throws IOException {
+    try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, RaftConfig.DEFAULT)) {
+      publish(cluster, "n3");
+      cluster.stop("n3");
+      cluster.split(HashRange.ALL);
+      publish(cluster, "n1");
+      cluster.place(TWO_SHARDS);
+      cluster.start("n3");
+      assertEverythingIsOn(cluster, "n3");
+      assertThat(cluster.node("n3").skipsAhead).as("two starts, no snapshot").hasValue(2);
+
+      for (String id : ThreeReplicas.IDS) {
+        cluster.stop(id);
+      }
+      cluster.start("n2");
+      cluster.start("n3");
+      publish(cluster, "n3");
+
+      assertEverythingIsOn(cluster, "n3");
+    }
+  }
+
+  @Test
+  void retainsSplitEntryUntilChildShardIsRunning() throws IOException {
+    try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, SHORT_LOG)) {
+      // Only n1 makes a copy, as if the others had failed first. The parent still has a majority.
+      cluster.propose(
+          0, new SplitShard(HashRange.ALL, Map.of("n1", "127.0.0.1:1", "n4", "127.0.0.1:2")));
+      ReplicatedShard parent = cluster.node(cluster.awaitLeader(0)).shard(0);
+      long splitIndex = parent.reader().split().logIndex();
+
+      await()
+          .during(Duration.ofSeconds(3))
+          .atMost(ThreeReplicas.TIMEOUT)
+          .until(
+              () -> {
+                parent.writeEmptyEntry().join();
+                return parent.status().appliedIndex()
+                        > splitIndex + SHORT_LOG.snapshotEveryEntries()
+                    && parent.status().snapshotIndex() < splitIndex;
+              });
+
+      assertThat(parent.reader().split().isConfirmed()).isFalse();
+    }
+  }
+
+  @Test
+  void replacedDiskDoesNotCloneChildWithoutItsEarlierVotes() throws IOException {
+    try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, RaftConfig.DEFAULT)) {
+      publish(cluster, "n3");
+      cluster.split(HashRange.ALL);
+      publish(cluster, "n3");
+      cluster.stop("n3");
+      SnapshotDirectory.deleteTree(directory.resolve("n3"));
+
+      // The parent's log still has the split, with n3 among the voters.
+      cluster.place(List.of(ThreeReplicas.IDS, List.of("n1", "n2")));
+      cluster.start("n3");
+
+      ReplicatedShard parent = cluster.node("n3").shard(0);
+      await().atMost(ThreeReplicas.TIMEOUT).until(parent::servesLocally);
+      assertThat(parent.reader().split().range()).isEqualTo(HashRange.ALL.kept());
+      assertThat(directory.resolve("n3/term/1")).doesNotExist();
+      assertThat(cluster.node("n3").shard(1).status().isAbsent()).isTrue();
+    }
+  }
+
+  @Test
+  void rejectsMisroutedMessageWithoutAssumingAnotherSplit() throws IOException {
+    try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, RaftConfig.DEFAULT)) {
+      cluster.split(HashRange.ALL);
+      Subject kept =
+          SUBJECTS.stream().filter(HashRange.ALL.kept()::contains).findAny().orElseThrow();
+      NewMessage message =
+          new NewMessage(kept, ByteString.EMPTY, 0, Map.of(), null, NewMessage.ANY_HEAD, 0);
+      publish(cluster, "n1");
+
+      assertThat(cluster.node("n1").shard(1).publish(List.of(message)))
+          .failsWithin(ThreeReplicas.TIMEOUT)
+          .withThrowableThat()
+          .withMessageContaining("a subject that belongs to another shard");
+
+      publish(cluster, "n1");
+      assertThat(cluster.node("n1").shard(1).range()).isEqualTo(HashRange.ALL.child());
+    }
+  }
+
+  /** Publishes one more message on each subject. */
+  private void publish(ThreeReplicas cluster, String id) {
+    rounds++;
+    for (Subject subject : SUBJECTS) {
+      assertThat(cluster.node(id).publish(subject, body(rounds)).id(0)).isEqualTo(rounds);
+    }
+  }
+
+  private static String body(long id) {
+    return "message " + id + " ".repeat(1_000);
+  }
+
+  private void assertEverythingIsOn(ThreeReplicas cluster, String id) {
+    for (Subject subject : SUBJECTS) {
+      cluster.awaitSameHead(subject, rounds);
+      for (long round = 1; round <= rounds; round++) {
+        assertThat(cluster.node(id).body(subject, round)).isEqualTo(body(round));
+      }
+    }
+  }
+}

@@ -1,0 +1,130 @@
+package org.raftbroker.systemtests.support;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.io.UncheckedIOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+
+/**
+ * A proxy in front of one node that can drop the node's responses: the node has processed a
+ * request, but the client never gets the response. It can also throttle or blackhole its
+ * connections. Each direction of a connection has a thread.
+ */
+public final class LossyProxy implements AutoCloseable {
+  private static final int BUFFER_BYTES = 64 << 10;
+
+  private final ServerSocket server;
+  // Guarded by this.
+  private final List<Socket> sockets = new ArrayList<>();
+  private volatile int nodePort;
+  private volatile boolean losesResponses;
+  private volatile long bytesPerSecond = Long.MAX_VALUE;
+  // Connections up to this number drop all traffic.
+  private volatile int lastSilent;
+  private volatile int accepted;
+
+  public LossyProxy(int nodePort) {
+    this.nodePort = nodePort;
+    try {
+      server = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    start(this::accept);
+  }
+
+  public int port() {
+    return server.getLocalPort();
+  }
+
+  /** Drops everything that the node sends from now on. */
+  public void loseResponses() {
+    losesResponses = true;
+  }
+
+  /** Limits the bandwidth in each direction of each connection. */
+  public void limitTo(long bytesPerSecond) {
+    this.bytesPerSecond = bytesPerSecond;
+  }
+
+  /**
+   * Silently drops all traffic on the open connections, like a firewall. New connections still
+   * work.
+   */
+  public void silence() {
+    lastSilent = accepted;
+  }
+
+  /** Routes new connections to another node, like a Kubernetes Service. */
+  public void leadTo(int otherPort) {
+    nodePort = otherPort;
+  }
+
+  /** Breaks all connections, and accepts no new ones. */
+  public synchronized void cut() {
+    close(server);
+    sockets.forEach(LossyProxy::close);
+  }
+
+  private void accept() {
+    for (int count = 1; !server.isClosed(); count++) {
+      int number = count;
+      try {
+        Socket client = server.accept();
+        Socket node = new Socket(InetAddress.getLoopbackAddress(), nodePort);
+        accepted = number;
+        synchronized (this) {
+          sockets.add(client);
+          sockets.add(node);
+        }
+        start(() -> pump(client, node, false, number));
+        start(() -> pump(node, client, true, number));
+      } catch (IOException cutOrNodeGone) {
+        // The client sees a closed connection.
+      }
+    }
+  }
+
+  private void pump(Socket from, Socket to, boolean responses, int number) {
+    byte[] buffer = new byte[BUFFER_BYTES];
+    try (from;
+        to) {
+      InputStream in = from.getInputStream();
+      OutputStream out = to.getOutputStream();
+      for (int n = in.read(buffer); n >= 0; n = in.read(buffer)) {
+        if (number > lastSilent && !(responses && losesResponses)) {
+          LockSupport.parkNanos(TimeUnit.SECONDS.toNanos(n) / bytesPerSecond);
+          out.write(buffer, 0, n);
+        }
+      }
+    } catch (IOException broken) {
+      // Both ends are closed, as after a network failure.
+    }
+  }
+
+  private static void start(Runnable work) {
+    Thread thread = new Thread(work, "lossy-wire");
+    thread.setDaemon(true);
+    thread.start();
+  }
+
+  private static void close(AutoCloseable each) {
+    try {
+      each.close();
+    } catch (Exception e) {
+      throw new IllegalStateException(e);
+    }
+  }
+
+  @Override
+  public void close() {
+    cut();
+  }
+}
