@@ -112,7 +112,7 @@ final class FanoutLoad implements Load {
                     meter.failed(Clients.code(failure));
                     caller.settled();
                   } else {
-                    subjects.acknowledge(0, id, meter); // the last subscriber settles it
+                    subjects.acknowledge(0, id, meter); // the message completes on delivery, not here
                   }
                 });
   }

@@ -189,7 +189,7 @@ public final class BackupCommand {
     try {
       while (true) {
         attempt(() -> report(Objects.requireNonNull(current.get())));
-        Thread.sleep(REPORT_PERIOD.toMillis()); // each report writes the cluster map
+        Thread.sleep(REPORT_PERIOD.toMillis()); // throttle reports, which update the cluster map
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -261,7 +261,7 @@ public final class BackupCommand {
         boolean isComplete = true;
         for (Instant time : times) {
           List<String> damage = verifier.damage(time);
-          // Without a lease, the backup may have been pruned meanwhile.
+          // A backup that was pruned during verification is not damaged.
           if (damage.isEmpty()
               || withoutManifest.contains(time)
               || repository.times().contains(time)) {

@@ -65,7 +65,8 @@ record BackupNodes(Servers servers, String cluster, int shards, List<Node> nodes
         nodes.add(
             new Node(address, found.call(address, AdminGrpc.getDescribeNodeMethod(), request)));
       } catch (Failure down) {
-        // Another address has responded; a shard that lacks a node is reported when it is read.
+        // Ignore unreachable addresses. A shard without a reachable replica causes an error when it
+        // is read.
       }
     }
     return found;
@@ -80,7 +81,7 @@ record BackupNodes(Servers servers, String cluster, int shards, List<Node> nodes
     for (int left = NEW_SHARD_POLLS;
         left > 0 && found.nodes.stream().noneMatch(node -> node.works(shard));
         left--) {
-      Thread.sleep(POLL_MILLIS); // nodes can only be polled
+      Thread.sleep(POLL_MILLIS); // poll interval
       found = find(servers);
     }
     return found;
@@ -132,7 +133,8 @@ record BackupNodes(Servers servers, String cluster, int shards, List<Node> nodes
 
   <Q, A> A call(String address, MethodDescriptor<Q, A> method, Q request)
       throws InterruptedException {
-    // The other replicas' logs keep advancing while the backup waits for a frozen node.
+    // Fail over quickly on log reads, because the other replicas keep compacting their logs while
+    // the backup waits for an unresponsive node.
     boolean isUrgent = method.equals(AdminGrpc.getReadLogMethod());
     long millis = Math.max(isUrgent ? 0 : MIN_TIMEOUT.toMillis(), servers.timeout().toMillis());
     try {

@@ -115,7 +115,7 @@ final class BackupRun {
     try {
       log.reachBackup();
       if (follow) {
-        log.startFollowing(); // start now, because nodes retain little log
+        log.startFollowing(); // start before the nodes compact their logs
       }
       long sentBytes = copy(missing(manifest, stored));
       repository.finish(time, manifest);
@@ -174,7 +174,7 @@ final class BackupRun {
                   .build());
       checkpoints.add(checkpoint);
       manifest.setOriginId(checkpoint.value().getOriginId());
-      manifest.setClusterId(checkpoint.value().getClusterId()); // LogCopy detects foreign shards
+      manifest.setClusterId(checkpoint.value().getClusterId()); // LogCopy checks that all shards match
       // Set only after a split, so that version 1.0 can read all other backups.
       if (checkpoint.value().getFirstShards() < nodes.shards()) {
         manifest.setFirstShards(checkpoint.value().getFirstShards());

@@ -335,7 +335,7 @@ public final class ClusterCommand implements Callable<Integer> {
                 + " 'brokerctl cluster' shows the reason",
             ExitCode.UNAVAILABLE);
       }
-      Thread.sleep(FINALIZE_POLL_MILLIS); // the level can only be polled
+      Thread.sleep(FINALIZE_POLL_MILLIS); // poll interval
     }
   }
 

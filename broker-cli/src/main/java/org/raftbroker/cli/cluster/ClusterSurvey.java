@@ -36,7 +36,8 @@ public final class ClusterSurvey {
   private final Servers servers;
   private final Map<String, MemberView> viewById = new LinkedHashMap<>();
 
-  /** The newest map of any member. A disconnected or removed member has an old one. */
+  /**  The newest cluster map reported by any member. Disconnected or removed members report stale maps.
+ */
   private @Nullable ClusterDescription map;
 
   private record Asked(
@@ -72,7 +73,7 @@ public final class ClusterSurvey {
       return servers.ask(AdminGrpc.getDescribeClusterMethod(), ASK_MAP);
     } catch (Failure e) {
       if (e.code().equals("UNIMPLEMENTED")) {
-        return null; // a version without cluster maps
+        return null; // the server is too old to support cluster maps
       }
       throw e;
     }
@@ -120,7 +121,7 @@ public final class ClusterSurvey {
       return asked.map.get();
     } catch (ExecutionException e) {
       requireRejection(asked.member, e);
-      return null; // one map is enough, and the member's view reports the error
+      return null; // the error is reported in the member's status
     }
   }
 

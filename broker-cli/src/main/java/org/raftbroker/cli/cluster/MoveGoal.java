@@ -26,7 +26,8 @@ interface MoveGoal {
       if (view.isUp(memberId)) {
         return replicasLeft(view, memberId);
       }
-      // The member cannot report its replicas. It is enough if all others have theirs.
+      // The member is unreachable, so consider it drained once all other members have their
+      // assigned replicas.
       boolean replaced =
           view.wantedAt(memberId).isEmpty()
               && view.shards().stream()

@@ -58,7 +58,8 @@ record SplitPlan(int shards) implements MoveGoal {
     }
     for (ClusterView.MemberView member : view.members()) {
       NodeDescription node = member.description();
-      // Both halves share the store's files until each has rewritten its own part of them.
+      // A split needs free space equal to the store's size, because both halves rewrite their part
+      // of the shared files.
       long needed =
           node == null
               ? 0

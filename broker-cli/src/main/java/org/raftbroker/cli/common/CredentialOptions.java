@@ -17,7 +17,8 @@ import picocli.CommandLine.ScopeType;
 
 /** The certificates and the token for a secured cluster. */
 public final class CredentialOptions {
-  /** A subscription may run for longer than a token is valid. */
+  /**  How often the token file is reloaded, because a subscription can outlive its token.
+ */
   private static final Duration REREAD_TOKEN = Duration.ofSeconds(1);
 
   @Option(

@@ -140,7 +140,7 @@ final class LocalCluster {
             "%s needs port %s, which is in use; stop the program that 'lsof -i :%2$s' shows"
                 .formatted(node.id(), port.get()));
       }
-      Thread.sleep(POLL.toMillis()); // a port can only be polled
+      Thread.sleep(POLL.toMillis()); // poll interval
     }
   }
 
@@ -158,7 +158,7 @@ final class LocalCluster {
         if (isOver(deadlineNanos)) {
           throw failure(awaited, "is not ready after " + bound.toSeconds() + " s");
         }
-        Thread.sleep(POLL.toMillis()); // /readyz can only be polled
+        Thread.sleep(POLL.toMillis()); // poll interval
       }
     }
   }

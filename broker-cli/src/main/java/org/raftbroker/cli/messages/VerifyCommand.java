@@ -34,7 +34,8 @@ import picocli.CommandLine.ParentCommand;
           + " messages do not count as missing."
     })
 public final class VerifyCommand implements Callable<Integer> {
-  /** The reasons why a message may be missing without an error. */
+  /**  The error reasons for messages that are legitimately absent.
+ */
   private static final Set<String> GONE = Set.of("MESSAGE_EXPIRED", "MESSAGE_REMOVED");
 
   @ParentCommand CommandContext parent;

@@ -8,7 +8,8 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A development cluster used to adopt existing files, and then deleted them with its own. */
+/**  Regression test: a development cluster adopted unrelated files in its directory, and later deleted them.
+ */
 final class LocalClusterTest {
   @TempDir Path directory;
 
