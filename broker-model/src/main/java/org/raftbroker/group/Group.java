@@ -40,7 +40,8 @@ public record Group(
 
   private static final int FAIR_BUCKETS = 256;
 
-  /** The buckets of a fair group take far more memory than a pattern. */
+  /**  The number of slots charged for a fair group, whose buckets take far more memory than a pattern.
+ */
   private static final int FAIR_GROUP_SLOTS = 16;
 
   public static long revisionOf(@Nullable Group group) {

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 
 /** A FIFO queue per key, served round-robin. Not thread-safe. */
 public final class FairQueue<T> {
-  // In serving order. No queue is empty.
+  // The non-empty queues, in serving order.
   private final Map<String, Queue<T>> queues = new LinkedHashMap<>();
 
   public void add(String key, T item) {

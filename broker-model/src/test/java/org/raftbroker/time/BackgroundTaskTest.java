@@ -19,7 +19,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.slf4j.LoggerFactory;
 
-/** Background failures used to be logged at DEBUG, and an Error ended a task without a trace. */
+/**  Regression test: background failures were logged only at DEBUG, and an Error silently terminated a task.
+ */
 final class BackgroundTaskTest {
   private final Logger logger = (Logger) LoggerFactory.getLogger(BackgroundTask.class);
   private final Thread testThread = Thread.currentThread();
@@ -63,7 +64,7 @@ final class BackgroundTaskTest {
   }
 
   @Test
-  void reportsALastingFailureUntilTheNextSuccessWithoutFlooding() {
+  void reportsPersistentFailureWithoutFloodingLog() {
     runFor(
         400,
         () -> {
@@ -115,7 +116,7 @@ final class BackgroundTaskTest {
   }
 
   @Test
-  void acceptsSlowProgressButReportsWorkThatKeepsStartingOver() {
+  void distinguishesSlowProgressFromRepeatedRestarts() {
     ProgressDeadline deadline = new ProgressDeadline(() -> nanos);
     runFor(600, () -> deadline.check(nanos, "no progress"));
     assertThat(logged).isEmpty();

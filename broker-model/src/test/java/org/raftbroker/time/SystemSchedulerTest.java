@@ -49,7 +49,7 @@ final class SystemSchedulerTest {
   }
 
   @Test
-  void aClosedSchedulerDropsTasksAndItsForksContinue() {
+  void closingSchedulerDropsOnlyItsOwnTasks() {
     try (Scheduler fork = scheduler.fork("fork", 1)) {
       scheduler.close();
 
