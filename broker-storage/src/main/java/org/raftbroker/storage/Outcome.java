@@ -7,12 +7,11 @@ import java.util.List;
 import java.util.Locale;
 import java.util.OptionalLong;
 
-/**
- * The result of applying one submission: the IDs assigned to it. Stored with the submission's
- * origin, so that a retry gets the same result.
+/**  The result of applying one submission: the IDs assigned to it. Stored in the producer session's deduplication state, so that a retry gets the same result.
  */
 public final class Outcome {
-  /** The submission was not next in its origin's sequence; nothing was changed. */
+  /**  The submission's sequence number was not the next expected number, so nothing was changed.
+ */
   public static final Outcome OUT_OF_ORDER =
       new Outcome(Kind.OUT_OF_ORDER, new long[0], new int[0]);
 
@@ -97,7 +96,7 @@ public final class Outcome {
     if (from == 0 && count == ids.length) {
       return this;
     }
-    // Every publish takes its slice, but reused keys are rare.
+    // Fast path: this runs for every publish, but reused keys are rare.
     int[] reused =
         keyReused.length == 0
             ? NONE

@@ -33,7 +33,8 @@ public record RetentionPlan(long upToId, boolean forgets) {
         archive.open()
             ? state.firstId() > state.lastId() && state.isArchivedBy(archive)
             : state.stored().messages() == 0 && !state.isRemovalDue();
-    // A recovery from the archive loses the newest floors, and must still begin above all new IDs.
+    // A recovery from the archive loses the newest ID floors, but must still start above every ID
+    // that was assigned.
     boolean isLow =
         !archive.open()
             || state.highestUsedId(known.subject(), retention)
@@ -49,7 +50,8 @@ public record RetentionPlan(long upToId, boolean forgets) {
     if (state.firstId() > state.lastId()) {
       return new RetentionPlan(0, false);
     }
-    // An expired subject is purged first, and forgotten once the archive has removed its rows.
+    // An expired subject is purged first, and its state is deleted once the archive has removed its
+    // rows.
     boolean isAboutToBeForgotten =
         state.hasExpiredInBothTiers(nowMillis)
             && isOver(policy.forgetAfterSeconds(), idleMillis)

@@ -28,7 +28,7 @@ final class ArchiveQueryTest {
   }
 
   @Test
-  void aRangeRequiresItsMessagesForAsLongAsTheArchiveKeepsThem() {
+  void expectsMessagesUntilArchiveRetentionEnds() {
     StoredMessage message = message(1, HOUR);
     EvictedRange range = EvictedRange.of(List.of(message)).get(0);
 
@@ -39,7 +39,7 @@ final class ArchiveQueryTest {
   }
 
   @Test
-  void aRangeOfRowsWithExactTtlsRequiresThemUntilShortlyBeforeTheyExpire() {
+  void expectsRowsWithExactTtlUntilShortlyBeforeExpiry() {
     EvictedRange range = EvictedRange.withExactTtl(message(1, HOUR));
 
     assertThat(range.mustExistAt(HOUR - HOUR / 16)).isTrue();
@@ -48,7 +48,7 @@ final class ArchiveQueryTest {
   }
 
   @Test
-  void onlyRequiredMessagesUpToTheEndOfTheResponseAreLost() {
+  void reportsOnlyRequiredMessagesWithinResponseRangeAsLost() {
     ArchiveQuery query =
         new ArchiveQuery(
             ORDERS,

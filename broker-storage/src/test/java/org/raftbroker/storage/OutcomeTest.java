@@ -55,7 +55,7 @@ final class OutcomeTest {
   }
 
   @Test
-  void outOfOrderIsNotTheSameAsNoIds() {
+  void outOfOrderOutcomeDiffersFromEmptyOutcome() {
     assertThat(Outcome.OUT_OF_ORDER).isNotEqualTo(Outcome.NO_IDS);
     assertThat(Outcome.OUT_OF_ORDER.isApplied()).isFalse();
     assertThat(Outcome.NO_IDS.isApplied()).isTrue();

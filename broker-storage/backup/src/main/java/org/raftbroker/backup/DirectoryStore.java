@@ -27,7 +27,8 @@ record DirectoryStore(Path root) implements ObjectStore {
 
   private static final String DRAFT_PREFIX = "raftbroker-draft-";
 
-  /** An older temporary file was left by a process that was killed. */
+  /**  Temporary files older than this are assumed to be leftovers of a killed process.
+ */
   private static final Duration DRAFT_AGE = Duration.ofHours(1);
 
   @Override

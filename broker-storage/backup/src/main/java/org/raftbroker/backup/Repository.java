@@ -47,7 +47,8 @@ import org.raftbroker.proto.backup.StoredFile;
  * </pre>
  */
 public final class Repository implements AutoCloseable {
-  /** An object must fit into memory; larger parts would save few requests. */
+  /**  The size of the parts into which files are split. A part must fit in memory, and larger parts would save few requests.
+ */
   private static final int PART_BYTES = 8 << 20;
 
   private static final int HASH_BYTES = 32;
@@ -225,7 +226,8 @@ public final class Repository implements AutoCloseable {
     return stored;
   }
 
-  /** The backups of a cluster that was replaced by a recovery would displace its successor's. */
+  /**  Rejects a cluster that a recovery has replaced, because its backups would displace the recovered cluster's backups.
+ */
   private void requireNotSuperseded(String clusterId) throws IOException {
     String newestId = null;
     for (Instant time : times().descendingSet()) {
@@ -254,7 +256,7 @@ public final class Repository implements AutoCloseable {
       Set<String> suspects = new TreeSet<>(partNames(backup.manifest()));
       suspects.removeAll(completeParts(backup.manifest()));
       for (String part : suspects) {
-        get(FILES + part); // fails with the reason
+        get(FILES + part); // throws a descriptive error if the part is missing or corrupt
       }
     } finally {
       leases.release();

@@ -55,7 +55,7 @@ final class RepositoryTest {
    * tailing the log.
    */
   @Test
-  void aLaterBackupDoesNotHideTheLogOfAnEarlierOne() throws IOException {
+  void laterBackupDoesNotHideEarlierBackupLog() throws IOException {
     finished(10, 30, "a");
     finished(20, 20, "b");
 
@@ -78,7 +78,7 @@ final class RepositoryTest {
   }
 
   @Test
-  void anInterruptedBackupIsInvisibleButItsFilesAreNotSentAgain() throws IOException {
+  void reusesFilesOfInterruptedBackupWithoutListingIt() throws IOException {
     finished(10, 10, "a");
     unfinished(20, 20, "a", "b");
 
@@ -91,7 +91,7 @@ final class RepositoryTest {
    * reported success.
    */
   @Test
-  void truncatedPartsAndPartsThatFailedVerificationAreWrittenAgain() throws IOException {
+  void rewritesTruncatedAndCorruptParts() throws IOException {
     finished(10, 10, "a", "b", "c");
     Files.write(directory.resolve("files/a.0"), Files.readAllBytes(directory.resolve("files/b.0")));
     Verifier verifier = new Verifier(repository);
@@ -133,7 +133,7 @@ final class RepositoryTest {
   }
 
   @Test
-  void onlyRecoveriesAfterABackupRaiseItsSkippedIds() throws IOException {
+  void countsSkippedIdsOnlyFromRecoveriesAfterBackup() throws IOException {
     repository.recordRecovery(at(10), 900);
     repository.recordRecovery(at(30), 100);
 
@@ -158,9 +158,8 @@ final class RepositoryTest {
     assertThat(new Verifier(repository).damage(at(20))).isEmpty();
   }
 
-  /**
-   * Everything old in TARGET/tmp used to be deleted, as were files with names like those of parts.
-   */
+  /**  Regression test: all old files in TARGET/tmp were deleted, as were unrelated files whose names resembled backup parts.
+ */
   @Test
   void neverDeletesUnrelatedFiles() throws IOException {
     finished(10, 10, "a");
@@ -209,7 +208,7 @@ final class RepositoryTest {
   }
 
   @Test
-  void oneWrongClockPrunesNothing() throws IOException {
+  void singleFaultyClockDoesNotCausePruning() throws IOException {
     finished(10, 10, "a");
     finished(20, 20, "b");
     assertThat(repository.prune(Duration.ofDays(7), at(3_000_000))).isEmpty();
@@ -231,7 +230,7 @@ final class RepositoryTest {
   }
 
   @Test
-  void aBackupThatHasLostAFileIsNotFinished() throws IOException {
+  void cannotFinishBackupWithMissingFile() throws IOException {
     Manifest manifest = unfinished(10, 10, "a");
     Files.delete(directory.resolve("files/a.0"));
 
@@ -240,7 +239,7 @@ final class RepositoryTest {
   }
 
   @Test
-  void aFlippedBitIsFoundInEveryByteOfEveryFile() throws IOException {
+  void detectsBitFlipInAnyByteOfAnyFile() throws IOException {
     finished(10, 12, "a");
 
     for (Path file : files()) {
@@ -299,7 +298,7 @@ final class RepositoryTest {
   }
 
   @Test
-  void aClusterCannotAddBackupsAfterThoseOfItsSuccessor() throws IOException {
+  void rejectsBackupFromSupersededCluster() throws IOException {
     Manifest original = manifest().toBuilder().setClusterId("original").build();
     Manifest restored = original.toBuilder().setClusterId("restored").build();
     int second = 0;

@@ -187,9 +187,8 @@ record Schema(CassandraConfig config, CqlSession session) {
         });
   }
 
-  /**
-   * Cassandra lists a table before it can be read, so the version is read only after this check.
-   */
+  /**  Returns whether all required tables are listed. Cassandra lists a table before it can be read, so the version is read only after this check.
+ */
   private static boolean isComplete(Set<String> tables) {
     return TABLES.stream()
         .allMatch(table -> table.level() > FeatureLevel.FIRST || tables.contains(table.name()));

@@ -87,7 +87,7 @@ record SessionFactory(CassandraConfig config, CommitLog commitLog) {
     map.put(TypedDriverOption.CONNECTION_CONNECT_TIMEOUT, config.requestTimeout());
     map.put(TypedDriverOption.CONNECTION_INIT_QUERY_TIMEOUT, config.requestTimeout());
     map.put(TypedDriverOption.CONTROL_CONNECTION_TIMEOUT, config.requestTimeout());
-    // The connection task reports this.
+    // The connection task already reports connection errors.
     map.put(TypedDriverOption.CONNECTION_WARN_INIT_ERROR, false);
     map.put(TypedDriverOption.RECONNECTION_MAX_DELAY, MAX_RECONNECT);
     map.put(TypedDriverOption.HEARTBEAT_INTERVAL, HEARTBEAT);

@@ -115,7 +115,7 @@ final class CatalogDatabase implements AutoCloseable {
   private void giveUp(HikariDataSource pool) {
     synchronized (lock) {
       if (up != pool) {
-        return; // another thread already did
+        return; // another thread already discarded the pool
       }
       up = null;
     }

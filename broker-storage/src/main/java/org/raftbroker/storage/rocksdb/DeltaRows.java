@@ -53,7 +53,7 @@ final class DeltaRows {
   private final Observer observer;
   private final Map<CursorKey, Recent> recent = new ConcurrentHashMap<>();
 
-  // Oldest first. Confined to the apply thread.
+  // The deltas, oldest first. Confined to the apply thread.
   private final Deque<Delta> deltas = new ArrayDeque<>();
   private long bytes;
 

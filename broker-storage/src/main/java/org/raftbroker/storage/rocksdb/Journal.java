@@ -39,7 +39,7 @@ final class Journal {
   private final Database db;
   private final LongSupplier maxBytes;
 
-  // The journal is complete from here on.
+  // The position from which the journal is complete.
   private volatile JournalPosition horizon;
 
   // Where the newer half begins, and its size. Confined to the apply thread.
@@ -67,14 +67,15 @@ final class Journal {
             && !changes.archive().open()
             && changes.level() < FeatureLevel.ISOLATION;
     if (adopts) {
-      // The archive has messages that this log never saw.
+      // Restart the journal at this entry, because the archive has messages that were never in this
+      // log.
       middle = here;
       horizon = here;
     } else if (changes.messages().isEmpty()) {
       return;
     }
     if (newerBytes >= maxBytes.getAsLong() / 2) {
-      horizon = middle; // before the rows disappear
+      horizon = middle; // must be set before the rows are deleted
       batch.deleteRange(Rows.numbers(Rows.JOURNAL), key(middle));
       middle = here;
       newerBytes = 0;
@@ -126,7 +127,8 @@ final class Journal {
     return Rows.numbers(Rows.JOURNAL, position.timeMillis(), position.logIndex());
   }
 
-  /** Writes the subject, first ID, number of messages and bytes of each run. */
+  /**  Writes the subject, first ID, number of messages and bytes of each ID range.
+ */
   private static byte[] encode(List<StoredMessage> messages) {
     ByteArrayOutputStream row = new ByteArrayOutputStream();
     CodedOutputStream out = CodedOutputStream.newInstance(row, 512);

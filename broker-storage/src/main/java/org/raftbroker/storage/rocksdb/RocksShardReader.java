@@ -159,7 +159,7 @@ class RocksShardReader implements ShardReader {
           Subject subject = store.nameIfKnown(Rows.number(row.key(), 1));
           KnownSubject known =
               subject == null || !range().contains(subject) ? null : known(subject);
-          // An entry may have started a new hold since the row was read.
+          // An entry may have started a new backup hold since the row was read.
           return known != null && known.state().hold().sinceMillis() < heldBeforeMillis
               ? known
               : null;
@@ -171,7 +171,8 @@ class RocksShardReader implements ShardReader {
     return state == null ? null : new KnownSubject(subject, state, settings(subject));
   }
 
-  /** Lists rows that are keyed by subject number. A subject may be forgotten concurrently. */
+  /**  Lists rows that are keyed by subject number. A subject may be deleted concurrently.
+ */
   private <T> List<T> named(
       byte tag, long fromNumber, int limit, BiFunction<Subject, Row, @Nullable T> as) {
     return store.db.list(
@@ -222,10 +223,8 @@ class RocksShardReader implements ShardReader {
     return first[0];
   }
 
-  /**
-   * Visits the reserved runs, starting at the first that ends at or after an ID, until {@code
-   * wanted} returns false.
-   */
+  /**  Visits the reserved ranges, starting at the first range that ends at or after an ID, until {@code wanted} returns false.
+ */
   void forEachReservedRun(Subject subject, long fromId, Predicate<Changes.ReservedRange> wanted) {
     SubjectState state = subject(subject);
     if (state == null) {
@@ -264,7 +263,7 @@ class RocksShardReader implements ShardReader {
         return found;
       }
       if (maxBytes / MAX_POINT_READS > bytes[0] / found.size()) {
-        break; // a long run
+        break; // too many messages for point reads
       }
     }
     store.db.scanFrames(

@@ -223,8 +223,8 @@ public final class RocksShardStore implements AutoCloseable {
           batch.delete(Rows.numbers(Rows.NAME, state.number()));
           continue;
         }
-        // If the entry archives runs, the cached states no longer reflect the state before the
-        // entry.
+        // If the entry archives backlog ranges, the cached states no longer reflect the state
+        // before the entry.
         if (!changes.archived().isEmpty() || !subjectRows.mayLag(entry.getKey(), state)) {
           batch.put(Rows.subjectKey(entry.getKey().name()), Rows.subjectValue(state));
         }
@@ -342,9 +342,8 @@ public final class RocksShardStore implements AutoCloseable {
                 && message.expiresAtMillis() - changes.timeMillis() <= MAX_LOCAL_EXPIRY_MILLIS));
   }
 
-  /**
-   * Returns the archived runs that leave the store immediately, as they do below feature level 3.
-   */
+  /**  Returns the archived ranges that leave the store immediately, as they do below feature level 3.
+ */
   static List<BacklogRange> moved(Changes changes) {
     return changes.archived().isEmpty()
         ? List.of()
@@ -416,10 +415,8 @@ public final class RocksShardStore implements AutoCloseable {
     }
   }
 
-  /**
-   * Deletes the reserved runs of forgotten subjects. Usually a single seek shows that there are
-   * none.
-   */
+  /**  Deletes the reserved ranges of subjects whose state is being deleted. Usually a single seek shows that there are none.
+ */
   private void deleteReservedRuns(WriteBatch batch, Changes changes) throws RocksDBException {
     long[] numbers =
         changes.kept().forgotten().stream()
@@ -456,7 +453,7 @@ public final class RocksShardStore implements AutoCloseable {
     if (state.tier() != null) {
       return; // size marks stay while the archive has their messages
     }
-    // The marks of a pruned subject also cover what is in the archive.
+    // The size marks of a pruned subject also cover its archived messages.
     boolean isComplete = kept.forgotten().contains(run.subject());
     if ((isComplete ? state.kept().publishedBytes() : run.bytes()) >= MIN_RANGE_MARKED_BYTES) {
       batch.deleteRange(
@@ -467,7 +464,8 @@ public final class RocksShardStore implements AutoCloseable {
     }
   }
 
-  /** Deletes rows one by one; there are few of them, even if the run of IDs is long. */
+  /**  Deletes rows one by one; there are few of them, even if the ID range is large.
+ */
   private void deleteEach(
       WriteBatch batch, ColumnFamilyHandle family, byte tag, Changes.RemovedRange run)
       throws RocksDBException {

@@ -46,9 +46,9 @@ import org.raftbroker.storage.VersionedMap;
  * D number                             (empty) the subject has unreadable messages to remove
  * T number                             the ID up to which messages may outlive the maximum age
  * M number id                          message frame
- * R number fromId                      toId of a reserved run
+ * R number fromId                      toId of a reserved range
  * X expiresAt number id                frame size of a message that expires, or 0 for an evicted range
- * B logIndex number fromId             toId, messages, bytes of a run that is not archived yet; name of a forgotten subject
+ * B logIndex number fromId             toId, messages, bytes of an unarchived range; name of a forgotten subject
  * A number fromId                      toId, expiry window, skipped: messages that only the archive has
  * a heldSince number                   (empty) the subject has unreadable messages in the archive
  * K number prefix                      idempotency keys that share a row: {@link KeyRow}; number 0: shared by all subjects

@@ -69,7 +69,7 @@ record SubjectRows(Database db, RecentSubjects recent) {
     return Arrays.equals(row, db.get(Rows.subjectKey(subject.name())))
         ? state
         : Objects.requireNonNullElse(
-            get(subject), state); // the subject may just have been forgotten
+            get(subject), state); // the subject may just have been deleted
   }
 
   private byte @Nullable [] frameAfter(SubjectState state) {

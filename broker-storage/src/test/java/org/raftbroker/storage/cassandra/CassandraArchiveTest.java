@@ -167,7 +167,7 @@ final class CassandraArchiveTest {
 
     assertThat(removeAll(subject, 1, 1_500)).isEqualTo(1_500);
     assertThat(removeAll(subject, 1, 1_500)).isEqualTo(1_500);
-    write(written); // from a stale leader
+    write(written); // simulates a late write from a stale leader
 
     assertSame(read(subject, 1, 1_500, ALL), List.of(), 1_500);
     assertThat(count("large_frames", "emptied", "id = 1400")).isZero();
@@ -197,7 +197,8 @@ final class CassandraArchiveTest {
     assertThat(row(query).getFormattedContents()).contains("LeveledCompactionStrategy");
   }
 
-  /** Each finished job used to leave two index rows behind. */
+  /**  Regression test: each finished job left two index rows behind.
+ */
   @ParameterizedTest
   @ValueSource(ints = {1, 2_500})
   void aRemovedSubjectLeavesNoRows(int messages) {
@@ -261,7 +262,8 @@ final class CassandraArchiveTest {
     }
   }
 
-  /** A restarted node used to fail reads during its first seconds, although it was ready. */
+  /**  Regression test: a restarted node failed reads during its first seconds, although it reported ready.
+ */
   @Test
   void aReadWaitsForTheFirstConnection() {
     var owner = new KeyspaceOwner("ours", KeyspaceOwner.Claim.OPTIONAL, 1);
@@ -271,9 +273,8 @@ final class CassandraArchiveTest {
     }
   }
 
-  /**
-   * A broker that initially saw only one of three nodes used to create a keyspace with one replica.
-   */
+  /**  Regression test: a broker that initially saw only one of three Cassandra nodes created a keyspace with one replica.
+ */
   @Test
   void neverGuessesALowerReplicationFactor(CassandraServer server) {
     var three = new KeyspaceOwner("ours", KeyspaceOwner.Claim.OPTIONAL, 3);
@@ -294,7 +295,7 @@ final class CassandraArchiveTest {
   }
 
   @Test
-  void theScriptPreparesAKeyspace(CassandraServer server) {
+  void schemaScriptCreatesUsableKeyspace(CassandraServer server) {
     var owner = new KeyspaceOwner("scripted", KeyspaceOwner.Claim.RECORDED, 1);
     try (CassandraArchive scripted =
         CassandraArchive.connect(server.config(), () -> owner, SystemScheduler.create("test", 1))) {
@@ -305,7 +306,8 @@ final class CassandraArchiveTest {
     }
   }
 
-  /** Cassandra nodes that joined without streaming lost these rows, which stopped the archive. */
+  /**  Regression test: these rows were lost when Cassandra nodes joined without streaming, which stopped archiving.
+ */
   @Test
   void aConnectedNodeRewritesLostOwnerAndVersionRows(CassandraServer server) {
     CassandraConfig own = server.config();
@@ -419,7 +421,8 @@ final class CassandraArchiveTest {
         .withMessageContaining("message 1 of \"damaged\" without part 2");
   }
 
-  /** A row without a frame used to be served as an empty message, and blocked its own repair. */
+  /**  Regression test: a row without a frame was served as an empty message, and could not be repaired.
+ */
   @ParameterizedTest
   @ValueSource(strings = {"null", "0xffff"})
   void rowWithoutValidFrameIsCorrupt(String frame) {
@@ -437,7 +440,8 @@ final class CassandraArchiveTest {
     assertSame(archive.readIntact(subject, 1, 3, ALL).join(), messages(subject, 2, 3), 3);
   }
 
-  /** Skipping a lost bucket used to skip all later ones, too, if the index was lost as well. */
+  /**  Regression test: skipping a lost bucket also skipped all later buckets if the index was lost as well.
+ */
   @Test
   void findsMessagesWhoseIndexRowsAreLost() {
     Subject subject = new Subject("unindexed");
@@ -514,7 +518,7 @@ final class CassandraArchiveTest {
   }
 
   @Test
-  void searchByTimeEndsAfterTheLastOlderMessage() {
+  void searchByTimeReturnsIdAfterLastOlderMessage() {
     Subject subject = new Subject("times");
     List<StoredMessage> written =
         List.of(
@@ -536,7 +540,7 @@ final class CassandraArchiveTest {
   }
 
   @Test
-  void rowOutlivesItsMessageByAtMostASixteenth() {
+  void rowTtlExceedsMessageLifetimeByAtMostOneSixteenth() {
     Subject subject = new Subject("ttl");
     long now = System.currentTimeMillis();
 

@@ -188,9 +188,8 @@ final class CassandraRejectionTest {
     }
   }
 
-  /**
-   * A node used to create a mistyped keyspace, and then treated all archived messages as expired.
-   */
+  /**  Regression test: a node created a mistyped keyspace, and then treated all archived messages as expired.
+ */
   @Test
   void reportsAMissingKeyspaceInsteadOfCreatingIt(CassandraServer server) {
     try (Scheduler scheduler = SystemScheduler.create("test", 1);

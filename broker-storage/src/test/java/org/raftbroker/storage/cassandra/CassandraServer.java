@@ -81,7 +81,7 @@ final class CassandraServer implements AutoCloseable {
   /** Returns a connected archive. */
   CassandraArchive archive(CassandraConfig config) {
     CassandraArchive archive = connect(config);
-    // The superuser exists only a few seconds after the server has started.
+    // Cassandra does not create the superuser until a few seconds after startup.
     await().atMost(SLOW).untilAsserted(() -> assertThat(archive.create()).succeedsWithin(SLOW));
     return archive;
   }
@@ -103,7 +103,8 @@ final class CassandraServer implements AutoCloseable {
     }
   }
 
-  /** Returns a session of the driver, to check what the archive has written. */
+  /**  Returns a driver session, to check what the archive has written.
+ */
   CqlSession session() {
     return CqlSession.builder()
         .addContactPoint(new InetSocketAddress(InetAddress.getLoopbackAddress(), server.port()))

@@ -11,7 +11,8 @@ final class FrameSizesTest {
 
   private final FrameSizes sizes = new FrameSizes();
 
-  /** After a restart, responses used to be up to 64 times as large as wanted. */
+  /**  Regression test: after a restart, responses were up to 64 times the requested size.
+ */
   @Test
   void theFirstReadAssumesTheLargestRows() {
     assertThat(sizes.rows(ORDERS, WANTED_BYTES) * Buckets.INLINE_BYTES).isEqualTo(WANTED_BYTES);

@@ -52,7 +52,7 @@ final class PostgresCatalogTest {
    * purged its rows.
    */
   @Test
-  void aRestoreNeedsTheOriginalCatalogUnlessItIsADrill() {
+  void restoreRequiresOriginalCatalogExceptForDrills() {
     catalog.requireRestorable("original", false);
     assertThatThrownBy(() -> catalog.requireRestorable("original", true))
         .hasMessageEndingWith("SET archive_id = 'original'");
@@ -109,7 +109,7 @@ final class PostgresCatalogTest {
   }
 
   @Test
-  void recordedStepRoundTrips() {
+  void archiveStepRoundTrips() {
     ArchivedSubject orders = archived(ORDERS, 9, 7, 6, -559038737, 5, 4096);
     catalog.open(1, life(1));
 
@@ -133,7 +133,7 @@ final class PostgresCatalogTest {
   }
 
   @Test
-  void laterStepOverwritesValuesButNeverShortensARun() {
+  void laterArchiveStepNeverShortensReservedRange() {
     catalog.open(0, life(1));
     record(10, List.of(subject("orders", 20, 5)), new ReservedRange(ORDERS, 3, 9));
 
@@ -144,7 +144,7 @@ final class PostgresCatalogTest {
   }
 
   @Test
-  void stepFromBeforeASplitDoesNotReplaceWhatTheNewShardHasRecorded() {
+  void preSplitArchiveStepDoesNotOverwriteChildShardRows() {
     catalog.open(0, life(1));
     record(10, List.of(subject("orders", 20, 6)));
 
@@ -154,7 +154,7 @@ final class PostgresCatalogTest {
   }
 
   @Test
-  void keepsLongestVersionOfRunRepeatedInOneStep() {
+  void keepsLongestVersionOfDuplicateReservedRange() {
     catalog.open(0, life(1));
 
     record(1, List.of(), new ReservedRange(ORDERS, 3, 9), new ReservedRange(ORDERS, 3, 12));
@@ -163,7 +163,7 @@ final class PostgresCatalogTest {
   }
 
   @Test
-  void ignoresDuplicateStepsAndStepsFromStaleLeader() {
+  void ignoresDuplicateAndStaleArchiveSteps() {
     catalog.open(0, life(1));
     record(10, List.of(subject("orders", 20, 8)));
     ArchivedShard recorded = catalog.shard(0).orElseThrow();
@@ -177,7 +177,7 @@ final class PostgresCatalogTest {
   }
 
   @Test
-  void furthestStepWinsWithConcurrentLeaders() throws Exception {
+  void highestArchivedIndexWinsWithConcurrentLeaders() throws Exception {
     catalog.open(0, life(1));
     for (int round = 0; round < 20; round++) {
       int index = 10 * round;
@@ -194,7 +194,7 @@ final class PostgresCatalogTest {
   }
 
   @Test
-  void failedStepIsRolledBack() throws SQLException {
+  void rollsBackFailedArchiveStep() throws SQLException {
     catalog.open(0, life(1));
     TestPostgres.sql(
         "ALTER TABLE %s.subjects ADD CHECK (name <> 's4999')".formatted(config.schema()));
@@ -250,7 +250,7 @@ final class PostgresCatalogTest {
   }
 
   @Test
-  void recoveryReplacesTheRowsOfTheLostHistoryAndRejectsItsArchivers() {
+  void recoverySupersedesPreviousIncarnation() {
     catalog.open(0, life(1));
     record(
         5,
@@ -278,7 +278,7 @@ final class PostgresCatalogTest {
   }
 
   @Test
-  void snapshotFromBeforeASplitStaysUntilBothHalvesHaveTheirOwn() {
+  void keepsPreSplitSnapshotUntilBothShardsHaveSnapshots() {
     RecoveryTables tables = catalog.recoveryTables();
     assertThat(tables.snapshots()).as("below feature level 3").isEmpty();
     catalog.claim("archive");
@@ -310,7 +310,7 @@ final class PostgresCatalogTest {
   }
 
   @Test
-  void stepWithOnlyReservedIdsKeepsLastMessage() {
+  void archivingOnlyReservedIdsKeepsLastMessage() {
     catalog.open(0, life(1));
     record(5, List.of(archived(ORDERS, 3, 3, 3, 33, 3, 30)));
 
@@ -320,7 +320,7 @@ final class PostgresCatalogTest {
   }
 
   @Test
-  void latestStepDeterminesSubjectSettings() {
+  void latestArchiveStepDeterminesSubjectSettings() {
     SubjectSettings settings = new SubjectSettings(60, 1024, 5_000_000_000L, 3600, 1L << 40);
     catalog.open(0, life(1));
     record(1, List.of(new ArchivedSubject(ORDERS, 9, 9, 9, 1, 9, 90, 1, NOW - 5, settings)));
@@ -360,7 +360,7 @@ final class PostgresCatalogTest {
   }
 
   @Test
-  void rejectsStepOfUnopenedIncarnation() {
+  void rejectsArchiveStepOfUninitializedIncarnation() {
     assertThatThrownBy(() -> record(1, List.of()))
         .isInstanceOf(ArchiveException.class)
         .hasMessageContaining("never opened");

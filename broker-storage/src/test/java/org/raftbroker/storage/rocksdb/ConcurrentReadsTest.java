@@ -53,7 +53,7 @@ final class ConcurrentReadsTest {
         next.expire(3).write();
         applied.addAndGet(PER_ENTRY);
       }
-      // Close the store during their reads.
+      // Close the store while the readers are running.
       store.close();
 
       for (Future<Long> read : reads) {
@@ -78,7 +78,8 @@ final class ConcurrentReadsTest {
         for (int i = 1; i < newest.size(); i++) {
           assertThat(newest.get(i).id()).isGreaterThan(newest.get(i - 1).id());
         }
-        // Only whole entries are visible: the first one has one message, each later one has ten.
+        // Only whole entries are visible. The first entry has one message, and each later entry has
+        // ten.
         assertThat((head - 1) % PER_ENTRY).isZero();
         StoredMessage message = reader.messageInMemory(ORDERS, before);
         if (message != null && !message.equals(ShardReader.NOT_IN_MEMORY)) {

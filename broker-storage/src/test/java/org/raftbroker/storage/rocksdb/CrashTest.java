@@ -36,7 +36,7 @@ final class CrashTest {
   @TempDir Path directory;
 
   @Test
-  void aCrashLeavesWholeEntriesUpToTheAppliedIndexAndNothingElse() {
+  void crashPreservesExactlyTheEntriesUpToAppliedIndex() {
     try (RocksStores stores = new RocksStores(SMALL, 1);
         RocksShardStore store = stores.open(directory.resolve("store"))) {
       long highest = -1;

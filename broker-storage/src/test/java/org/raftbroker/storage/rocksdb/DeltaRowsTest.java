@@ -70,7 +70,7 @@ final class DeltaRowsTest {
   }
 
   @Test
-  void aBusySubjectHasNoRowAndDeltasDoNotPileUp() throws RocksDBException {
+  void busySubjectIsStoredOnlyInBoundedDeltas() throws RocksDBException {
     DeltaRows rows = open(3_000);
     write(rows, Map.of(key(1, 1), 7L), List.of());
 

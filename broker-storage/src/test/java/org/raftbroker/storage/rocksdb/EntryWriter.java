@@ -101,7 +101,8 @@ final class EntryWriter {
     return this;
   }
 
-  /** In these tests, each ID is a separate run. */
+  /**  In these tests, each ID is a separate backlog range.
+ */
   private void toBacklog(BacklogRange run) {
     if (archive.open()) {
       archive = archive.with(run);

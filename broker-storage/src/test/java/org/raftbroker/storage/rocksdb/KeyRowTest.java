@@ -11,7 +11,7 @@ import org.raftbroker.storage.KeyState;
 
 final class KeyRowTest {
   @Test
-  void behavesLikeAMapWhileKeysAreReplacedForgottenAndStored() {
+  void matchesReferenceMapAcrossUpdatesExpiryAndEncoding() {
     long seed = new Random().nextLong();
     Random random = new Random(seed);
     Map<String, KeyState> model = new HashMap<>();

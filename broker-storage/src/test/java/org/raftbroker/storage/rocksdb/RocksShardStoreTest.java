@@ -142,7 +142,7 @@ final class RocksShardStoreTest {
   }
 
   @Test
-  void aReadStartsAtTheNextMessageAndNeverLeavesItsSubject() {
+  void readStartsAtNextMessageWithinSameSubject() {
     entry(store, 1).append(ORDERS, text("1")).reserve(ORDERS, 3).append(ORDERS, text("5")).write();
     entry(store, 2).append(INVOICES, text("other")).append(ORDERS, text("6")).write();
 
@@ -335,7 +335,7 @@ final class RocksShardStoreTest {
   }
 
   @Test
-  void originKeepsLatestOutcomesAcrossRestart() {
+  void sessionKeepsLatestOutcomesAcrossRestart() {
     for (int i = 1; i <= 20; i++) {
       entry(store, 1_000 + i)
           .append(ORDERS, text("x"))
@@ -363,7 +363,7 @@ final class RocksShardStoreTest {
   }
 
   @Test
-  void resetsOriginThatIsDroppedAndRecreatedInSameEntry() {
+  void resetsSessionThatIsDroppedAndRecreatedInSameEntry() {
     for (int i = 0; i < 5; i++) {
       entry(store, 1_000).response(7, Outcome.NO_IDS).write();
     }
@@ -502,7 +502,8 @@ final class RocksShardStoreTest {
     store.close();
   }
 
-  /** Few messages are deleted one by one, many as a range. Both must stop at the end of the run. */
+  /**  Small ranges use point deletes, and large ranges use a range delete. Both must stop at the end of the archived range.
+ */
   @ParameterizedTest
   @ValueSource(ints = {3, 100})
   void removesOnlyArchivedMessagesFromStore(int count) {

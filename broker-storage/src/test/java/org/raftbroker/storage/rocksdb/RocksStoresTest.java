@@ -134,7 +134,7 @@ final class RocksStoresTest {
   }
 
   @Test
-  void anExistingDirectoryIsNeverTouched() throws IOException {
+  void restoreDoesNotModifyExistingDirectory() throws IOException {
     Files.createDirectory(target);
     Files.writeString(target.resolve("CURRENT"), "somebody's");
 
@@ -156,7 +156,7 @@ final class RocksStoresTest {
             .findFirst()
             .orElseThrow();
     Files.delete(manifest);
-    Files.createSymbolicLink(manifest, directory.resolve("nowhere")); // copying it fails
+    Files.createSymbolicLink(manifest, directory.resolve("nowhere")); // a dangling link makes the copy fail
 
     assertThatThrownBy(() -> stores.restore(broken, target)).isInstanceOf(IOException.class);
 
