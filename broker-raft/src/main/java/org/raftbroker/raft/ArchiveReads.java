@@ -42,7 +42,8 @@ final class ArchiveReads {
     return lastLoss.getAndSet(null);
   }
 
-  /** Returns an evicted message, or null if the ID has none. */
+  /**  Returns an evicted message, or null if no message has this ID.
+ */
   CompletableFuture<@Nullable StoredMessage> message(Subject subject, long id) {
     ArchiveQuery query = ArchiveQuery.from(reader, subject, id, now());
     if (query.expected().isEmpty() || query.fromId() > id) {
@@ -108,7 +109,8 @@ final class ArchiveReads {
         : completedFuture(before);
   }
 
-  /** Fails, unless the log has removed or skipped the first message and this replica was behind. */
+  /**  Confirms a suspected loss by failing the read, unless this replica was lagging and the log has already removed or skipped the range's first message.
+ */
   private CompletableFuture<Void> confirm(LostRange lost) {
     return replica
         .readBarrier()

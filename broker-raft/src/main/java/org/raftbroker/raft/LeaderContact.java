@@ -25,7 +25,8 @@ final class LeaderContact {
     this.probedNanos = nanoClock.getAsLong() - TimeUnit.DAYS.toNanos(1);
   }
 
-  /** Begins a probe, unless one is in progress or began less than {@code periodMillis} ago. */
+  /**  Starts a probe, unless another probe is in flight or started less than {@code periodMillis} ago.
+ */
   synchronized boolean beginProbe(long periodMillis) {
     long now = nanoClock.getAsLong();
     if (isProbing || now - probedNanos < TimeUnit.MILLISECONDS.toNanos(periodMillis)) {

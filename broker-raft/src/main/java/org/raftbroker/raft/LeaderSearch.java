@@ -47,7 +47,8 @@ final class LeaderSearch {
   private final Set<String> denied = new HashSet<>();
   private int turn;
 
-  // When the last replica was added to "denied"; 0 while some replica is not in it.
+  // When the last remaining replica was added to "denied", or 0 if the set does not contain all
+  // replicas.
   private long leaderlessSinceNanos;
   private long lastAskedAllNanos;
   private @Nullable String adopted;
@@ -216,7 +217,8 @@ final class LeaderSearch {
     }
   }
 
-  /** Returns how long no leader has been known, in milliseconds; 0 while one is known. */
+  /**  Returns how long no leader has been known, in milliseconds, or 0 if a leader is known.
+ */
   long leaderlessMillis() {
     if (relies()) {
       return own.leaderlessMillis();

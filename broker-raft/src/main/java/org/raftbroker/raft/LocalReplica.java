@@ -30,7 +30,8 @@ final class LocalReplica implements ShardQueries {
   /** Enough to keep the disk threads busy. */
   private static final int CONCURRENT_READS = 4;
 
-  /** Exceeds the number of concurrent calls that a node allows with the default heap size. */
+  /**  Maximum number of queued reads. Exceeds the number of concurrent calls that a node allows with the default heap size.
+ */
   private static final int MAX_WAITING_READS = 65_536;
 
   private final int number;
@@ -99,7 +100,7 @@ final class LocalReplica implements ShardQueries {
     StoredMessage inMemory;
     try {
       inMemory = reader.messageInMemory(subject, id);
-      if (inMemory == null) { // so the subject's head is in memory, too
+      if (inMemory == null) { // the lookup needed no disk, so the head is cached too
         long head = reader.head(subject);
         if (id > head) {
           return notPublished(subject, id, head);
@@ -116,8 +117,8 @@ final class LocalReplica implements ShardQueries {
   }
 
   private CompletableFuture<StoredMessage> findOnDisk(Subject subject, long id) {
-    // Read the head first: a message that is applied from now on is above it and cannot be mistaken
-    // for an expired one.
+    // Read the head first. A message that is applied later is above this head, so it cannot be
+    // mistaken for an expired message.
     long head = reader.head(subject);
     StoredMessage message = reader.message(subject, id);
     if (message != null) {
@@ -255,7 +256,7 @@ final class LocalReplica implements ShardQueries {
     long keptFrom = Math.max(fromId, reader.firstId(subject));
     if (keptFrom > reader.evictedId(subject)) {
       MessageRange run = readStore(subject, keptFrom, maxBytes);
-      // Check again: messages that were evicted during the read are missing from the run.
+      // Check again: messages that were evicted during the read are missing from the result.
       if (keptFrom > reader.evictedId(subject)) {
         return CompletableFuture.completedFuture(run);
       }
@@ -271,8 +272,8 @@ final class LocalReplica implements ShardQueries {
 
   private MessageRange readStore(Subject subject, long fromId, int maxBytes) {
     // Read the head before the messages: a message that is applied in between is then above
-    // completeTo, not missing below it. The subject may have been forgotten since the reader last
-    // saw it.
+    // completeTo, not missing below it. Retention may have deleted the subject since the reader
+    // last saw it.
     SubjectState state = reader.subject(subject);
     long head = state == null ? reader.retention().floor(subject) : state.lastId();
     List<StoredMessage> messages = reader.read(subject, fromId, maxBytes);
@@ -332,7 +333,7 @@ final class LocalReplica implements ShardQueries {
   @Override
   public CompletableFuture<List<KnownSubject>> subjects(
       String prefix, String afterName, int limit) {
-    // A page takes far longer than a fetch, so listings have their own lanes.
+    // Reading a page takes far longer than a fetch, so listings are queued separately.
     return inLane(
         "list " + tenants.get().nameOf(Subject.accepted(prefix)),
         () -> CompletableFuture.completedFuture(reader.subjects(prefix, afterName, limit)));

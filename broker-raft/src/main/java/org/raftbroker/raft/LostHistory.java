@@ -71,7 +71,8 @@ public record LostHistory(long pointMillis, long untilMillis, Gap ids, long rese
           floor -= recovery.skippedIds();
         }
       }
-      // The subject began at this floor, so only a lost history can have assigned lower IDs.
+      // The subject's IDs started at this ID floor, so any lower ID must belong to the lost
+      // history.
       if (state == null || state.firstId() == floor + 1) {
         gaps.add(new Gap(1, floor));
       }
@@ -91,7 +92,8 @@ public record LostHistory(long pointMillis, long untilMillis, Gap ids, long rese
       Gap gap = gaps.removeLast();
       if (gap.toId() - gap.fromId() + 1 >= count) {
         gaps.add(new Gap(gap.fromId(), gap.toId() - count));
-        // The whole gap, because a floor may have enlarged it. Older recoveries take precedence.
+        // Return the whole gap, because an ID floor may have enlarged it. Older recoveries take
+        // precedence.
         return gap;
       }
     }

@@ -17,7 +17,8 @@ import org.raftbroker.message.Reason;
  * itself is returned to the caller. Thread-safe; never blocks.
  */
 final class OtherReplicas {
-  /** An election takes a few of these pauses. */
+  /**  The retry delay. A leader election typically lasts a few retries.
+ */
   static final Duration PAUSE = Duration.ofMillis(50);
 
   private final int shard;
@@ -58,7 +59,7 @@ final class OtherReplicas {
   private final class Asking<T extends @Nullable Object> {
     private final Function<ShardQueries, CompletableFuture<T>> query;
 
-    // No new round begins after this time; the last query may end later.
+    // The deadline for starting another round over the replicas. The last query may finish later.
     private final long deadlineNanos =
         shared.timer().nanoTime() + TimeUnit.MILLISECONDS.toNanos(shared.leaderlessTimeoutMillis());
 

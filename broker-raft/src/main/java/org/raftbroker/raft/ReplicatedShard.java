@@ -41,9 +41,8 @@ import org.raftbroker.time.Scheduler;
  * read, so replicas can be added and removed at any time.
  */
 public final class ReplicatedShard implements Shard {
-  /**
-   * Used until another replica reports its state. It rejects nothing, leaving that to the leader.
-   */
+  /**  The placeholder state until a remote replica reports the archive state. It rejects no writes, leaving that decision to the leader.
+ */
   private static final ArchiveState UNKNOWN = new ArchiveState(Incarnation.NONE, true);
 
   /**
@@ -184,7 +183,8 @@ public final class ReplicatedShard implements Shard {
     groupCommit.begin(first, onMoved);
   }
 
-  /** Sets the source of the tenants. It is created after the shards, because shard 0 stores it. */
+  /**  Sets the tenant supplier, which is created after the shards because shard 0 stores the tenants.
+ */
   public void useTenants(Supplier<Tenants> source) {
     tenants = source;
   }
@@ -335,23 +335,16 @@ public final class ReplicatedShard implements Shard {
     return submit(new ReplaceClusterMap(noVersion, ByteString.EMPTY));
   }
 
-  /**
-   * Returns an error if the shard is not yet open for writes, or null otherwise. The check uses the
-   * local replica's applied state: a log entry opens the shard, so any later submission follows
-   * that entry in the log. Without a serving replica, the check uses the state last reported by a
-   * remote replica, and the leader has the final say.
-   */
+  /**  Returns an error if the shard is not yet open for writes, or null otherwise. The check uses the local replica's applied state: a log entry initializes the archive and opens the shard, so any later submission follows that entry in the log. Without a serving replica, the check uses the state last reported by a remote replica, and the leader has the final say.
+ */
   private @Nullable BrokerException notOpen() {
     return archive == null || leaders.problem() != null || isPastOpening()
         ? null
         : archive.notOpen(number, appliedState());
   }
 
-  /**
-   * Returns whether the shard does not need to be opened. With an archive, a shard opens before its
-   * level is raised. A shard at level 3 is therefore either open, or previously ran without the
-   * archive that is now being enabled.
-   */
+  /**  Returns whether writes no longer have to wait for archive initialization. A shard initializes its archive before its feature level is raised. A shard at level 3 has therefore either done so, or previously ran without the archive that is now being enabled.
+ */
   private boolean isPastOpening() {
     try {
       return replica.serves()
@@ -362,7 +355,8 @@ public final class ReplicatedShard implements Shard {
     }
   }
 
-  /** Returns whether the local replica is rejecting writes until its archive is open. */
+  /**  Returns whether the local replica is rejecting writes until its archive is initialized.
+ */
   public boolean awaitsOpening() {
     return archive != null && !state().open() && !isPastOpening();
   }
@@ -424,10 +418,8 @@ public final class ReplicatedShard implements Shard {
         : new NotLeaderException(number, leader);
   }
 
-  /**
-   * Returns whether all submissions change the cluster map, which must be writable before a shard
-   * is open.
-   */
+  /**  Returns whether all submissions change the cluster map, which must be writable before the shard's archive is initialized.
+ */
   private static boolean areClusterMapChanges(List<Submission> submissions) {
     return submissions.stream().allMatch(s -> s.command() instanceof ReplaceClusterMap);
   }

@@ -19,7 +19,8 @@ public final class ReplicatedShards implements Shards {
 
   private final List<Runnable> splitListeners = new CopyOnWriteArrayList<>();
 
-  // One shard may be ahead of the layout, while its replica starts.
+  // The shards created so far. May include one shard that is not in the layout yet, while its
+  // replica starts.
   private final List<ReplicatedShard> prepared = new CopyOnWriteArrayList<>();
   private volatile List<ReplicatedShard> all;
   private volatile Layout layout;

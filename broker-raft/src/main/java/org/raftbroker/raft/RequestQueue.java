@@ -32,7 +32,7 @@ final class RequestQueue {
   private final GroupCommitConfig config;
   private final ApplyCost cost;
 
-  // In serving order. No lane is empty.
+  // The non-empty per-tenant queues, in serving order.
   private final Map<String, Lane> lanes = new LinkedHashMap<>();
   private Tenants tenants = Tenants.NONE;
   private int messages;
@@ -42,8 +42,9 @@ final class RequestQueue {
     final Deque<Request> requests = new ArrayDeque<>();
     long bytes;
 
-    // Learned from the leader's rejections, because a node without a replica knows no groups. A
-    // limited lane gets batches of its own, so that the next rejection affects no other tenant.
+    // The batch size limit, learned from the leader's rejections because a node without a replica
+    // does not know the groups. A limited tenant gets separate batches, so that the next rejection
+    // affects no other tenant.
     int maxBatchSize = UNLIMITED;
   }
 
@@ -59,7 +60,8 @@ final class RequestQueue {
     private final ApplyCost.Meter meter = cost.meter();
     private int size;
 
-    /** Takes requests from a lane until it is empty or the next one does not fit. */
+    /**  Takes requests from a tenant's queue until it is empty or the next request does not fit.
+ */
     private void fillFrom(Lane lane) {
       isCostly |= lane.maxBatchSize != UNLIMITED;
       while (!lane.requests.isEmpty() && hasRoom(lane.requests.element())) {
@@ -113,7 +115,8 @@ final class RequestQueue {
     return bytes;
   }
 
-  /** Assigns all requests to new lanes if the tenants have changed. */
+  /**  Reassigns all requests to per-tenant queues if the tenants have changed.
+ */
   void use(Tenants current) {
     List<Request> reassigned = current.equals(tenants) ? List.of() : removeWhile(request -> true);
     tenants = current;
@@ -199,7 +202,7 @@ final class RequestQueue {
         lanes.remove(tenant);
         continue;
       }
-      if (isFirst) { // otherwise it has not had a full turn yet
+      if (isFirst) { // a tenant that was not served first keeps its turn
         lanes.remove(tenant);
         lanes.put(tenant, lane);
         lane.maxBatchSize =
@@ -212,7 +215,8 @@ final class RequestQueue {
     return selection;
   }
 
-  /** Removes requests from the front of each lane while they match, and returns them. */
+  /**  Removes requests from the front of each tenant's queue while they match, and returns them.
+ */
   List<Request> removeWhile(Predicate<Request> matches) {
     List<Request> removed = new ArrayList<>();
     for (Lane lane : lanes.values()) {

@@ -128,7 +128,7 @@ class GroupCommitTest {
   }
 
   @Test
-  void aSubmissionThatFollowsAnOutcomeSharesTheNextEntry() throws Exception {
+  void submissionTriggeredByCompletionJoinsNextEntry() throws Exception {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
         UnreliableLog log = new UnreliableLog(stores.open(directory), 1)) {
       log.dropResponses();
@@ -249,7 +249,7 @@ class GroupCommitTest {
   }
 
   @Test
-  void keepsASubjectsOrderWhileItsTenantChanges() throws Exception {
+  void preservesSubjectOrderWhenTenantChanges() throws Exception {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
         UnreliableLog log = new UnreliableLog(stores.open(directory), 1)) {
       log.dropResponses();

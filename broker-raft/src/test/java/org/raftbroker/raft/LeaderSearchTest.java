@@ -19,7 +19,8 @@ import org.raftbroker.message.Reason;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.Outcome;
 
-/** A node without a replica of shard 7. The nodes n1, n2 and n3 have one. */
+/**  Tests a node without a replica of shard 7, whose replicas are on n1, n2 and n3.
+ */
 final class LeaderSearchTest {
   private static final int SHARD = 7;
 
@@ -87,7 +88,8 @@ final class LeaderSearchTest {
     assertThat(search.leaderId()).isEqualTo("n2");
   }
 
-  /** This happens between two nodes after the shard has moved away from both. */
+  /**  Two nodes can redirect to each other after the shard has moved away from both.
+ */
   @Test
   void breaksRedirectLoopBetweenTwoMembers() {
     rejectionByMember.put("n1", new NotLeaderException(SHARD, "n2"));
@@ -112,7 +114,8 @@ final class LeaderSearchTest {
     assertThat(search.leaderlessMillis()).isEqualTo(100);
   }
 
-  /** An hour-old failure must not make the next one look like an hour without a leader. */
+  /**  An hour-old failure followed by a new failure must not count as an hour without a leader.
+ */
   @Test
   void oldDenialsDoNotExtendLeaderlessTime() {
     rejectionByMember.put("n1", gone());
@@ -208,7 +211,7 @@ final class LeaderSearchTest {
 
   /** Otherwise a stalled leader would report that the shard has been leaderless since startup. */
   @Test
-  void probesThatFailedWhileTheReplicaServedDoNotCountAfterwards() {
+  void ignoresEarlierProbeFailuresOnceLocalReplicaStopsServing() {
     serves = true;
     rejectAll();
     replicas.forEach(this::send);

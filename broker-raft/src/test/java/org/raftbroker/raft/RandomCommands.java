@@ -131,7 +131,7 @@ public final class RandomCommands {
   private NewMessage message() {
     byte[] body = new byte[random.nextInt(30)];
     random.nextBytes(body);
-    // Both seconds and minutes, because the tests move their clocks by both.
+    // Use lifetimes of both seconds and minutes, because the tests advance their clocks by both.
     int expirationSeconds = random.nextInt(3) == 0 ? 1 + random.nextInt(100) : 0;
     return new NewMessage(
         subject(), ByteString.copyFrom(body), expirationSeconds, headers(), idempotency());

@@ -83,7 +83,8 @@ import org.raftbroker.storage.VersionedMap;
  * new rule must depend on {@link ShardView#level}.
  */
 public final class Applier {
-  /** How long an origin is remembered after its last submission; no retry takes nearly as long. */
+  /**  How long an origin (producer session) is retained after its last submission. Far longer than any retry takes.
+ */
   static final long ORIGIN_MEMORY_MILLIS = Duration.ofHours(1).toMillis();
 
   /**
@@ -93,10 +94,12 @@ public final class Applier {
    */
   private static final long MAX_REMOVED_BYTES = 8 * 1024 * 1024;
 
-  /** Maximum number of IDs in the remembered outcomes: the full windows of 16 nodes, or 4 MiB. */
+  /**  Maximum number of IDs in the outcomes retained for deduplication: the full windows of 16 nodes, or 4 MiB.
+ */
   private static final long MAX_ORIGIN_IDS = 512 * 1024;
 
-  /** A subject without a tenant raises the floor of other subjects by at most this much. */
+  /**  Maximum amount by which a subject without a tenant may raise the ID floor of other subjects.
+ */
   private static final long MAX_SHARED_FLOOR_STEP = 100_000;
 
   private static final long MICROS_PER_MILLI = 1_000;
@@ -187,7 +190,7 @@ public final class Applier {
     if (hasNewOrigin && view.level() >= FeatureLevel.ISOLATION) {
       retireOldOrigins();
     }
-    // Done last, so that no command sees a partially forgotten subject.
+    // Apply retention last, so that no command sees a partially deleted subject.
     retained.stream().filter(range::contains).forEach(this::retain);
     SplitState pruned = prunes ? new Pruning(view, groupEdits, this::prune).next() : null;
     SplitShard split = entry.split(range);
@@ -313,12 +316,13 @@ public final class Applier {
       return Outcome.MOVED;
     }
     Outcome outcome = apply(submission.command());
-    forgottenOrigins.remove(submission.origin()); // active again
+    forgottenOrigins.remove(submission.origin()); // the session is active again
     origins.put(submission.origin(), origin.applied(submission.sequence(), nowMillis, outcome));
     return outcome;
   }
 
-  /** Bounds the outcomes of abandoned origins; each rejected submission leaves one behind. */
+  /**  Bounds the deduplication state of abandoned origins (producer sessions). Each rejected submission abandons its origin.
+ */
   private void retireOldOrigins() {
     List<Map.Entry<Long, OriginState>> newestFirst =
         new ArrayList<>(new TreeMap<>(view.origins()).entrySet());
@@ -532,7 +536,8 @@ public final class Applier {
     return retention.isPaused() ? SubjectSettings.DEFAULT : settings;
   }
 
-  /** Stores a state from which a purge or a limit may have removed messages. */
+  /**  Stores a subject's new state, in which a purge or a limit may have removed messages.
+ */
   private void keep(Subject subject, SubjectState before, SubjectState after) {
     subjects.put(subject, after);
     if (after.firstId() > before.firstId()) {
@@ -578,7 +583,8 @@ public final class Applier {
   }
 
   private SubjectState reserveUpTo(Subject subject, SubjectState state, long to) {
-    // Adjacent runs are merged, so that a subject that only reserves IDs needs a single row.
+    // Adjacent reserved ranges are merged, so that a subject that only reserves IDs needs a single
+    // row.
     long reservedFrom = state.head().reservedFrom();
     long from = reservedFrom == 0 ? state.lastId() + 1 : reservedFrom;
     SubjectState after = state.withReserved(from, to, nowMillis);
@@ -609,8 +615,8 @@ public final class Applier {
     }
     List<Group> searches = new ArrayList<>(view.searchingGroups());
     if (view.level() >= FeatureLevel.ISOLATION) {
-      // The searches share one budget, so rotate them to keep the first group from always consuming
-      // it.
+      // The groups' scans share one budget, so rotate them to keep the first group from always
+      // consuming it.
       Collections.rotate(searches, Long.hashCode(entry.logIndex() * GOLDEN_RATIO));
     }
     for (Group searching : searches) {
@@ -826,7 +832,8 @@ public final class Applier {
     return new Outcome(new long[] {id}, new int[0]);
   }
 
-  /** Adds a reserved run, replacing the shorter run that it extends, if any. */
+  /**  Adds a reserved ID range, replacing the shorter range that it extends, if any.
+ */
   private void add(ReservedRange run) {
     reserved.put(new RangeStart(run.subject(), run.fromId()), run);
   }
@@ -894,17 +901,14 @@ public final class Applier {
     return Outcome.NO_IDS;
   }
 
-  /**
-   * Returns whether the shard has run without an archive. A shard with an archive opens at level 1.
-   */
+  /**  Returns whether the shard has run without an archive. A shard with an archive initializes it at feature level 1.
+ */
   private boolean isEmbedded() {
     return !backlog.isOpen() && view.level() >= FeatureLevel.ISOLATION;
   }
 
-  /**
-   * Returns whether this log has not assigned any ID yet, meaning that all existing subjects were
-   * adopted.
-   */
+  /**  Returns whether this log has not assigned any ID yet, meaning that all existing subjects were imported from the archive.
+ */
   private boolean isUntouched() {
     return !backlog.isOpen() && (lastSubjectNumber == 0 || backlog.hasIncarnation());
   }

@@ -27,7 +27,8 @@ public record IdSkip(long minIds, boolean followsRates, long earlierTotal) {
    */
   private static final long RATE_WINDOW_MILLIS = 3_600_000;
 
-  /** Beyond this many busy subjects, all subjects skip more IDs. */
+  /**  Maximum number of subjects with an individual skip count. Above this limit, the skip count of all subjects is raised.
+ */
   private static final int MAX_BUSY_SUBJECTS = 1_024;
 
   private static final int PAGE_SUBJECTS = 1_000;

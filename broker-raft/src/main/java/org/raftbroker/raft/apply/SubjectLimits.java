@@ -25,9 +25,9 @@ final class SubjectLimits {
   final List<SizeMark> marks = new ArrayList<>();
   final Set<Subject> moved = new LinkedHashSet<>();
 
-  /**
-   * @param newRuns returns the runs of a subject that the entry has reserved or extended so far
-   */
+  /** 
+ * @param newRuns returns a subject's ID ranges that the entry has reserved or extended so far
+ */
   SubjectLimits(ShardView view, Function<Subject, List<ReservedRange>> newRuns) {
     this.view = view;
     this.newRuns = newRuns;
@@ -131,7 +131,8 @@ final class SubjectLimits {
     long headBefore = before == null ? 0 : before.lastId();
     long ids = view.reservedIds(subject, fromId, Math.min(toId, headBefore));
     for (ReservedRange run : newRuns.apply(subject)) {
-      // A run that grew in this entry began earlier; the view has already counted its first part.
+      // A range that this entry extended started in an earlier entry; the view has already counted
+      // its first part.
       long newFrom = Math.max(Math.max(run.fromId(), headBefore + 1), fromId);
       ids += Math.max(0, Math.min(run.toId(), toId) - newFrom + 1);
     }

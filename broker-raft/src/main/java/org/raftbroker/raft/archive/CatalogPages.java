@@ -20,7 +20,7 @@ final class CatalogPages implements Iterator<Catalog.Page> {
 
   private final ShardReader reader;
   private final SubjectCursor subjects;
-  // The ID from which to continue reading the current subject's reserved runs.
+  // The ID from which to continue reading the current subject's reserved ranges.
   private long nextId = 1;
 
   CatalogPages(ShardReader reader) {
@@ -59,8 +59,8 @@ final class CatalogPages implements Iterator<Catalog.Page> {
 
   private ArchivedSubject toRow(KnownSubject known) {
     SubjectState state = known.state();
-    // Only the newest checksum is stored. If its message is in the backlog, a later step records
-    // it.
+    // Only the newest checksum is stored. If its message is in the backlog, the checksum is
+    // recorded when that message is archived.
     boolean isHeadArchived = state.head().messageId() <= state.archivedId();
     return toRow(
         known,

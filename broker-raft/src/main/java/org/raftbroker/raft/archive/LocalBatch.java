@@ -18,9 +18,7 @@ import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.SubjectState;
 
-/**
- * Local copies of archived messages that one step compares with the archive: one run of IDs for
- * each of several subjects, so that their reads can be concurrent.
+/**  A batch of local copies of archived messages, to be compared with the archive. It holds one ID range for each of several subjects, so that the archive reads can run concurrently.
  */
 final class LocalBatch {
   private static final int MAX_SUBJECTS = 64;
@@ -58,7 +56,7 @@ final class LocalBatch {
   long add(Subject subject, long fromId, long toId) {
     List<StoredMessage> messages = new ArrayList<>();
     long nextId = fromId;
-    // Store reads have no upper ID bound, so pages start small and grow with the run.
+    // Store reads have no upper ID bound, so pages start small and grow as more messages are read.
     for (int pageBytes = FIRST_READ_BYTES;
         nextId <= toId && bytes < MAX_BYTES;
         pageBytes = Math.min(2 * pageBytes, MAX_BYTES)) {
@@ -89,7 +87,8 @@ final class LocalBatch {
         .toList();
   }
 
-  /** Splits a run at its gaps, where the archive may have any number of other messages. */
+  /**  Splits an ID range at its gaps, where the archive may have any number of other messages.
+ */
   private Collection<List<StoredMessage>> unexpiredBetweenGaps(Run run, long nowMillis) {
     Optional<SubjectState> state = Optional.ofNullable(reader.subject(run.subject));
     return run.messages.stream()

@@ -237,11 +237,9 @@ final class Resynchronizer {
     return archive.durability(lastRepair) == Durability.DURABLE;
   }
 
-  /**
-   * Runs one step.
-   *
-   * @param mayRemove false unless it is certain that no restored cluster needs the removed messages
-   */
+  /**  Runs one resynchronization step.
+ * @param mayRemove false unless it is certain that no restored cluster needs the removed messages
+ */
   StepResult step(boolean mayRemove) throws InterruptedException {
     return switch (phase) {
       case IN_SYNC -> {
@@ -367,7 +365,7 @@ final class Resynchronizer {
     verifiedBytes += LocalBatch.size(response.messages());
     for (LostRange range : query.lost(response, context.nowMillis())) {
       if (query.followsGap(range.fromId())) {
-        reading.put(query.subject(), range.fromId()); // a read from there needs no index row
+        reading.put(query.subject(), range.fromId()); // a read from this ID needs no index row
         return;
       }
       if (lost.size() < MAX_LOST_RANGES) {

@@ -50,19 +50,20 @@ import org.slf4j.LoggerFactory;
  * therefore stop anywhere, and two leaders may briefly run concurrently.
  */
 final class ShardArchiver {
-  /** Heap usage of a run and its last message in an unsettled step, excluding the subject name. */
+  /**  Heap usage of an ID range and its last message in a batch that is not durable yet, excluding the subject name.
+ */
   private static final int RUN_BYTES = 250;
 
-  /** Heap budget, across all shards, for steps that are waiting for the archive to fsync. */
+  /**  Heap budget, across all shards, for batches that are waiting for the archive to fsync.
+ */
   private static final long MAX_UNSETTLED_BYTES = Runtime.getRuntime().maxMemory() / 8;
 
-  /**
-   * Maximum number of subjects from which one step removes messages. A step costs about two log
-   * entries.
-   */
+  /**  Maximum number of subjects per removal batch. A batch costs about two log entries.
+ */
   private static final int MAX_REMOVALS = 4_096;
 
-  /** A step starts no further removals after this time, because copying waits for it. */
+  /**  The time limit for starting removals in one batch, because archiving waits for the batch to finish.
+ */
   private static final long REMOVAL_STEP_NANOS = TimeUnit.SECONDS.toNanos(3);
 
   /** Each removal scans a partition, so higher concurrency would delay reads. */
@@ -73,9 +74,8 @@ final class ShardArchiver {
 
   private static final Logger log = LoggerFactory.getLogger(ShardArchiver.class);
 
-  /**
-   * Maximum number of bytes that one read of the store holds in addition to the step's messages.
-   */
+  /**  Maximum number of bytes that one read of the store holds in addition to the current batch.
+ */
   private static final long MAX_READ_BYTES = 1024 * 1024;
 
   private final ReplicatedShard shard;
@@ -87,7 +87,8 @@ final class ShardArchiver {
   private final ArchiveConfig config;
   private final HashRange range;
 
-  // Steps that are written but not settled yet, oldest first. The next leader writes them again.
+  // Batches that are written to the archive but not yet recorded in the log, oldest first. After a
+  // failover, the next leader rewrites them.
   private final Deque<Written> written = new ArrayDeque<>();
 
   private long nextCatalogCheckNanos;
@@ -99,14 +100,16 @@ final class ShardArchiver {
   // due.
   private @Nullable SubjectState removalCursor;
 
-  /** A subject's newest message in a step. */
+  /**  A subject's newest message in a batch.
+ */
   private record LastMessage(long id, int checksum) {
     static LastMessage of(StoredMessage message) {
       return new LastMessage(message.id(), MessageFrame.checksum(message.frame()));
     }
   }
 
-  /** The data that one step wrote to the archive, covering a range of log entries. */
+  /**  A batch that was written to the archive, covering a range of log entries.
+ */
   private record Written(
       long afterIndex,
       long upToIndex,
@@ -131,7 +134,8 @@ final class ShardArchiver {
     this.range = reader.split().range();
   }
 
-  /** Runs one step; throws an {@link ArchiveException} if the archive or the catalog fails. */
+  /**  Runs one archiving step; throws an {@link ArchiveException} if the archive or the catalog fails.
+ */
   StepResult step() throws InterruptedException {
     ArchiveState state = reader.archive();
     if (!state.open()) {
@@ -202,7 +206,8 @@ final class ShardArchiver {
           .addKeyValue("archivedIndex", state.archivedIndex())
           .log("catalog was behind the log and has been resynchronized");
     }
-    // Claimed last, so that the resynchronization can reject another cluster's rows first.
+    // Claim the databases last, so that the resynchronization can reject another cluster's rows
+    // first.
     if (isUnclaimed) {
       catalog.claim(archiveId);
     }
@@ -262,12 +267,9 @@ final class ShardArchiver {
     return full ? StepResult.MORE : StepResult.CAUGHT_UP;
   }
 
-  /**
-   * Records the oldest written step in the catalog and in the log. Waits until the step is durable
-   * in the archive.
-   *
-   * @return false if no step can be settled now
-   */
+  /**  Records the oldest written batch in the catalog and in the log, once it is durable in the archive.
+ * @return false if no batch can be recorded now
+ */
   private boolean settle(ArchiveState state) throws InterruptedException {
     Written step = written.peek();
     if (step == null) {
@@ -284,9 +286,9 @@ final class ShardArchiver {
     ArchiveStep recorded = recorded(state, step);
     if (reader.archive().archivedIndex() != state.archivedIndex()) {
       written.clear();
-      return true; // another leader completed this step, so our totals are stale
+      return true; // another leader archived this batch, so our totals are stale
     }
-    nextCatalogCheckNanos = context.nanoTime(); // stays due if the catalog rejects the step
+    nextCatalogCheckNanos = context.nanoTime(); // the check stays due if the catalog rejects the batch
     catalog.record(recorded);
     nextCatalogCheckNanos += CATALOG_CHECK_NANOS;
     context.proposals(shard).propose(new MarkArchived(step.upToIndex));
@@ -381,7 +383,8 @@ final class ShardArchiver {
         : lastId;
   }
 
-  /** Reads the messages of a run; returns false if another leader has moved them meanwhile. */
+  /**  Reads the messages of a backlog range; returns false if another leader has moved them meanwhile.
+ */
   private boolean read(BacklogRange run, List<StoredMessage> messages) {
     long nextId = run.fromId();
     long bytesLeft = run.bytes();
@@ -455,7 +458,8 @@ final class ShardArchiver {
         .orElse(lastTimeMillis);
   }
 
-  /** Returns a subject's state after the given runs are archived. */
+  /**  Returns a subject's state after the given backlog ranges are archived.
+ */
   private ArchivedSubject archived(
       Subject subject, List<BacklogRange> runs, @Nullable LastMessage last) {
     SubjectState before = reader.subject(subject);
@@ -473,10 +477,8 @@ final class ShardArchiver {
         : CatalogPages.toRow(known, reader.retention(), last.id(), last.checksum());
   }
 
-  /**
-   * Returns the entire reserved run that ends with the given range, so that the run is stored as
-   * one row.
-   */
+  /**  Returns the entire reserved range that ends with the given backlog range, so that it is stored as one row.
+ */
   private ReservedRange reservedUpTo(BacklogRange run) {
     ReservedRange whole = reader.reservedRange(run.subject(), run.fromId());
     return new ReservedRange(

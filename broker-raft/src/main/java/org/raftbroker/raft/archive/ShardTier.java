@@ -28,7 +28,8 @@ public final class ShardTier {
 
   private static final long MAX_RETRY_MILLIS = 10_000;
 
-  /** Long, because the first step after a recovery reads the whole catalog. */
+  /**  The timeout is long, because the first archiving step after a recovery reads the whole catalog.
+ */
   private static final Duration STEP_TIMEOUT = Duration.ofMinutes(30);
 
   /** How long a loss is reported after a read has found it; a waiting group repeats its read. */
@@ -72,7 +73,8 @@ public final class ShardTier {
             new Task(registry, "eviction", "cannot evict local copies", this::evict));
   }
 
-  /** Runs the tasks that are due, and returns the nanoseconds until the next one is. */
+  /**  Runs the tasks that are due, and returns the nanoseconds until the next task is due.
+ */
   public long step() {
     long waitNanos = Long.MAX_VALUE;
     for (Task task : tasks) {
@@ -122,7 +124,8 @@ public final class ShardTier {
     return leading == null || !mayRepair(leading) ? StepResult.IDLE : leading.evictor.step();
   }
 
-  /** A drill only reads the databases, which still belong to the original cluster. */
+  /**  Returns whether this is a recovery drill, which only reads the databases because they still belong to the original cluster.
+ */
   private boolean isDrill() {
     return shard.reader().retention().isDrill();
   }

@@ -18,7 +18,8 @@ final class SubjectCursor {
     this.reader = reader;
   }
 
-  /** Returns the current subject, whose state may be outdated; null after the last one. */
+  /**  Returns the current subject, whose state may be outdated, or null after the last subject.
+ */
   @Nullable KnownSubject current() {
     if (page.isEmpty()) {
       page.addAll(reader.subjects("", lastName, PAGE_SUBJECTS));

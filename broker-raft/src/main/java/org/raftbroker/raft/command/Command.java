@@ -23,7 +23,8 @@ public sealed interface Command {
   /** Maximum encoded size of a submission, excluding its command payload. */
   int OVERHEAD_BYTES = 64;
 
-  /** The encoded size of a run of IDs. */
+  /**  The encoded size of an ID range.
+ */
   int ID_RUN_BYTES = 24;
 
   /**
@@ -188,10 +189,8 @@ public sealed interface Command {
   /** Updates a subject's settings. Returns its next ID, or 0 if the subject is unknown. */
   record UpdateSubject(Subject subject, SettingsChange settings) implements SubjectCommand {}
 
-  /**
-   * Makes messages up to an ID unreadable, or all existing ones if the ID is above the head.
-   * Returns the first ID that can still be read; 0 if the subject does not exist.
-   */
+  /**  Makes messages up to an ID unreadable, or all existing messages if the ID is above the head. Returns the first ID that can still be read, or 0 if the subject does not exist.
+ */
   record PurgeSubject(Subject subject, long upToId) implements SubjectCommand {}
 
   /**
@@ -212,10 +211,8 @@ public sealed interface Command {
     }
   }
 
-  /**
-   * Applies steps to a group if its epoch still matches. Returns one number per step: 0 if the step
-   * is rejected, the message ID for a resend, and 1 otherwise.
-   */
+  /**  Applies cursor updates (steps) to a group if its epoch still matches. Returns one number per step: 0 if the step is rejected, the message ID for a resend, and 1 otherwise.
+ */
   record AdvanceGroup(String name, long epoch, List<Step> steps) implements Command {
     public AdvanceGroup {
       steps = List.copyOf(steps);
@@ -306,12 +303,9 @@ public sealed interface Command {
    */
   record SkipIds() implements Command {}
 
-  /**
-   * Adopts subjects from the archive before it is opened; already known subjects are adopted again.
-   * Has an effect only if {@link OpenArchive} would take effect.
-   *
-   * @param incarnation set by the first such command, and ignored afterwards
-   */
+  /**  Imports subjects from the archive before it is opened; already known subjects are imported again. Has an effect only if {@link OpenArchive} would take effect.
+ * @param incarnation set by the first such command, and ignored afterwards
+ */
   record AdoptSubjects(Incarnation incarnation, List<AdoptedSubject> subjects) implements Command {
     public AdoptSubjects {
       subjects = List.copyOf(subjects);
@@ -330,24 +324,18 @@ public sealed interface Command {
     }
   }
 
-  /**
-   * A subject that a new log starts from.
-   *
-   * @param reserved in ascending ID order; a run that ends at the head can still grow
-   * @param continued whether this only adds {@code reserved} to a subject that was adopted before:
-   *     a subject can have more runs than one log entry can hold
-   */
+  /**  A subject that a new log imports from the archive.
+ * @param reserved the reserved ranges in ascending ID order; a range that ends at the head can still grow
+ * @param continued whether this only adds {@code reserved} to a previously imported subject, because a subject can have more ranges than one log entry can hold
+ */
   record AdoptedSubject(ArchivedSubject known, List<ReservedRange> reserved, boolean continued) {
     public AdoptedSubject {
       reserved = List.copyOf(reserved);
     }
   }
 
-  /**
-   * Opens the archive. From then on, IDs may be assigned, and everything that gets an ID must be
-   * archived. Takes effect once per log. Below feature level 3, the log must not have assigned any
-   * ID yet.
-   */
+  /**  Marks the archive as initialized. From then on, IDs may be assigned, and everything that gets an ID must be archived. Takes effect once per log. Below feature level 3, the log must not have assigned any ID yet.
+ */
   record OpenArchive(long incarnation) implements Command {}
 
   /** Records that the unreadable messages up to this ID are removed from the archive as well. */

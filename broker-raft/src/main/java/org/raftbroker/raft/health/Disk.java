@@ -49,7 +49,7 @@ public final class Disk implements AutoCloseable {
   private volatile boolean isLow;
   private volatile long typicalMillis;
   private volatile long fastestMillis;
-  private volatile long probeSteps; // odd during a probe
+  private volatile long probeSteps; // the count is odd while a probe is running
 
   /** Measures the disk of an existing directory. If it is full, deletes the ballast immediately. */
   public Disk(Path directory, DiskConfig config) throws IOException {

@@ -44,7 +44,7 @@ public final class Placement {
       int shard = placements.size();
       placements.add(kept);
       kept.forEach(id -> count(shard, id));
-      // Empty: the preferred leader is no longer active, or there was none.
+      // An empty ID means that the shard has no active preferred leader.
       leaders.add(before.isEmpty() || !kept.contains(before.get(0)) ? "" : before.get(0));
     }
   }

@@ -51,7 +51,7 @@ final class BootstrapRecord {
   // Addresses of the initial voters of child shards, which may appear in neither the configuration
   // nor a log.
   private final SortedMap<String, String> raftAddressById = new TreeMap<>();
-  // Other threads read it while shards are being bootstrapped.
+  // Concurrent, because other threads read this set while shards are being bootstrapped.
   private final Set<Integer> pending = new ConcurrentSkipListSet<>();
 
   private BootstrapRecord(Path file, State state) {

@@ -18,7 +18,8 @@ final class ExpiryTask {
   /** The number of rows removed per entry on an idle shard, which takes a few milliseconds. */
   private static final int MIN_ROWS = 4_000;
 
-  /** Bounds the memory of an entry; twice what three nodes can have in flight. */
+  /**  Maximum number of rows removed per entry, which bounds memory usage. Twice as many as three nodes can have in flight.
+ */
   private static final int MAX_ROWS = 100_000;
 
   /** Converts bytes to rows, so that an entry's byte limit corresponds to {@link #MIN_ROWS}. */
@@ -60,7 +61,7 @@ final class ExpiryTask {
     try {
       return shard.reader().hasRemovable(nowMillis) || !shard.reader().searchingGroups().isEmpty();
     } catch (StoreException e) {
-      return false; // not serving: nothing can be removed
+      return false; // the replica is not serving
     }
   }
 }

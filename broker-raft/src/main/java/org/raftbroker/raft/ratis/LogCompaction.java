@@ -31,7 +31,8 @@ final class LogCompaction {
    */
   private static final long STORE_PER_PINNED = 16;
 
-  /** A busy shard takes snapshots more often anyway. */
+  /**  How often to check for files that only a snapshot pins. A busy shard takes snapshots more often than this anyway.
+ */
   private static final long PINNED_CHECK_NANOS = TimeUnit.SECONDS.toNanos(10);
 
   private final RatisReplica replica;

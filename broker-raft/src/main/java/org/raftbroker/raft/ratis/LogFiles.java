@@ -90,7 +90,7 @@ final class LogFiles {
    */
   void requireComplete(long snapshotIndex, long appliedIndex) throws CorruptedFileException {
     if (damaged) {
-      return; // Ratis will reject it
+      return; // Ratis will reject the corrupt log
     }
     long last = extent == null ? snapshotIndex : Math.max(extent.last.getIndex(), snapshotIndex);
     if (last < appliedIndex) {

@@ -79,7 +79,8 @@ final class MaxAgeTask {
     return hasMore;
   }
 
-  /** Returns false between two passes. */
+  /**  Reads the next page of subjects. Returns false during the pause between passes.
+ */
   private boolean readPage() {
     if (System.nanoTime() - nextPassNanos < 0) {
       return false;

@@ -29,7 +29,7 @@ final class RatisLog implements ReplicatedLog {
   private final LongSupplier stampMillis;
   private final Executor responses;
 
-  // When leaderlessMillis() first saw that there is no leader; 0 while there is one.
+  // When leaderlessMillis() first saw that there is no leader, or 0 if a leader is known.
   private volatile long leaderlessSinceNanos;
 
   /**
@@ -80,7 +80,8 @@ final class RatisLog implements ReplicatedLog {
     DivisionInfo info = division.getInfo();
     long term = info.getCurrentTerm();
     boolean leads = info.isLeaderReady();
-    // After the check that it leads, so that it includes all that earlier leaders committed.
+    // Read the commit index after the leadership check, so that it covers everything that earlier
+    // leaders committed.
     long committed = division.getRaftLog().getLastCommittedIndex();
     RaftConfiguration voters = division.getRaftConf();
     long termSince = info.getCurrentTerm();

@@ -29,7 +29,8 @@ import org.slf4j.LoggerFactory;
 final class ReplicaCloner {
   private static final Logger log = LoggerFactory.getLogger(ReplicaCloner.class);
 
-  /** After this time, the new shard elects a leader by itself. */
+  /**  How long to try triggering the child shard's first election. After that, the normal election timeout applies.
+ */
   private static final long CAMPAIGN_MILLIS = 1_500;
 
   private final DataDirectory data;
@@ -104,7 +105,7 @@ final class ReplicaCloner {
       SnapshotDirectory.deleteTree(data.staged(child));
       return false;
     }
-    if (!isClosed) { // otherwise it starts with the node; Ratis would deadlock now
+    if (!isClosed) { // otherwise the child starts at node startup; Ratis would deadlock
       parent.peers.learnUnknown(split.voters());
       node.shards().prepare(child + 1);
       node.start(node.replica(child));

@@ -28,10 +28,12 @@ record ReplicaRecovery(RatisReplica replica, RaftPeerId self) {
    */
   private static final long CATCH_UP_MILLIS = 2_000;
 
-  /** A voter that does not hear from an existing leader for this long has lost its sender. */
+  /**  If a leader exists but does not contact a voter for this long, the leader's log sender for that voter is assumed dead.
+ */
   private static final long FORGOTTEN_MILLIS = 10_000;
 
-  /** Takes as many steps as possible now; {@code placement} is empty while it is unknown. */
+  /**  Advances the rebuild as far as currently possible. {@code placement} is empty if it is unknown.
+ */
   void resume(List<String> placement) throws IOException {
     Mark mark = replica.quarantine.mark();
     if (mark == null) {
@@ -106,7 +108,7 @@ record ReplicaRecovery(RatisReplica replica, RaftPeerId self) {
       replica.arrived();
       log.atInfo().addKeyValue("shard", replica.number).log("replica has caught up and is a voter");
     } else if (replica.log.leaderlessMillis() > FORGOTTEN_MILLIS) {
-      // Removing and re-adding the replica gives it a new sender.
+      // Removing and re-adding the replica makes the leader create a new log sender for it.
       reached(Step.FOUND, mark);
     }
   }

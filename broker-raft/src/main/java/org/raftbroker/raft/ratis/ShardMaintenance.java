@@ -41,12 +41,14 @@ final class ShardMaintenance implements AutoCloseable {
   /** Timeout of the tasks that write or copy large files. */
   private static final Duration FILE_TIMEOUT = Duration.ofMinutes(30);
 
-  /** Shorter, because a snapshot pins the files that a compaction has replaced. */
+  /**  Snapshots are checked more often than other tasks, because a snapshot pins the files that a compaction has replaced.
+ */
   private static final long SNAPSHOT_PERIOD_MILLIS = 250;
 
   private static final int MAX_STEPS_AT_A_TIME = 4;
 
-  /** A step calls other nodes, and cannot be interrupted meanwhile. */
+  /**  Maximum wait for a running replica move at shutdown. A move cannot be interrupted while it calls other nodes.
+ */
   private static final int MAX_STEP_SECONDS = 30;
 
   private final ReplicatedShard.Context shared;

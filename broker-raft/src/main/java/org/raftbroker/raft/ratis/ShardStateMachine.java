@@ -62,7 +62,7 @@ final class ShardStateMachine extends BaseStateMachine {
 
   final RatisReplica replica;
   private final ApplyListener listener;
-  private volatile boolean stopped; // after a failure, or closed
+  private volatile boolean stopped; // set after a failure or on close
   private boolean hasOwnCommitSignal; // confined to the apply thread
   private final SnapshotDirectory snapshots = new SnapshotDirectory(this::verifyBeforeSending);
 

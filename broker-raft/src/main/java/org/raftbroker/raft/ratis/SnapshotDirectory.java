@@ -140,9 +140,8 @@ final class SnapshotDirectory implements StateMachineStorage {
     }
   }
 
-  /**
-   * A snapshot that is verified before it is sent: Ratis requests its file list only to send them.
-   */
+  /**  A snapshot that is verified when Ratis requests its file list, which Ratis does only to send the snapshot.
+ */
   final class VerifiedSnapshot extends FileListSnapshotInfo {
     final Path path;
 

@@ -195,7 +195,7 @@ final class ApplierTest {
   }
 
   @Test
-  void afterARestoreAllIdsAreAboveTheTimeOfTheNextEntry() {
+  void idsAfterRestoreExceedNextEntryTimestamp() {
     apply(1_000, append(message(ORDERS, "a"), message(ORDERS, "b")));
     apply(0, new Command.SkipIds());
 
@@ -208,7 +208,7 @@ final class ApplierTest {
   }
 
   @Test
-  void aGroupsBacklogDoesNotCountTheIdsThatARestoreHasSkipped() {
+  void groupBacklogExcludesIdsSkippedByRestore() {
     var settings = LogGroupSettings.newBuilder().addSubjects("orders").build();
     apply(1, new ReplaceGroup("g", 0, new Group("g", settings, 1, 1, 1, 0, 0, Progress.NONE)));
     apply(2, append(message(ORDERS, "a"), message(ORDERS, "b")));
@@ -261,7 +261,7 @@ final class ApplierTest {
   }
 
   @Test
-  void mergesAdjacentReservedRuns() {
+  void mergesAdjacentReservedRanges() {
     apply(1, append(message(ORDERS, "a")));
     assertThat(apply(2, new ReserveIds(ORDERS, 3))).isEqualTo(ids(4));
     Applied applied = applyEntry(3, unremembered(new ReserveIds(ORDERS, 2)));
@@ -326,7 +326,7 @@ final class ApplierTest {
     assertThat(store.reader().head(ORDERS)).isEqualTo(1);
 
     assertThat(apply(11_000, append(keyed("other", "k", 10)))).isEqualTo(ids(2));
-    // Removing the first use of the key must not remove the second one.
+    // Expiring the first use of the idempotency key must not remove its second use.
     apply(11_000, new Expire(10));
     assertThat(apply(20_999, append(keyed("other", "k", 10)))).isEqualTo(ids(2));
   }
@@ -394,7 +394,7 @@ final class ApplierTest {
   }
 
   @Test
-  void anEntryMayCarryARetryOfItsOwnSubmission() {
+  void deduplicatesRetryWithinSameEntry() {
     Command command = append(message(ORDERS, "x"));
 
     Applied applied =
@@ -410,7 +410,7 @@ final class ApplierTest {
   }
 
   @Test
-  void dropsIdleOriginWhenNewOriginAppears() {
+  void expiresIdleSessionWhenNewSessionAppears() {
     Command command = append(message(ORDERS, "x"));
     submit(1_000, 1, 1, command);
     submit(1_000 + HOUR, 2, 1, command);
@@ -423,9 +423,10 @@ final class ApplierTest {
     assertThat(store.view().origins()).containsOnlyKeys(2L, 3L);
   }
 
-  /** Each rejected submission abandons an origin, whose outcomes used to stay for an hour. */
+  /**  Regression test: each rejected submission abandons a producer session, whose outcomes were retained for an hour.
+ */
   @Test
-  void abandonedOriginsLoseTheirOutcomesAndAreNeverAppliedTwice() {
+  void retiredSessionNeverAppliesSubmissionTwice() {
     apply(1, new RaiseLevel(FeatureLevel.ISOLATION));
     Command large = new CommandBatch(Collections.nCopies(100_000, new ReserveIds(ORDERS, 1)));
     for (long origin = 1; origin <= 8; origin++) {
@@ -440,9 +441,10 @@ final class ApplierTest {
     assertThat(store.view().origins()).isEqualTo(remembered);
   }
 
-  /** A key for one subject outside any tenant used to push all new subjects beyond 32 bits. */
+  /**  Regression test: a client with access to one subject outside any tenant could push the IDs of all new subjects beyond 32 bits.
+ */
   @Test
-  void aForgottenSubjectWithHighIdsRaisesOnlyItsOwnFloor() {
+  void forgettingSubjectWithHighIdsRaisesOnlyItsOwnIdFloor() {
     apply(1, new RaiseLevel(FeatureLevel.ISOLATION));
     apply(
         2,
@@ -459,7 +461,7 @@ final class ApplierTest {
   }
 
   @Test
-  void originReactivatedInItsExpiryEntryStaysConsistentAcrossReplicas() {
+  void sessionReactivatedWhileExpiringStaysConsistentAcrossReplicas() {
     // Regression test: a store kept outcomes in memory but lost them on disk, so a restarted
     // replica returned a different outcome for a retry.
     Command command = append(message(ORDERS, "x"));
@@ -537,7 +539,7 @@ final class ApplierTest {
         .extracting(s -> s.archived().messages(), s -> s.stored().messages(), SubjectState::lastId)
         .containsExactly(2L, 1L, 5L);
 
-    // A deposed leader repeats the same step, or an older one.
+    // A deposed leader repeats the same command, or an older command.
     assertThat(applyEntry(6, unremembered(new MarkArchived(2))).changes().archived()).isEmpty();
     assertThat(applyEntry(7, unremembered(new MarkArchived(1))).changes().archived()).isEmpty();
   }
@@ -553,7 +555,7 @@ final class ApplierTest {
   }
 
   @Test
-  void continuesIdsOfAdoptedSubjects() {
+  void continuesIdsOfImportedSubjects() {
     ArchivedSubject known =
         new ArchivedSubject(ORDERS, 120, 120, 17, 99, 15, 1_500, 1, 1, SubjectSettings.DEFAULT);
     ReservedRange skipped = new ReservedRange(ORDERS, 21, 120);
@@ -562,7 +564,7 @@ final class ApplierTest {
             new Incarnation(2, 7), List.of(new AdoptedSubject(known, List.of(skipped), false)));
 
     apply(1, adopt);
-    apply(2, adopt); // another leader repeats it
+    apply(2, adopt); // another leader repeats the command
     apply(3, new OpenArchive(2));
     assertThat(apply(4, new ReserveIds(ORDERS, 1))).isEqualTo(ids(121));
     Applied applied = applyEntry(5, unremembered(append(message(ORDERS, "a"))));
@@ -577,12 +579,10 @@ final class ApplierTest {
     assertThat(store.reader().archive().backlogIds()).isEqualTo(2);
   }
 
-  /**
-   * Regression test: one entry contained all runs of 500 subjects. This was more than the log
-   * accepts, and recovery never ended.
-   */
+  /**  Regression test: one entry contained all reserved ranges of 500 subjects. This was more than the log accepts, and recovery never ended.
+ */
   @Test
-  void aSubjectWithManyReservedRunsIsAdoptedInSeveralEntries() {
+  void importsSubjectWithManyReservedRangesAcrossEntries() {
     ArchivedSubject known =
         new ArchivedSubject(ORDERS, 9, 9, 8, 99, 5, 1_500, 1, 1, SubjectSettings.DEFAULT);
     List<ReservedRange> runs =
@@ -743,7 +743,7 @@ final class ApplierTest {
 
   /** Regression test: a subject created after the archiver's last step restarted at ID 1. */
   @Test
-  void afterRecoveriesANewSubjectBeginsAboveAllIdsThatItMayHaveHad() {
+  void newSubjectDoesNotReuseIdsAfterRecoveries() {
     long floor = 2 * ArchiveState.SKIPPED_IDS;
     apply(1, new AdoptSubjects(new Incarnation(3, 7), List.of()));
     apply(2, new OpenArchive(3));
@@ -759,7 +759,7 @@ final class ApplierTest {
   }
 
   @Test
-  void aboveTheFloorAnExpectedLastIdOfZeroStillMeansTheFirstMessage() {
+  void expectedLastIdZeroMatchesNewSubjectAboveIdFloor() {
     long first = ArchiveState.SKIPPED_IDS + 1;
     apply(1, new OpenArchive(2));
     apply(2, new CreateSubject(ORDERS, new SettingsChange(null, null, null, null, null)));
@@ -773,7 +773,7 @@ final class ApplierTest {
    * times over.
    */
   @Test
-  void reservationsNeverGetMoreIdsThanARecoverySkips() {
+  void reservationsNeverExceedIdsSkippedByRecovery() {
     apply(1, new OpenArchive(1));
 
     Outcome outcome =

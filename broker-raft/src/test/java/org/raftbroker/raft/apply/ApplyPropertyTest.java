@@ -55,7 +55,7 @@ final class ApplyPropertyTest {
   }
 
   @Test
-  void checkerDetectsUnwrittenRun() {
+  void checkerDetectsUnwrittenReservedRange() {
     assertIsFound(c -> copy(c, c.timeMillis(), List.of(), false, true));
   }
 
@@ -71,7 +71,7 @@ final class ApplyPropertyTest {
   }
 
   @Test
-  void checkerDetectsLostOrigin() {
+  void checkerDetectsLostSession() {
     assertIsFound(c -> copy(c, c.timeMillis(), c.reserved(), true, true));
   }
 
@@ -253,7 +253,8 @@ final class ApplyPropertyTest {
       List<List<Outcome>> responses,
       int from,
       BiFunction<ShardView, Entry, Applied> rule) {
-    // A log never begins after the next entry that the store needs.
+    // Replay from no later than the store's next entry, because a real log has no gap after the
+    // applied index.
     for (int i = (int) Math.min(from, store.appliedIndex() + 1); i < log.size(); i++) {
       if (i > store.appliedIndex()) {
         Entry entry = CommandCodec.decodeEntry(1, i, ByteBuffer.wrap(log.get(i)));
@@ -287,7 +288,7 @@ final class ApplyPropertyTest {
     RandomCommands commands = new RandomCommands(random);
     List<Submission> submissions = new ArrayList<>();
     for (int left = 1 + random.nextInt(4); left > 0; left--) {
-      long origin = random.nextInt(4); // 0: no origin
+      long origin = random.nextInt(4); // origin 0 disables deduplication
       long sequence = model.nextSequence(origin);
       switch (random.nextInt(6)) {
         case 0 -> sequence -= random.nextInt(12); // a duplicate, sometimes too old to be remembered

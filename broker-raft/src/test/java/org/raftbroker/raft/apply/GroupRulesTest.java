@@ -62,7 +62,8 @@ final class GroupRulesTest {
         random -> {
           boolean ordered = random.nextInt(1 << 20) % 2 == 0;
           GroupModel model = new GroupModel(ordered, ordered && random.nextBoolean());
-          // A subject without any message would begin after its reserved IDs.
+          // Publish to every subject first. Otherwise, a subject's first ID would come after its
+          // reserved IDs.
           SUBJECTS.forEach(
               subject ->
                   apply(

@@ -148,7 +148,7 @@ final class PendingWorkTest {
   }
 
   @Test
-  void aFinishedJobLeavesNoRowAndItsIdsNeverRepeat() {
+  void deletesFinishedJobWithoutReusingItsIds() {
     Group group = group("g", false, 0);
     apply(new ReplaceRetention(1, List.of(CLEANS_UP)), new ReplaceGroup("g", 0, group));
     apply(publish(JOB, 60), new ReserveIds(JOB, 2));
@@ -220,7 +220,7 @@ final class PendingWorkTest {
   }
 
   @Test
-  void aPolicyLimitsOldAndNewMessagesUnlessTheSubjectHasItsOwnLimit() {
+  void policyLimitAppliesUnlessSubjectOverridesIt() {
     Subject own = SUBJECTS.get(1);
     apply(new CreateSubject(own, new SettingsChange(null, null, 3L, null, null)));
     IntStream.range(0, 5).forEach(i -> apply(publish(JOB, 0), publish(own, 0)));

@@ -76,7 +76,7 @@ final class RecoveryRulesTest {
   }
 
   @Test
-  void aBusySubjectSkipsMoreWithoutAffectingOthers() {
+  void skipsMoreIdsOnlyForBusySubject() {
     publish(INVOICES);
     apply(new Command.ReserveIds(ORDERS, 3_600_000));
     nowMillis += 100 * HOUR;
@@ -88,7 +88,7 @@ final class RecoveryRulesTest {
   }
 
   @Test
-  void aSecondRestoreOfOneBackupContinuesAboveTheFirst() {
+  void secondRestoreOfSameBackupDoesNotReuseIds() {
     publish(ORDERS);
 
     recover(new IdSkip(SKIP, true, SKIP));
@@ -97,7 +97,7 @@ final class RecoveryRulesTest {
   }
 
   @Test
-  void aPlannedMigrationSkipsNothing() {
+  void plannedMigrationSkipsNoIds() {
     publish(ORDERS);
     nowMillis += HOUR;
 
@@ -107,7 +107,7 @@ final class RecoveryRulesTest {
   }
 
   @Test
-  void aSubjectThatIsForgottenBeforeItsNextIdStillSkips() {
+  void skipsIdsEvenIfSubjectIsForgottenBeforeNextPublish() {
     apply(
         new Command.ReplaceRetention(
             1,
@@ -213,7 +213,7 @@ final class RecoveryRulesTest {
   }
 
   @Test
-  void reportsTheRecoveryThatLostAnIdOnce() {
+  void reportsLostIdOnceWithItsRecoveryPoint() {
     publish(ORDERS);
     long first = recoverAnHourLater();
     long id = publish(ORDERS);

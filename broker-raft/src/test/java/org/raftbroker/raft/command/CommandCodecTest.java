@@ -128,7 +128,7 @@ final class CommandCodecTest {
   }
 
   @Test
-  void aCommandNeverTakesMoreBytesThanItsWeight() {
+  void encodedSizeNeverExceedsEstimate() {
     RandomCommands.forEachSeed(
         1_000,
         random -> {

@@ -34,13 +34,13 @@ final class ShardHealthTest {
   }
 
   @Test
-  void aLeaderStaysIfAllDisksAreSlow() {
+  void keepsLeaderIfAllDisksAreSlow() {
     assertThat(of(taking(900), taking(300), taking(500)).handOver()).isEmpty();
     assertThat(of(taking(9_000), taking(8_000), taking(2_500)).handOver()).isEmpty();
   }
 
   @Test
-  void aFastLeaderStaysAlthoughItsFollowersAreMuchFaster() {
+  void keepsFastLeaderEvenIfFollowersAreMuchFaster() {
     assertThat(of(taking(20), taking(1), taking(1)).handOver()).isEmpty();
   }
 

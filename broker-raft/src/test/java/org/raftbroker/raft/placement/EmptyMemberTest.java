@@ -24,7 +24,7 @@ class EmptyMemberTest {
   }
 
   @Test
-  void aNewMemberWaitsForItsTurnAndThenForItsReplica() {
+  void reportsPendingReplicaMoveForNewMember() {
     ClusterMap waiting = joined(2, 3);
     ClusterMap moving = Rebalance.next(waiting, 1, shard -> true);
 
@@ -33,13 +33,13 @@ class EmptyMemberTest {
   }
 
   @Test
-  void aPauseIsTheReasonOnlyIfResumingWouldHelp() {
+  void reportsPauseOnlyIfResumingWouldHelp() {
     assertThat(EmptyMember.reason(joined(2, 3).withPaused(true), "new")).contains("cluster resume");
     assertThat(EmptyMember.reason(joined(1, 3).withPaused(true), "new")).contains("cluster split");
   }
 
   @Test
-  void aMemberThatMayNotHaveReplicasNeedsNoSplit() {
+  void doesNotSuggestSplitForInactiveMember() {
     ClusterMap map = joined(1, 3);
 
     assertThat(EmptyMember.reason(ClusterChange.drain(map, "new"), "new"))

@@ -38,7 +38,7 @@ class PlacementTest {
   }
 
   @Test
-  void aFourthMemberTakesItsShareAndNothingElseMoves() {
+  void addingFourthMemberMovesOnlyItsShareOfReplicas() {
     ClusterMap before = placed(clusterOf(3, 24, 3));
 
     ClusterMap after = placed(before.withMember(member("n4")));

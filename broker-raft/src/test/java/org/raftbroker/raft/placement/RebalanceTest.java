@@ -155,7 +155,7 @@ class RebalanceTest {
   }
 
   @Test
-  void aRestoreIntoTheMiddleOfADoublingCompletesIt() {
+  void completesShardDoublingInterruptedByRestore() {
     ClusterMap restored = ClusterMap.of(3, 2, List.of());
 
     assertThat(restored.withShards(new Layout(2, 3)).targetShards()).isEqualTo(4);

@@ -16,7 +16,7 @@ class UpgradeTest {
           .withLevels(new Levels(1, 1, 0, 0));
 
   @Test
-  void finalizingSetsTheTargetAndLeavesTheLevelToTheShards() {
+  void finalizingRaisesOnlyTheTargetLevel() {
     assertThat(Upgrade.finalized(UPGRADED).levels()).isEqualTo(new Levels(1, 2, 0, 0));
   }
 
@@ -28,7 +28,7 @@ class UpgradeTest {
   }
 
   @Test
-  void aMajorityIsNotEnough() {
+  void finalizingRequiresAllMembers() {
     ClusterMap mixed = UPGRADED.withMember(member("n3", 1));
 
     assertThatThrownBy(() -> Upgrade.finalized(mixed)).hasMessageContaining("not supported by n3");
@@ -44,7 +44,7 @@ class UpgradeTest {
   }
 
   @Test
-  void aRollbackOfOneMemberResetsTheTimerButARestartDoesNot() {
+  void timerResetsOnMemberRollbackButNotOnRestart() {
     ClusterMap timed = Upgrade.timed(UPGRADED, WEEK, NOW);
 
     assertThat(timed.withMember(member("n3", 2)).levels()).isEqualTo(timed.levels());

@@ -290,7 +290,8 @@ final class ArchivingTest {
     }
   }
 
-  /** The points at which an archiver's step may crash. */
+  /**  The points at which the archiver may crash while it archives a batch.
+ */
   enum CrashPoint {
     BEFORE_ARCHIVE,
     AFTER_ARCHIVE,
@@ -309,7 +310,7 @@ final class ArchivingTest {
       crashAt.set(point);
       publish(node, orders, 61, 200);
       await().atMost(ThreeReplicas.TIMEOUT).until(() -> crashAt.get() == null);
-      // Another leader resumes where the step stopped.
+      // Another leader resumes from the crash point.
       changeLeader(cluster);
       publish(node, orders, 201, 220);
 
@@ -431,7 +432,7 @@ final class ArchivingTest {
   @Test
   void removalsOfManySubjectsShareFewLogEntries() throws Exception {
     keepLocalCopies();
-    skipsRemovals = true; // a slow Cassandra would end the steps early
+    skipsRemovals = true; // a slow Cassandra would cut the removal batches short
     try (ThreeReplicas cluster = start("first")) {
       ReplicatedShard shard = cluster.node("n1").shard(0);
       List<Subject> jobs =
@@ -513,7 +514,8 @@ final class ArchivingTest {
     }
   }
 
-  /** Rows that Cassandra had lost used to be treated as expired, and groups dropped their jobs. */
+  /**  Regression test: rows that Cassandra had lost were treated as expired, so groups dropped their jobs.
+ */
   @Test
   void aLostRowIsAnErrorUntilAnOperatorSkipsIt() throws Exception {
     try (ThreeReplicas cluster = start("first")) {
@@ -580,7 +582,8 @@ final class ArchivingTest {
     }
   }
 
-  /** The recovery point used to be the time of the last step, however large the backlog was. */
+  /**  Regression test: the recovery point was the time of the last archive write, regardless of the backlog size.
+ */
   @Test
   void theRecoveryPointPrecedesTheOldestUnarchivedMessage() throws Exception {
     keepLocalCopies();
@@ -644,7 +647,7 @@ final class ArchivingTest {
     try (ThreeReplicas cluster = start("first")) {
       publish(cluster.node("n1"), orders, 1, 100);
       awaitAllArchived(cluster);
-      // An archiver that had written nothing itself did not notice the loss.
+      // Regression test: an archiver that had not written anything itself did not detect the loss.
       stopArchivers();
       startArchivers(cluster);
 

@@ -77,10 +77,8 @@ class DamageTest {
     }
   }
 
-  /**
-   * Regression test: other nodes served such reads, and no node reported that the disk was
-   * corrupting files.
-   */
+  /**  Regression test: reads of corrupt data failed over to other nodes, and no node reported the corruption.
+ */
   @Test
   void detectsStoreBitFlipOnFirstReadAndRepairsIt() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, MANY_SNAPSHOTS)) {

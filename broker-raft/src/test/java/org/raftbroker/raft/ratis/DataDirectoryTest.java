@@ -56,7 +56,7 @@ class DataDirectoryTest {
   }
 
   @Test
-  void theArchiveCanBeEnabledFromFeatureLevelThreeOn() throws Exception {
+  void enablingArchiveRequiresFeatureLevelThree() throws Exception {
     try (DataDirectory data = DataDirectory.open(root, "c", "n1", 3, false, DiskConfig.DEFAULT)) {
       data.bootstrap().join();
       data.bootstrap().belongsTo("id", FeatureLevel.ISOLATION);
@@ -70,9 +70,10 @@ class DataDirectoryTest {
     }
   }
 
-  /** A node deletes these entries, and used to do so in a directory that it had never used. */
+  /**  Regression test: a node deleted these entries even in a directory that it had never used.
+ */
   @Test
-  void rejectsANewDirectoryWithEntriesThatItWouldDelete() throws Exception {
+  void rejectsNewDirectoryWithConflictingEntries() throws Exception {
     for (String entry : List.of("checkpoints", "staging", "ballast")) {
       Path used = parent.resolve("with-" + entry);
       Files.createDirectories(used.resolve(entry));
@@ -83,7 +84,7 @@ class DataDirectoryTest {
   }
 
   @Test
-  void becomesPrivateExceptForAnFsGroupOrASharedDirectory() throws Exception {
+  void restrictsPermissionsExceptForFsGroupOrSharedDirectory() throws Exception {
     assertThat(modeAfterOpening(0755)).isEqualTo(0700);
     assertThat(modeAfterOpening(02775)).isEqualTo(02770);
     assertThat(modeAfterOpening(01777)).isEqualTo(01777);

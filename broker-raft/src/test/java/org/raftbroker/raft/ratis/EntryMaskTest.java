@@ -19,7 +19,7 @@ class EntryMaskTest {
   }
 
   @Test
-  void zerosAreHidden() {
+  void masksZeroBytes() {
     byte[] masked = EntryMask.hide(new byte[1 << 20]);
 
     int zeros = 0;

@@ -95,7 +95,7 @@ final class GoldenDataTest {
   }
 
   @Test
-  void theNewestLevelHasEveryKindOfCommandAndStep() throws IOException {
+  void newestLevelCoversAllCommandAndStepTypes() throws IOException {
     Set<CommandCase> commands = EnumSet.of(CommandCase.COMMAND_NOT_SET);
     Set<LogStep.Kind> steps = EnumSet.of(LogStep.Kind.UNRECOGNIZED);
     for (GoldenLog log : logs(FeatureLevel.supported())) {
@@ -112,7 +112,7 @@ final class GoldenDataTest {
   }
 
   @Test
-  void theNewestLevelHasEveryKindOfRow() throws Exception {
+  void newestLevelCoversAllRowTypes() throws Exception {
     Set<Character> kinds = new HashSet<>();
     for (GoldenLog log : logs(FeatureLevel.supported())) {
       Files.readAllLines(log.beside("rows")).forEach(row -> kinds.add(row.charAt(0)));

@@ -40,7 +40,7 @@ class LogCompactionTest {
   private final Random random = new Random(1);
 
   @Test
-  void deletingPurgingAndExpiryEachFreeTheDiskOfAnIdleShard() throws IOException {
+  void reclaimsIdleShardDiskSpaceAfterDeletePurgeOrExpiry() throws IOException {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, RaftConfig.DEFAULT)) {
       ReplicatedShard shard = cluster.node("n2").shard(0);
       cluster.node("n1").publish(KEPT, "stays");
@@ -75,7 +75,7 @@ class LogCompactionTest {
 
   /** Regression test: a replica took snapshots more often the more shards other nodes had. */
   @Test
-  void shardsOfOtherNodesDoNotShortenTheLog() throws IOException {
+  void remoteShardsDoNotReduceLogBudget() throws IOException {
     RaftConfig tight =
         new RaftConfig(
             Duration.ofMillis(700), 2 * MIB, MIB / 8, 256 * MIB, 200_000, 2_000, 64 * MIB);

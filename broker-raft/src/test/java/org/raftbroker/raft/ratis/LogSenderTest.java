@@ -56,10 +56,8 @@ class LogSenderTest {
     }
   }
 
-  /**
-   * A snapshot may remove a log segment while it is being sent. Previously, the follower was then
-   * sent nothing more.
-   */
+  /**  Regression test: replication to a follower stopped if a snapshot removed a log segment while it was being sent.
+ */
   @Test
   void followerCatchesUpAfterSegmentReadFailure() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, SMALL_FILES)) {

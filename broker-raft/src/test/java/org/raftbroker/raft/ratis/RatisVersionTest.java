@@ -15,7 +15,7 @@ class RatisVersionTest {
   private static final String POM = "/META-INF/maven/org.apache.ratis/ratis-server/pom.properties";
 
   @Test
-  void ratisHasTheVersionForWhichOurOverridesWereReviewed() throws IOException {
+  void ratisVersionMatchesReviewedVersion() throws IOException {
     Properties pom = new Properties();
     try (InputStream in = RaftServer.class.getResourceAsStream(POM)) {
       pom.load(in);

@@ -133,16 +133,14 @@ class ReplicaMovesTest {
       cluster.place(List.of(List.of("n1", "n3", "n4")));
 
       cluster.awaitVoters(0, "n1", "n3", "n4");
-      cluster.start("n2"); // it missed the change, and discovers that it is no longer a voter
+      cluster.start("n2"); // n2 missed the change, and discovers that it is no longer a voter
       cluster.awaitVoters(0, "n1", "n3", "n4");
       publishMore(cluster, "n1");
     }
   }
 
-  /**
-   * Regression test: such a replica never came back, because no node tells a replica that it was
-   * removed from the voters while it was down.
-   */
+  /**  Regression test: the replica never rejoined, because no node tells a replica that it was removed from the voters while it was down.
+ */
   @Test
   void memberDrainedAndReactivatedWhileDownRejoins() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, QUICK)) {
@@ -161,10 +159,8 @@ class ReplicaMovesTest {
     }
   }
 
-  /**
-   * Regression test: the log of such a replica was not repaired after a crash. The replica never
-   * started again, but still counted as a voter.
-   */
+  /**  Regression test: a learner's log was not repaired after a crash. The replica never started again, but still counted as a voter.
+ */
   @Test
   void replicaResumesCatchUpAfterCrash() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, QUICK)) {
@@ -254,14 +250,12 @@ class ReplicaMovesTest {
     }
   }
 
-  /**
-   * Regression test: each new snapshot deleted the one that was being sent, and the log entries
-   * after it.
-   */
+  /**  Regression test: each new snapshot deleted the snapshot that was being sent, and the log entries after it.
+ */
   @Test
   void replicaCatchesUpWhilePublishesTriggerNewSnapshots() throws Exception {
-    // Faster than the clients publish, otherwise the replica never catches up; but so slow that ten
-    // snapshots are taken during the transfer.
+    // The catch-up rate must exceed the publish rate, or the replica never catches up, but is low
+    // enough that ten snapshots are taken during the transfer.
     int catchUpBytesPerSecond = 32 << 20;
     RaftConfig slow =
         new RaftConfig(
@@ -282,7 +276,7 @@ class ReplicaMovesTest {
         try {
           cluster.node("n1").publish(ORDERS, body.substring(0, 30_000));
         } catch (CompletionException e) {
-          assertThat(e).hasCauseInstanceOf(BrokerException.class); // an election
+          assertThat(e).hasCauseInstanceOf(BrokerException.class); // publishes may fail during an election
         }
       }
 

@@ -26,7 +26,7 @@ class TermRecordTest {
   }
 
   @Test
-  void aNewerTermIsLeftAlone() throws IOException {
+  void preservesNewerTerm() throws IOException {
     assertThat(restored("#\nterm=13\nvotedFor=n2\n", 0)).isEqualTo("#\nterm=13\nvotedFor=n2\n");
   }
 
