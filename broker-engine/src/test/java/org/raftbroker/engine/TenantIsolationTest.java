@@ -89,7 +89,7 @@ final class TenantIsolationTest {
    * replay.
    */
   @Test
-  void publishesPurgesAndSweepsUpdateFewGroupsPerEntry() {
+  void boundsGroupUpdatesPerEntryForPublishesPurgesAndSweeps() {
     createGroups(100);
 
     for (int round = 0; round < 2; round++) {
@@ -116,7 +116,7 @@ final class TenantIsolationTest {
   }
 
   @Test
-  void pruningAfterASplitUpdatesFewGroupsPerEntry() {
+  void boundsGroupUpdatesPerEntryWhenPruningAfterSplit() {
     createGroups(100);
     leader.publish(IntStream.range(0, 200).mapToObj(i -> "acme." + i));
     leader.shard.propose(new SplitShard(HashRange.ALL, Map.of())).join();
@@ -132,7 +132,7 @@ final class TenantIsolationTest {
 
   /** Regression test: one tenant could use up the cluster's group limit. */
   @Test
-  void concurrentRequestsCreateNoMoreGroupsThanTheShare() {
+  void concurrentGroupCreationRespectsTenantShare() {
     GroupSettings fair =
         GroupSettings.newBuilder().addSubjects("acme.>").setFairnessDepth(2).build();
 

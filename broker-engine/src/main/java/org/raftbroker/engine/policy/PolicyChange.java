@@ -20,12 +20,12 @@ import org.raftbroker.proto.admin.Tenant;
 
 /** Computes the policy that results from a change. Free of side effects. */
 public final class PolicyChange {
-  /** The policy is written as a whole, in one log entry. Enough for a few thousand keys. */
+  /**  Maximum encoded policy size. The whole policy is written in one log entry; this size fits a few thousand keys.
+ */
   private static final int MAX_BYTES = 512 * 1024;
 
-  /**
-   * Limited because each node keeps the subject names of a tenant with a subject quota in memory.
-   */
+  /**  Maximum subject quota. Each node keeps the subject names of a tenant with such a quota in memory.
+ */
   private static final int MAX_SUBJECTS = 100_000;
 
   private static final int SHA256_BYTES = 32;
@@ -80,7 +80,7 @@ public final class PolicyChange {
     requireName(key.getName());
     require(key.getSha256().size() == SHA256_BYTES, "sha256 must be 32 bytes");
     if (policy.getKeysList().contains(key)) {
-      return; // a retry
+      return; // the request is a retry
     }
     require(
         key(key.getName()) < 0,

@@ -52,7 +52,8 @@ public final class Relay {
   /** The public API guarantees a status every 2 s. */
   private static final int TICKS_PER_STATUS = 4;
 
-  /** When pending settlements use this much heap, the relay stops reading the worker's requests. */
+  /**  When pending settlements reach this heap usage, the relay stops reading the worker's requests.
+ */
   private static final int MAX_IN_FLIGHT_BYTES = 4 << 20;
 
   final LeaderRouter leaders;
@@ -280,8 +281,8 @@ public final class Relay {
       end(GroupErrors.noLeader(0, "this node cannot reach the leader; reconnect to another node"));
       return;
     }
-    // These shards have long been unreachable from every node that the worker used, but the other
-    // shards must continue.
+    // Give up the leases of shards that have long been unreachable from every node that the worker
+    // used, so that delivery from the other shards continues.
     List<Long> lost =
         links.stream()
             .filter(link -> !isDurable && link.isCutOff())

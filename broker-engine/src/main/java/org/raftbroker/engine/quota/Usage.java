@@ -14,9 +14,8 @@ import org.raftbroker.proto.admin.Tenant;
  * the cluster. Thread-safe.
  */
 final class Usage {
-  /**
-   * With shorter retry delays, the retries of a tenant at its limit would slow down other tenants.
-   */
+  /**  Minimum retry delay. With shorter delays, the retries of a throttled tenant would slow down other tenants.
+ */
   private static final long MIN_RETRY_MILLIS = 250;
 
   /** The retry delay for quotas that only the tenant itself can free. */
@@ -31,7 +30,7 @@ final class Usage {
 
   private Set<Subject> subjects = new HashSet<>();
 
-  // Admitted since the last count, so the next count may miss them.
+  // The subjects admitted since the last usage count, which the next count may miss.
   private final Set<Subject> newSubjects = new HashSet<>();
 
   Usage(LongSupplier nanos) {

@@ -46,16 +46,15 @@ final class Sweeper {
   private static final Duration PERIOD = Duration.ofSeconds(1);
   private static final long COLLECT_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-  /** About two megabytes. Subjects that do not fit are found by a scan. */
+  /**  Maximum number of subjects collected between sweeps (about two megabytes). A scan finds the subjects that do not fit.
+ */
   private static final int MAX_COLLECTED = 32_768;
 
   /** The pause after scanning a page, as a multiple of the time that the page took. */
   private static final int PAUSE_FACTOR = 3;
 
-  /**
-   * A subject may be removed or forgotten late by up to its time limit divided by this value, or by
-   * an hour.
-   */
+  /**  The number of scans per retention time limit. Removal may be late by up to the limit divided by this value, or by an hour.
+ */
   private static final int WALKS_PER_LIMIT = 4;
 
   private static final long MAX_WALK_PAUSE_SECONDS = 3_600;
@@ -93,8 +92,8 @@ final class Sweeper {
 
   void onChanged(Changes changes) {
     Retention policies = changes.kept().policies();
-    // A group that is deleted or seeks may have been retaining messages, and leaves no cursors
-    // behind.
+    // A deletion or seek of a group may release messages that it was retaining, and leaves no
+    // cursors that identify their subjects.
     if (!changes.groups().endedEpochs().isEmpty()
         || (policies != null && policies.version() != version)) {
       mustWalk = true;
@@ -126,7 +125,8 @@ final class Sweeper {
         });
   }
 
-  /** Proposes one page of subjects, and returns the pause before the next step. */
+  /**  Proposes a sweep of one page of subjects, and returns the delay before the next page.
+ */
   private CompletableFuture<Duration> step() {
     Retention retention = shard.leads() ? reader.retention() : Retention.NONE;
     isPaused = retention.isPaused();
@@ -145,7 +145,7 @@ final class Sweeper {
       version = retention.version();
       walk = new SubjectWalk(reader, retention.policies());
     }
-    // Take a page of each kind, so that neither can starve the other.
+    // Take a page of both collected and scanned subjects, so that neither source starves the other.
     List<Subject> subjects = new ArrayList<>();
     while (!due.isEmpty() && subjects.size() < SubjectWalk.PAGE) {
       subjects.add(due.remove());
@@ -166,7 +166,8 @@ final class Sweeper {
         : propose(subjects).thenApply(outcome -> pause);
   }
 
-  /** Proposes subjects in consecutive entries, as many per entry as their groups allow. */
+  /**  Proposes sweeps of the subjects in consecutive log entries. The number of matching groups limits how many subjects fit in an entry.
+ */
   private CompletableFuture<Outcome> propose(List<Subject> subjects) {
     List<Subject> first = subjects.subList(0, shard.subjectsPerEntry(subjects));
     Tenants tenants = shard.hasLevel(FeatureLevel.ISOLATION) ? shard.tenants() : Tenants.NONE;

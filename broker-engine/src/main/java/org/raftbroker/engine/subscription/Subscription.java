@@ -41,7 +41,8 @@ public final class Subscription {
   enum For {
     CLIENT,
     CLIENT_WITH_PROGRESS,
-    /** Another node. It receives progress frames, but gets broadcasts without a subscription. */
+    /**  A peer node. It receives progress frames; broadcasts reach it independently of subscriptions.
+ */
     NODE
   }
 
@@ -57,8 +58,8 @@ public final class Subscription {
   private volatile boolean stalled;
   private volatile long behindSinceMillis;
 
-  // Confined to the executor. Messages published before this log time are skipped; 0 once a later
-  // one was seen.
+  // Confined to the executor. Messages published before this log time are skipped; reset to 0 after
+  // the first later message.
   private long fromMillis;
   private long lastSeenId;
   private int readBytes;

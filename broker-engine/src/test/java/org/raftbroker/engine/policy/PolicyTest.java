@@ -143,7 +143,7 @@ final class PolicyTest {
   }
 
   @Test
-  void permissionsDefineTenantsAndSharesWhereNoneAreDeclared() {
+  void derivesImplicitTenantsAndSharesFromPermissions() {
     AccessPolicy.Builder access =
         AccessPolicy.newBuilder()
             .addTenants(Tenant.newBuilder().setName("acme").addSubjects("t.acme.>"));

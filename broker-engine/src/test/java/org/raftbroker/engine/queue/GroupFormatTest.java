@@ -30,7 +30,7 @@ class GroupFormatTest {
   }
 
   @Test
-  void aStoredDeadLetterFillsEveryFieldOfTheApi() {
+  void storedDeadLetterPopulatesAllApiFields() {
     LogDeadLetter stored =
         LogDeadLetter.newBuilder()
             .setSubject("jobs.a")

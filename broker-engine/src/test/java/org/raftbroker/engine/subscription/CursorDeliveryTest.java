@@ -191,7 +191,7 @@ final class CursorDeliveryTest {
   }
 
   @Test
-  void reservedIdsAreSkippedAtTheHeadInTheTailAndInTheStore() {
+  void skipsReservedIdsInTailAndStore() {
     publish(ORDERS, 2);
     replica.shard.reserve(ORDERS, 10).join();
     publish(ORDERS, 1);
@@ -337,7 +337,7 @@ final class CursorDeliveryTest {
   }
 
   @Test
-  void deliversMessageThatRacesWithTheEndOfARun() {
+  void deliversMessageThatRacesWithEndOfSendLoop() {
     ReceivingClient client =
         ReceivingClient.fast(loop)
             .atFirstFlush(() -> publish(ORDERS, 1))
@@ -350,7 +350,7 @@ final class CursorDeliveryTest {
   }
 
   @Test
-  void longRunYieldsToOtherEventLoopTasks() {
+  void longSendLoopYieldsToOtherEventLoopTasks() {
     var client = new ReceivingClient(loop, 0).subscribe(delivery, ORDERS, new Start.New());
     replica.shard.publish(Collections.nCopies(5000, message(ORDERS, 10))).join();
     loop.call(() -> null);

@@ -38,7 +38,7 @@ final class SubjectTailTest {
   }
 
   @Test
-  void findsEachMessageAndTheNextAfterAReservedRun() {
+  void lookupSkipsReservedIds() {
     var tail = new SubjectTail(new TailMemory(64 * KIB, 64 * KIB));
 
     tail.append(messages(5, 6, 7, 20, 21));

@@ -22,10 +22,8 @@ import org.raftbroker.proto.peer.DispatchedBatch;
  * dispatcher's thread.
  */
 final class AttachedWorker {
-  /**
-   * Maximum size of batches that the worker's connection has not accepted yet. With more, leases
-   * would expire in transit.
-   */
+  /**  Maximum size of batches that the worker's connection has not accepted yet. A higher limit would let leases expire in transit.
+ */
   private static final long MAX_UNREAD_BYTES = 512 * 1024;
 
   /**
@@ -34,10 +32,8 @@ final class AttachedWorker {
    */
   private static final int MAX_MESSAGES = 10_000;
 
-  /**
-   * Data that stays unread for longer is buffered on the worker's node, which has its own limit,
-   * and must not delay other workers.
-   */
+  /**  Maximum time that data counts as in transit. After that, unread data is buffered on the worker's node, which has its own limit, and must not delay other workers.
+ */
   private static final long TRANSIT_NANOS = TimeUnit.SECONDS.toNanos(2);
 
   /** Whether the log records that the worker may hold leases. */
@@ -159,10 +155,8 @@ final class AttachedWorker {
     return worker().getConcurrency() - stuckHandlers;
   }
 
-  /**
-   * Returns whether the worker will have capacity for a suspect once it has settled its current
-   * leases.
-   */
+  /**  Returns whether the worker will have capacity for a suspect message once it has settled its current leases.
+ */
   boolean mayBeIsolated() {
     return accepts() && (messages == 0 ? tokens.size() : 0) < handlers();
   }

@@ -49,7 +49,8 @@ final class BacklogAges {
   private final Scheduler threads;
   private final BackgroundTask task;
   private final Map<Long, OldestMessage> byEpoch = new ConcurrentHashMap<>();
-  // Requested searches that have not started yet, by epoch. Concurrent callers share a search.
+  // Requested searches that have not started yet, by group epoch. Concurrent callers share a
+  // search.
   private final Map<Long, CompletableFuture<Void>> wanted = new ConcurrentHashMap<>();
 
   BacklogAges(ReplicatedShard shard, InstantSource clock, Scheduler threads) {

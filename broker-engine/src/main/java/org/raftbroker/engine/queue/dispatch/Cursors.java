@@ -50,13 +50,15 @@ final class Cursors {
     group = changed;
   }
 
-  /** Marks the group as changed, so that step rejections from the log are expected from now on. */
+  /**  Marks the group as changed. From now on, the state machine is expected to reject the proposed steps.
+ */
   void close() {
     closed = true;
     scheduler.close();
   }
 
-  /** Proposes the next steps without waiting for more. */
+  /**  Proposes the next cursor updates without waiting to batch them.
+ */
   void hurry() {
     proposer.hurry();
   }
@@ -84,7 +86,8 @@ final class Cursors {
     wake.run();
   }
 
-  /** Applies a step and proposes it. {@code then} receives whether it took effect. */
+  /**  Applies a step to the in-memory cursor and proposes it to the log. {@code then} receives whether the step took effect.
+ */
   void advance(SubjectQueue subject, Step step, Consumer<Boolean> then) {
     if (subject.isDropped() || !subject.cursor.apply(group, step)) {
       then.accept(false); // a seek or a skip has passed the message
@@ -107,7 +110,8 @@ final class Cursors {
         });
   }
 
-  /** Proposes an administrative step. */
+  /**  Proposes an administrative change: a seek, drop or resend.
+ */
   CompletableFuture<StepResult> administer(Step step) {
     CompletableFuture<StepResult> committed = new CompletableFuture<>();
     SubjectQueue before = scheduler.load(step.subject(), term.millis());
@@ -140,7 +144,7 @@ final class Cursors {
   private void catchUp(Step step, StepResult result) {
     SubjectQueue queue = scheduler.load(step.subject(), term.millis());
     if (queue.cursor.isEmpty() && !queue.hasTakenIds()) {
-      discard(step.subject()); // the log may have started the cursor
+      discard(step.subject()); // the state machine may have initialized the cursor
       return;
     }
     if (step.kind() == Step.Kind.DROP) {

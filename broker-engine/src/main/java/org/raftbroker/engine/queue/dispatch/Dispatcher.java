@@ -27,7 +27,8 @@ import org.raftbroker.time.Scheduler;
  * the store. Public methods are thread-safe and never block.
  */
 public final class Dispatcher {
-  /** A term should begin soon after the election, because its wait for workers starts then. */
+  /**  How often leadership is checked. The wait for workers to reconnect starts only when the new term is detected, so the period is short.
+ */
   private static final Duration LEADERSHIP_PERIOD = Duration.ofMillis(500);
 
   private final ReplicatedShard shard;

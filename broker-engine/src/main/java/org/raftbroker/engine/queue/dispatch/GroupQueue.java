@@ -159,13 +159,15 @@ final class GroupQueue {
     return leases.settle(settlements, true).all;
   }
 
-  /** Proposes an administrative step. */
+  /**  Proposes an administrative change: a seek, drop or resend.
+ */
   CompletableFuture<StepResult> administer(Step step) {
     requireRoom();
     return cursors.administer(step);
   }
 
-  /** Rejects calls that add steps faster than the log commits them. */
+  /**  Applies backpressure: rejects the call if cursor updates accumulate faster than the log commits them.
+ */
   private void requireRoom() {
     if (payloads.isTenantOverdrawn() || scheduler.isTenantOverdrawn()) {
       throw new BrokerException(
@@ -180,7 +182,8 @@ final class GroupQueue {
     transitBytes = bytes;
   }
 
-  /** Leases as many messages as possible, and proposes the steps that are due. */
+  /**  Leases as many messages as possible, and proposes the cursor updates that are due.
+ */
   void serve() {
     if (cursors.isClosed()) {
       proposer.flush(); // callers are waiting for their rejections
@@ -203,7 +206,8 @@ final class GroupQueue {
 
     int ready = mayLease ? scheduler.ready() : 0;
     workers.offerWork(ready);
-    // A share with a single subject cannot use its turns until the steps are committed.
+    // In a fair group, a share with a single subject cannot be served again until its cursor
+    // updates are committed.
     proposer.flushIfDue(group().settings().getFairnessDepth() == 0 ? ready : 0, leases.inFlight());
   }
 
@@ -349,7 +353,8 @@ final class GroupQueue {
         .build();
   }
 
-  /** Proposes the pending steps ahead of a group change. */
+  /**  Proposes the pending cursor updates ahead of a group change.
+ */
   void flush() {
     proposer.flush();
   }

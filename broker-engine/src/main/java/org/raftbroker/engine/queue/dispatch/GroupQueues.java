@@ -46,7 +46,8 @@ final class GroupQueues {
   /** The guaranteed heap for a group's subjects, enough for about a hundred subjects. */
   private static final long MIN_ACCOUNT_BYTES = 64 * 1024;
 
-  /** Per tenant and kind of request. */
+  /**  Maximum number of queued requests per tenant and request type.
+ */
   private static final int MAX_WAITING_QUERIES = 16_384;
 
   private static final int MAX_WAITING_CHANGES = 1_024;
@@ -58,7 +59,8 @@ final class GroupQueues {
   /** One group change at a time, so that limits are exact and the log stays free for publishes. */
   final FairLimiter changes;
 
-  /** Retention previews, which take seconds on other threads. */
+  /**  Limits retention previews, which run for seconds on other threads.
+ */
   final FairLimiter scans;
 
   final LeaderTerm term;
@@ -203,8 +205,8 @@ final class GroupQueues {
     if (wanted.isEmpty()) {
       return;
     }
-    // Never drop the wakeup for a forgotten subject, which is reported in no other way. The log
-    // limits the rate of such wakeups.
+    // Never drop the wakeup for a subject that retention has deleted, because nothing else reports
+    // the deletion. The log limits the rate of such wakeups.
     if (wakeups.get() < MAX_WAKEUPS || wanted.stream().anyMatch(wakeup -> wakeup.state() == null)) {
       wakeups.addAndGet(wanted.size());
       term.execute(() -> wake(wanted));

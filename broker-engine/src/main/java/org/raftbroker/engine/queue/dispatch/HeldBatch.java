@@ -12,11 +12,12 @@ import org.raftbroker.proto.Lease;
 final class HeldBatch {
   final long token;
 
-  /** In settlement order. Only the first lease's timeout is running. */
+  /**  The leases in settlement order. Only the first lease's timeout is running.
+ */
   final Deque<Lease> leases;
 
-  // A lost batch keeps its worker's slot without a time limit, but must not keep the queue in
-  // memory.
+  // Nullable, because a lost batch can keep its worker's slot indefinitely and must not keep the
+  // queue in memory.
   private @Nullable SubjectQueue queue;
 
   /** Null if a {@code Settle} call has claimed the batch. */
@@ -62,7 +63,8 @@ final class HeldBatch {
     return leases.remove();
   }
 
-  /** Returns whether an unsettled end of the lease can be blamed on its message. */
+  /**  Returns whether the message is charged a failed attempt if the lease ends without a settlement.
+ */
   boolean countsAsAttempt() {
     return isAlone && worker != null && (hasStarted || !worker.worker().getReportsStart());
   }

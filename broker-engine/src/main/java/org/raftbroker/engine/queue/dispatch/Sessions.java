@@ -15,7 +15,7 @@ import org.raftbroker.raft.command.Command.RegisterWorker;
 final class Sessions {
   private final LeaderTerm term;
   private final Group group;
-  // The generations that earlier leaders have registered, by session.
+  // The link generations that earlier leaders have registered, by worker session.
   private final Map<Long, Long> awaited;
 
   Sessions(LeaderTerm term, Group group) {

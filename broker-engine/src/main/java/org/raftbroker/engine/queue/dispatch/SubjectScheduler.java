@@ -67,7 +67,7 @@ final class SubjectScheduler {
   private final Map<Subject, SubjectQueue> queues = new HashMap<>();
   private final List<Bucket> buckets;
   private final NavigableSet<SubjectQueue> waiting = new TreeSet<>(OLDEST_FIRST);
-  // Null unless the group is fair.
+  // Null unless the group has a fairness depth.
   private final @Nullable Shares shares;
   private long sequence;
   private int ready;
@@ -77,7 +77,8 @@ final class SubjectScheduler {
 
   private static final class Bucket {
     final NavigableSet<SubjectQueue> due = new TreeSet<>(OLDEST_FIRST);
-    // Null if all entries have a queue.
+    // The position in the index before which all entries have an in-memory queue, or null if every
+    // entry has a queue.
     @Nullable Pending boundary;
 
     /** Returns whether the index may have work that became due before the given time. */

@@ -18,10 +18,8 @@ final class UnorderedQueue extends SubjectQueue {
   /** Heap usage of an entry of {@link #returned}. */
   private static final int NEXT_BYTES = 40;
 
-  /**
-   * The size of the open IDs at which a cursor costs several times as much to read and write as a
-   * message.
-   */
+  /**  The heap usage of unsettled IDs at which a cursor counts as large: reading and writing it then costs several times as much as a message.
+ */
   private static final int LARGE_CURSOR_BYTES = 1024;
 
   private final Group group;
@@ -32,7 +30,7 @@ final class UnorderedQueue extends SubjectQueue {
   private final Queue<Next> returned =
       new PriorityQueue<>(1, Comparator.comparingLong(Next::dueMillis).thenComparingLong(Next::id));
 
-  // The lowest ID that was never considered.
+  // The lowest ID that has not been considered for delivery yet.
   private long newId;
 
   UnorderedQueue(Group group, Subject subject, Cursor cursor, long nowMillis) {

@@ -70,7 +70,7 @@ public final class PatternDelivery {
   private final PatternReader here;
   private final RemoteReplicas elsewhere;
 
-  // Separate, so that a slow archive or peer does not delay reads of the local store.
+  // Local reads have their own limiter, so that a slow archive or peer does not delay them.
   private final FairLimiter localReads;
   private final FairLimiter slowReads;
 
@@ -83,7 +83,8 @@ public final class PatternDelivery {
   private final PatternIndex<PatternSubscription> subscriptions = new PatternIndex<>();
   private @Nullable BrokerException ended;
 
-  /** The clock decides which messages have expired. */
+  /**  Creates the instance. The clock determines which messages have expired.
+ */
   public PatternDelivery(
       Shards shards,
       PatternReader here,

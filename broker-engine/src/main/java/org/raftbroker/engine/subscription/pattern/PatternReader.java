@@ -45,7 +45,8 @@ public final class PatternReader implements ApplyListener, AutoCloseable {
    */
   static final int MAX_BYTES = 64 * 1024;
 
-  /** Every subscription may have a poll result in memory at the same time. */
+  /**  The size limit of a poll result. It is small, because every subscription may hold a result in memory at the same time.
+ */
   private static final int MAX_POLL_BYTES = 4 * 1024;
 
   /**
@@ -278,7 +279,7 @@ public final class PatternReader implements ApplyListener, AutoCloseable {
     try {
       waiters.get(shard).applied(messages, shards.get(shard).reader()::journalEnd);
     } catch (StoreException e) {
-      onSkippedAhead(shard); // not serving, so the readers must check for themselves
+      onSkippedAhead(shard); // the replica is not serving, so wake all readers
     }
   }
 

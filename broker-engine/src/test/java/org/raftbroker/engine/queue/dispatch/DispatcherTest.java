@@ -305,7 +305,7 @@ final class DispatcherTest {
    * Regression test: fairness counted turns, so a tenant with slow jobs ended up with all handlers.
    */
   @Test
-  void theShareWithTheFewestBatchesGoesFirst() {
+  void servesShareWithFewestInFlightBatchesFirst() {
     create(settings().setFairnessDepth(1));
     leader.publish(IntStream.range(0, 40).mapToObj(i -> (i < 20 ? "slow." : "fast.") + i));
     TestWorker worker = new TestWorker(4);
@@ -324,7 +324,7 @@ final class DispatcherTest {
 
   /** Regression test: a subject waited for the time of a message that no longer existed. */
   @Test
-  void purgeOrExpiryCancelsDelayOrRetryAndIsCounted() {
+  void removingMessageCancelsItsDelayOrRetry() {
     create(settings().setRetryMinMillis(3_600_000).setRetryMaxMillis(3_600_000));
     leader
         .shard
@@ -365,7 +365,7 @@ final class DispatcherTest {
   }
 
   @Test
-  void resentDeadLetterGetsReservedIdOrOriginalIdIfSubjectIsStopped() {
+  void resentDeadLetterGetsNewIdUnlessSubjectIsStopped() {
     create(settings());
     leader.publish(Stream.of("a", "a"));
     TestWorker worker = new TestWorker(1);
@@ -404,7 +404,7 @@ final class DispatcherTest {
   }
 
   @Test
-  void aRetryIsOnTimeAfterTheClockWasSetBack() {
+  void backwardClockJumpDoesNotDelayRetry() {
     create(settings());
     leader.moveClock(Duration.ofDays(1));
     leader.publish(Stream.of("a"));
@@ -417,7 +417,7 @@ final class DispatcherTest {
   }
 
   @Test
-  void newLeaderKeepsReportedLeasesAndRedeliversOthersWithoutCountingAnAttempt() {
+  void newLeaderRedeliversOnlyUnreportedLeases() {
     create(settings().setMaxBatchSize(2));
     leader.publish(Stream.of("kept", "kept"));
     TestWorker returning = new TestWorker(1);
@@ -490,7 +490,7 @@ final class DispatcherTest {
 
   /** Regression test: clients reattach to release unread messages, which cleared the suspicion. */
   @Test
-  void aMessageThatNoReceiverSettlesBecomesADeadLetter() {
+  void deadLettersMessageThatIsNeverSettled() {
     create(settings().setLeaseMillis(500).setMaxAttempts(1));
     leader.publish(Stream.of("a"));
 
@@ -508,7 +508,7 @@ final class DispatcherTest {
    * delivered.
    */
   @Test
-  void aLeaseFromBeforeASeekOfAllSubjectsIsLost() {
+  void groupSeekInvalidatesEarlierLeases() {
     create(settings());
     leader.publish(Stream.of("a", "a"));
     Lease late = new TestWorker(1).next();
@@ -623,7 +623,7 @@ final class DispatcherTest {
   }
 
   @Test
-  void unorderedGroupUsesOneSlotPerFailingMessageAndStopsSubjectAtLimit() {
+  void unorderedGroupLimitsFailingMessagesPerSubject() {
     create(settings().setUnordered(true).setRetryMinMillis(3_600_000).setRetryMaxMillis(3_600_000));
     leader.publish(Stream.generate(() -> "a").limit(3_100));
     TestWorker worker = new TestWorker(50);
@@ -663,7 +663,8 @@ final class DispatcherTest {
     assertThat(describe().getGroup().getBacklog()).isZero();
   }
 
-  /** Publishes messages that have failed and are due in an hour, and then untried ones. */
+  /**  Publishes messages that have failed and are due in an hour, and then messages without any attempts.
+ */
   private void publishAndFail(Subject subject, int failed, int untried) {
     leader.publish(Stream.generate(subject::name).limit(failed + untried));
     long dueMillis = leader.millis() + Duration.ofHours(1).toMillis();
@@ -814,7 +815,7 @@ final class DispatcherTest {
   }
 
   @Test
-  void messagesThatWereReadAheadAreNotDeliveredAfterAPurge() {
+  void purgeDiscardsPrefetchedMessages() {
     create(settings());
     leader.publish(Stream.generate(() -> "a").limit(40));
     TestWorker worker = new TestWorker(1);

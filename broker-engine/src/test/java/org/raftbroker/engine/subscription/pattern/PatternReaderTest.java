@@ -85,7 +85,7 @@ final class PatternReaderTest {
   }
 
   @Test
-  void resumingBeforeJournalStartMissesNoMessagesWhereverScanIsInterrupted() {
+  void interruptedScanBeforeJournalStartMissesNoMessages() {
     leader.publish(Stream.of("orders.0"));
     leader.moveClock(Duration.ofSeconds(1));
     leader.publish(Stream.of("orders.1"));
@@ -146,12 +146,10 @@ final class PatternReaderTest {
         .containsExactly("orders.a#3");
   }
 
-  /**
-   * Regression test: each purged run read the subject's next message instead, so one page held it
-   * 256 times.
-   */
+  /**  Regression test: reading a purged ID range returned the subject's next message instead, so one page held that message 256 times.
+ */
   @Test
-  void purgedRunsDoNotEachReadTheLargeMessageAfterThem() {
+  void purgedRangesDoNotRereadNextMessage() {
     Subject subject = new Subject("orders.a");
     leader.publish(IntStream.range(0, 200).mapToObj(i -> i % 2 == 0 ? "orders.a" : "other"));
     leader.shard.purge(subject, 100).join();
@@ -179,7 +177,7 @@ final class PatternReaderTest {
   }
 
   @Test
-  void aForgedPositionReadsNoOtherSubject() {
+  void forgedPositionCannotReadOutsidePattern() {
     leader.publish(Stream.of("orders.a", "payroll"));
     position =
         ShardPosition.newBuilder()

@@ -75,7 +75,7 @@ final class PatternSubscriptionTest {
 
   /** A position with more shards than the restored cluster used to be rejected as invalid. */
   @Test
-  void resumesAtTheEarlierHalfOfAnUndoneSplit(@TempDir Path directory) {
+  void resumesFromEarlierPositionAfterSplitIsUndone(@TempDir Path directory) {
     try (TestShard leader = new TestShard(directory);
         PatternReader matches = new PatternReader(leader.shards, leader.timer)) {
       leader.publish(Stream.of("orders.unread"));
