@@ -112,7 +112,8 @@ final class FanoutLoad implements Load {
                     meter.failed(Clients.code(failure));
                     caller.settled();
                   } else {
-                    subjects.acknowledge(0, id, meter); // the message completes on delivery, not here
+                    subjects.acknowledge(
+                        0, id, meter); // the message completes on delivery, not here
                   }
                 });
   }

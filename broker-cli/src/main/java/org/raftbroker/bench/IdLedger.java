@@ -18,8 +18,10 @@ final class IdLedger {
     return true;
   }
 
-  /**  Returns how many IDs below the highest were never acknowledged. These IDs may belong to publishes that failed after they were stored.
- */
+  /**
+   * Returns how many IDs below the highest were never acknowledged. These IDs may belong to
+   * publishes that failed after they were stored.
+   */
   synchronized long gaps() {
     return highest() - seen.cardinality();
   }

@@ -92,8 +92,7 @@ record Measurement(BenchSettings settings, PrintStream progress) {
     }
   }
 
-  /**  The totals of the warm-up phase or the measurement phase.
- */
+  /** The totals of the warm-up phase or the measurement phase. */
   private static final class Phase {
     private final Histogram micros = new Histogram(3);
     private final TreeMap<String, Long> failures = new TreeMap<>();

@@ -15,8 +15,7 @@ final class Pacer {
     this.startNanos = startNanos;
   }
 
-  /**  Returns a pacer for the given rate. A rate of 0 means a closed loop.
- */
+  /** Returns a pacer for the given rate. A rate of 0 means a closed loop. */
   static Pacer of(double framesPerSecond, long startNanos) {
     return new Pacer(framesPerSecond == 0 ? 0 : 1e9 / framesPerSecond, startNanos);
   }

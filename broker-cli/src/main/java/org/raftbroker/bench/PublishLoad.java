@@ -15,8 +15,7 @@ final class PublishLoad implements Load {
   /** Bodies are random, so that compression gains nothing, and the same in each run. */
   private static final long BODY_SEED = 7;
 
-  /**  The size of the random data from which bodies are cut. It far exceeds a compression block.
- */
+  /** The size of the random data from which bodies are cut. It far exceeds a compression block. */
   private static final int NOISE_BYTES = 1 << 20;
 
   private final List<Caller> callers = new ArrayList<>();

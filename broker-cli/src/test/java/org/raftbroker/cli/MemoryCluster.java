@@ -142,8 +142,7 @@ public final class MemoryCluster {
     return node.setReady(node.getReplicasCount() > 0).build();
   }
 
-  /**  Moves the replicas one step closer to their placement in the cluster map.
- */
+  /** Moves the replicas one step closer to their placement in the cluster map. */
   public synchronized void step() {
     for (int shard = 0; shard < placements.size(); shard++) {
       if (follow(shard)) {

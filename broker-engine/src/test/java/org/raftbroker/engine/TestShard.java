@@ -176,8 +176,10 @@ public final class TestShard
     shards = new ReplicatedShards(Layout.of(1), any -> shard);
   }
 
-  /**  Combines shards. Held publishes, hanging reads and stale lists affect only the returned instance.
- */
+  /**
+   * Combines shards. Held publishes, hanging reads and stale lists affect only the returned
+   * instance.
+   */
   public static Shards combine(List<TestShard> byNumber) {
     return new FixedShards(byNumber.stream().map(TestShard::withFaults).toList());
   }

@@ -48,9 +48,12 @@ public final class Units {
     return parse(SIZE.matcher(text), BYTES);
   }
 
-  /**  Parses {@code 500ms}, {@code 30s}, {@code 5m}, {@code 12h} or {@code 7d}. Only 0 needs no unit, because it means the same in every unit.
- * @return empty if the text is not a duration
- */
+  /**
+   * Parses {@code 500ms}, {@code 30s}, {@code 5m}, {@code 12h} or {@code 7d}. Only 0 needs no unit,
+   * because it means the same in every unit.
+   *
+   * @return empty if the text is not a duration
+   */
   public static Optional<Duration> duration(String text) {
     return text.equals("0")
         ? Optional.of(Duration.ZERO)

@@ -40,8 +40,10 @@ public record Group(
 
   private static final int FAIR_BUCKETS = 256;
 
-  /**  The number of slots charged for a fair group, whose buckets take far more memory than a pattern.
- */
+  /**
+   * The number of slots charged for a fair group, whose buckets take far more memory than a
+   * pattern.
+   */
   private static final int FAIR_GROUP_SLOTS = 16;
 
   public static long revisionOf(@Nullable Group group) {

@@ -112,8 +112,7 @@ public record Step(
     return new Step(kind, subject, id, 0, 0, 0, 0, 0, "", null);
   }
 
-  /**  Returns a {@code RESEND} step whose estimated size includes the size of the dead letter.
- */
+  /** Returns a {@code RESEND} step whose estimated size includes the size of the dead letter. */
   public static Step resend(Subject subject, long id, int letterBytes) {
     return new Step(Kind.RESEND, subject, id, 0, 0, 0, letterBytes, 0, "", null);
   }

@@ -8,8 +8,10 @@ package org.raftbroker.message;
  * @param count the current shard count; at least {@code first}
  */
 public record Layout(int first, int count) {
-  /**  Maximum number of shards. Each node keeps some threads and memory for every shard, even without a replica.
- */
+  /**
+   * Maximum number of shards. Each node keeps some threads and memory for every shard, even without
+   * a replica.
+   */
   public static final int MAX_SHARDS = 64;
 
   public Layout {

@@ -41,24 +41,19 @@ public record Retention(
 
   public static final long UNDECIDED = -1;
 
-  /**  The version that marks a copy as stale, so that any authoritative version replaces it.
- */
+  /** The version that marks a copy as stale, so that any authoritative version replaces it. */
   public static final long STALE_VERSION = -1;
 
-  /**  Maximum number of policies. Each publish is matched against all policies.
- */
+  /** Maximum number of policies. Each publish is matched against all policies. */
   public static final int MAX_POLICIES = 256;
 
-  /**  The number of ID floors above which floors are merged. Must be identical on all replicas.
- */
+  /** The number of ID floors above which floors are merged. Must be identical on all replicas. */
   private static final int MERGE_THRESHOLD = 2 * MAX_POLICIES;
 
-  /**  The number of ID floors that a tenant keeps unmerged, regardless of other tenants' usage.
- */
+  /** The number of ID floors that a tenant keeps unmerged, regardless of other tenants' usage. */
   private static final int FLOORS_PER_TENANT = 16;
 
-  /**  Maximum number of ID floors. Each new subject is matched against all floors.
- */
+  /** Maximum number of ID floors. Each new subject is matched against all floors. */
   private static final int MAX_FLOORS = 4096;
 
   public Retention {
@@ -143,8 +138,10 @@ public record Retention(
     return withPolicies(version + 1, policies, false, changedAtMillis);
   }
 
-  /**  Returns the state after a recovery. All ID floors are raised, because lost subjects took their IDs starting from a floor.
- */
+  /**
+   * Returns the state after a recovery. All ID floors are raised, because lost subjects took their
+   * IDs starting from a floor.
+   */
   public Retention after(Recovery recovery) {
     Map<String, Long> raised = new HashMap<>(floors);
     raised.replaceAll((pattern, floor) -> floor + recovery.skippedIds());

@@ -23,15 +23,16 @@ import org.slf4j.event.Level;
 public final class BackgroundTask {
   private static final Logger log = LoggerFactory.getLogger(BackgroundTask.class);
 
-  /**  How long a task may fail before it is reported. Longer than a leader election, during which failures are normal.
- */
+  /**
+   * How long a task may fail before it is reported. Longer than a leader election, during which
+   * failures are normal.
+   */
   static final Duration GRACE_PERIOD = Duration.ofSeconds(10);
 
   /** How often a persistent problem is logged, and how long a bug counts as a problem. */
   static final Duration REPORT_PERIOD = Duration.ofMinutes(5);
 
-  /**  The default step timeout, which is several times the longest wait for another node.
- */
+  /** The default step timeout, which is several times the longest wait for another node. */
   static final Duration DEFAULT_TIMEOUT = Duration.ofMinutes(2);
 
   private final String name;
@@ -141,8 +142,11 @@ public final class BackgroundTask {
         : thrown;
   }
 
-  /**  Distinguishes programming errors from outages, which have checked or dedicated exception types. An {@link IllegalStateException} in a future is not a bug, because a replica that is starting or stopping fails proposals with it.
- */
+  /**
+   * Distinguishes programming errors from outages, which have checked or dedicated exception types.
+   * An {@link IllegalStateException} in a future is not a bug, because a replica that is starting
+   * or stopping fails proposals with it.
+   */
   private static boolean isBug(Throwable thrown) {
     Throwable cause = unwrap(thrown);
     return cause instanceof Error

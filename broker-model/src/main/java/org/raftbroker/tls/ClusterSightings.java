@@ -7,11 +7,16 @@ import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongSupplier;
 
-/**  The cluster IDs that authenticated nodes recently presented on any port. From these IDs, an empty node learns that its cluster already exists, and a node with data learns that two clusters share one name. Thread-safe.
+/**
+ * The cluster IDs that authenticated nodes recently presented on any port. From these IDs, an empty
+ * node learns that its cluster already exists, and a node with data learns that two clusters share
+ * one name. Thread-safe.
  */
 public final class ClusterSightings {
-  /**  How long a recorded cluster ID is kept. Running nodes contact each other several times within this period.
- */
+  /**
+   * How long a recorded cluster ID is kept. Running nodes contact each other several times within
+   * this period.
+   */
   private static final Duration LIFETIME = Duration.ofSeconds(30);
 
   /** Bounds memory in a cluster without certificates, where callers choose their names. */

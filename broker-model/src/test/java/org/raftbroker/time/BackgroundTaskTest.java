@@ -19,7 +19,9 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.slf4j.LoggerFactory;
 
-/**  Regression test: background failures were logged only at DEBUG, and an Error silently terminated a task.
+/**
+ * Regression test: background failures were logged only at DEBUG, and an Error silently terminated
+ * a task.
  */
 final class BackgroundTaskTest {
   private final Logger logger = (Logger) LoggerFactory.getLogger(BackgroundTask.class);

@@ -27,16 +27,22 @@ record ApplyCost(ToIntFunction<Subject> fanOut, IntSupplier shards, BooleanSuppl
   private static final int NODE_BUDGET = 4_096;
   private static final int MIN_BUDGET = 1_024;
 
-  /**  The cost limit during an upgrade. Version 1.1 cannot split a submission, so only submissions that could exhaust the heap are rejected.
- */
+  /**
+   * The cost limit during an upgrade. Version 1.1 cannot split a submission, so only submissions
+   * that could exhaust the heap are rejected.
+   */
   private static final int MIXED_VERSION_LIMIT = 65_536;
 
-  /**  The number of additional messages on the same subject that cost one unit. They are cheap, because they need no more heap and no disk reads.
- */
+  /**
+   * The number of additional messages on the same subject that cost one unit. They are cheap,
+   * because they need no more heap and no disk reads.
+   */
   private static final int REPEATS_PER_UNIT = 8;
 
-  /**  Each multiple of this subject name length adds one unit per group update, because an update copies the name several times.
- */
+  /**
+   * Each multiple of this subject name length adds one unit per group update, because an update
+   * copies the name several times.
+   */
   private static final int NAME_BYTES_PER_UNIT = 128;
 
   /** Returns the cost at which a submission or an entry is full. */

@@ -42,8 +42,7 @@ final class ArchiveReads {
     return lastLoss.getAndSet(null);
   }
 
-  /**  Returns an evicted message, or null if no message has this ID.
- */
+  /** Returns an evicted message, or null if no message has this ID. */
   CompletableFuture<@Nullable StoredMessage> message(Subject subject, long id) {
     ArchiveQuery query = ArchiveQuery.from(reader, subject, id, now());
     if (query.expected().isEmpty() || query.fromId() > id) {
@@ -109,8 +108,10 @@ final class ArchiveReads {
         : completedFuture(before);
   }
 
-  /**  Confirms a suspected loss by failing the read, unless this replica was lagging and the log has already removed or skipped the range's first message.
- */
+  /**
+   * Confirms a suspected loss by failing the read, unless this replica was lagging and the log has
+   * already removed or skipped the range's first message.
+   */
   private CompletableFuture<Void> confirm(LostRange lost) {
     return replica
         .readBarrier()

@@ -26,10 +26,23 @@ import org.raftbroker.storage.OriginState;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.time.Scheduler;
 
-/**  Batches this node's requests for one shard into submissions, and retries each submission at the leader until it has been applied exactly once. The next submission accumulates while the previous submission is in flight; an idle shard sends immediately. 
- * <p>Retries are safe because a submission is identified by its origin (a producer session ID) and sequence number, and the shard applies each submission once and in order. A submission's outcome is unknown only if this node abandons it. Later submissions then use a new origin, because the shard would keep waiting for the old origin's missing sequence number. 
- * <p>After a split, requests for the child shard must not overtake requests that are in flight to the parent. Both shards therefore only queue requests until all in-flight batches have an outcome, which only the parent can provide, because it holds the deduplication state. The child's part of the parent's queue is then prepended to the child's queue. 
- * <p>Thread-safe. State is guarded by "this". No future is completed while the lock is held, because completions run callbacks.
+/**
+ * Batches this node's requests for one shard into submissions, and retries each submission at the
+ * leader until it has been applied exactly once. The next submission accumulates while the previous
+ * submission is in flight; an idle shard sends immediately.
+ *
+ * <p>Retries are safe because a submission is identified by its origin (a producer session ID) and
+ * sequence number, and the shard applies each submission once and in order. A submission's outcome
+ * is unknown only if this node abandons it. Later submissions then use a new origin, because the
+ * shard would keep waiting for the old origin's missing sequence number.
+ *
+ * <p>After a split, requests for the child shard must not overtake requests that are in flight to
+ * the parent. Both shards therefore only queue requests until all in-flight batches have an
+ * outcome, which only the parent can provide, because it holds the deduplication state. The child's
+ * part of the parent's queue is then prepended to the child's queue.
+ *
+ * <p>Thread-safe. State is guarded by "this". No future is completed while the lock is held,
+ * because completions run callbacks.
  */
 final class GroupCommit {
   /**
@@ -37,8 +50,10 @@ final class GroupCommit {
    */
   private static final int MAX_FULL_IN_FLIGHT = OriginState.WINDOW / 2;
 
-  /**  The shard expires an origin (producer session) after an hour of inactivity, so this node starts a new session sooner.
- */
+  /**
+   * The shard expires an origin (producer session) after an hour of inactivity, so this node starts
+   * a new session sooner.
+   */
   private static final long ORIGIN_IDLE_NANOS = TimeUnit.MINUTES.toNanos(10);
 
   private static final long FIRST_RETRY_MILLIS = 5;

@@ -25,8 +25,10 @@ final class LeaderContact {
     this.probedNanos = nanoClock.getAsLong() - TimeUnit.DAYS.toNanos(1);
   }
 
-  /**  Starts a probe, unless another probe is in flight or started less than {@code periodMillis} ago.
- */
+  /**
+   * Starts a probe, unless another probe is in flight or started less than {@code periodMillis}
+   * ago.
+   */
   synchronized boolean beginProbe(long periodMillis) {
     long now = nanoClock.getAsLong();
     if (isProbing || now - probedNanos < TimeUnit.MILLISECONDS.toNanos(periodMillis)) {

@@ -217,8 +217,7 @@ final class LeaderSearch {
     }
   }
 
-  /**  Returns how long no leader has been known, in milliseconds, or 0 if a leader is known.
- */
+  /** Returns how long no leader has been known, in milliseconds, or 0 if a leader is known. */
   long leaderlessMillis() {
     if (relies()) {
       return own.leaderlessMillis();

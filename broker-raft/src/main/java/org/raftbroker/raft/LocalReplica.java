@@ -30,8 +30,10 @@ final class LocalReplica implements ShardQueries {
   /** Enough to keep the disk threads busy. */
   private static final int CONCURRENT_READS = 4;
 
-  /**  Maximum number of queued reads. Exceeds the number of concurrent calls that a node allows with the default heap size.
- */
+  /**
+   * Maximum number of queued reads. Exceeds the number of concurrent calls that a node allows with
+   * the default heap size.
+   */
   private static final int MAX_WAITING_READS = 65_536;
 
   private final int number;

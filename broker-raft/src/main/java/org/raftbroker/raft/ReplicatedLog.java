@@ -23,8 +23,7 @@ public interface ReplicatedLog {
   /** Returns the leader known to this replica, or null if there is none. */
   @Nullable String leaderId();
 
-  /**  Returns how long no leader has been known, in milliseconds, or 0 if a leader is known.
- */
+  /** Returns how long no leader has been known, in milliseconds, or 0 if a leader is known. */
   long leaderlessMillis();
 
   /** Returns this replica's state in its Raft group; throws if it is not serving. */

@@ -41,8 +41,10 @@ import org.raftbroker.time.Scheduler;
  * read, so replicas can be added and removed at any time.
  */
 public final class ReplicatedShard implements Shard {
-  /**  The placeholder state until a remote replica reports the archive state. It rejects no writes, leaving that decision to the leader.
- */
+  /**
+   * The placeholder state until a remote replica reports the archive state. It rejects no writes,
+   * leaving that decision to the leader.
+   */
   private static final ArchiveState UNKNOWN = new ArchiveState(Incarnation.NONE, true);
 
   /**
@@ -183,8 +185,9 @@ public final class ReplicatedShard implements Shard {
     groupCommit.begin(first, onMoved);
   }
 
-  /**  Sets the tenant supplier, which is created after the shards because shard 0 stores the tenants.
- */
+  /**
+   * Sets the tenant supplier, which is created after the shards because shard 0 stores the tenants.
+   */
   public void useTenants(Supplier<Tenants> source) {
     tenants = source;
   }
@@ -335,16 +338,23 @@ public final class ReplicatedShard implements Shard {
     return submit(new ReplaceClusterMap(noVersion, ByteString.EMPTY));
   }
 
-  /**  Returns an error if the shard is not yet open for writes, or null otherwise. The check uses the local replica's applied state: a log entry initializes the archive and opens the shard, so any later submission follows that entry in the log. Without a serving replica, the check uses the state last reported by a remote replica, and the leader has the final say.
- */
+  /**
+   * Returns an error if the shard is not yet open for writes, or null otherwise. The check uses the
+   * local replica's applied state: a log entry initializes the archive and opens the shard, so any
+   * later submission follows that entry in the log. Without a serving replica, the check uses the
+   * state last reported by a remote replica, and the leader has the final say.
+   */
   private @Nullable BrokerException notOpen() {
     return archive == null || leaders.problem() != null || isPastOpening()
         ? null
         : archive.notOpen(number, appliedState());
   }
 
-  /**  Returns whether writes no longer have to wait for archive initialization. A shard initializes its archive before its feature level is raised. A shard at level 3 has therefore either done so, or previously ran without the archive that is now being enabled.
- */
+  /**
+   * Returns whether writes no longer have to wait for archive initialization. A shard initializes
+   * its archive before its feature level is raised. A shard at level 3 has therefore either done
+   * so, or previously ran without the archive that is now being enabled.
+   */
   private boolean isPastOpening() {
     try {
       return replica.serves()
@@ -355,8 +365,7 @@ public final class ReplicatedShard implements Shard {
     }
   }
 
-  /**  Returns whether the local replica is rejecting writes until its archive is initialized.
- */
+  /** Returns whether the local replica is rejecting writes until its archive is initialized. */
   public boolean awaitsOpening() {
     return archive != null && !state().open() && !isPastOpening();
   }
@@ -418,8 +427,10 @@ public final class ReplicatedShard implements Shard {
         : new NotLeaderException(number, leader);
   }
 
-  /**  Returns whether all submissions change the cluster map, which must be writable before the shard's archive is initialized.
- */
+  /**
+   * Returns whether all submissions change the cluster map, which must be writable before the
+   * shard's archive is initialized.
+   */
   private static boolean areClusterMapChanges(List<Submission> submissions) {
     return submissions.stream().allMatch(s -> s.command() instanceof ReplaceClusterMap);
   }

@@ -60,8 +60,7 @@ final class RequestQueue {
     private final ApplyCost.Meter meter = cost.meter();
     private int size;
 
-    /**  Takes requests from a tenant's queue until it is empty or the next request does not fit.
- */
+    /** Takes requests from a tenant's queue until it is empty or the next request does not fit. */
     private void fillFrom(Lane lane) {
       isCostly |= lane.maxBatchSize != UNLIMITED;
       while (!lane.requests.isEmpty() && hasRoom(lane.requests.element())) {
@@ -115,8 +114,7 @@ final class RequestQueue {
     return bytes;
   }
 
-  /**  Reassigns all requests to per-tenant queues if the tenants have changed.
- */
+  /** Reassigns all requests to per-tenant queues if the tenants have changed. */
   void use(Tenants current) {
     List<Request> reassigned = current.equals(tenants) ? List.of() : removeWhile(request -> true);
     tenants = current;
@@ -215,8 +213,7 @@ final class RequestQueue {
     return selection;
   }
 
-  /**  Removes requests from the front of each tenant's queue while they match, and returns them.
- */
+  /** Removes requests from the front of each tenant's queue while they match, and returns them. */
   List<Request> removeWhile(Predicate<Request> matches) {
     List<Request> removed = new ArrayList<>();
     for (Lane lane : lanes.values()) {

@@ -19,8 +19,7 @@ import org.raftbroker.message.Reason;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.Outcome;
 
-/**  Tests a node without a replica of shard 7, whose replicas are on n1, n2 and n3.
- */
+/** Tests a node without a replica of shard 7, whose replicas are on n1, n2 and n3. */
 final class LeaderSearchTest {
   private static final int SHARD = 7;
 
@@ -88,8 +87,7 @@ final class LeaderSearchTest {
     assertThat(search.leaderId()).isEqualTo("n2");
   }
 
-  /**  Two nodes can redirect to each other after the shard has moved away from both.
- */
+  /** Two nodes can redirect to each other after the shard has moved away from both. */
   @Test
   void breaksRedirectLoopBetweenTwoMembers() {
     rejectionByMember.put("n1", new NotLeaderException(SHARD, "n2"));
@@ -114,8 +112,7 @@ final class LeaderSearchTest {
     assertThat(search.leaderlessMillis()).isEqualTo(100);
   }
 
-  /**  An hour-old failure followed by a new failure must not count as an hour without a leader.
- */
+  /** An hour-old failure followed by a new failure must not count as an hour without a leader. */
   @Test
   void oldDenialsDoNotExtendLeaderlessTime() {
     rejectionByMember.put("n1", gone());

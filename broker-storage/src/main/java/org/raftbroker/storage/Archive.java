@@ -23,11 +23,18 @@ public interface Archive extends AutoCloseable {
    */
   int EXHAUSTIVE_IDS = 16_384;
 
-  /**  Writes messages of any subjects. Completes when all of them can be read; after a failure, any part of them may have been written. The archive limits how many writes are in progress at a time. 
- * <p>The archive keeps a message until {@link EvictedRange#keptUntilMillis}. A message that has expired at {@code nowMillis} is not written at all.
- * @param startIds for each subject, an ID below which it is never read or removed again
- * @return a receipt for {@link #durability}: until that returns {@link Durability#DURABLE}, the archive can lose the messages
- */
+  /**
+   * Writes messages of any subjects. Completes when all of them can be read; after a failure, any
+   * part of them may have been written. The archive limits how many writes are in progress at a
+   * time.
+   *
+   * <p>The archive keeps a message until {@link EvictedRange#keptUntilMillis}. A message that has
+   * expired at {@code nowMillis} is not written at all.
+   *
+   * @param startIds for each subject, an ID below which it is never read or removed again
+   * @return a receipt for {@link #durability}: until that returns {@link Durability#DURABLE}, the
+   *     archive can lose the messages
+   */
   CompletableFuture<Receipt> write(
       List<StoredMessage> messages, ToLongFunction<Subject> startIds, long nowMillis);
 

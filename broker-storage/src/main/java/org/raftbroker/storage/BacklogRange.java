@@ -6,7 +6,11 @@ import java.util.List;
 import java.util.Map;
 import org.raftbroker.message.Subject;
 
-/**  Consecutive IDs of one subject that one log entry assigned and that are not archived yet: either all of them are messages, or all are reserved. A range without IDs means that the entry changed the subject itself, or that retention deleted the subject.
+/**
+ * Consecutive IDs of one subject that one log entry assigned and that are not archived yet: either
+ * all of them are messages, or all are reserved. A range without IDs means that the entry changed
+ * the subject itself, or that retention deleted the subject.
+ *
  * @param subjectNumber the subject's shard-local number
  * @param messages how many messages there are: one per ID, or 0
  * @param bytes the size of their frames
@@ -20,8 +24,7 @@ public record BacklogRange(
     long messages,
     long bytes) {
 
-  /**  Merges the ranges as far as possible. A busy subject has a range in every log entry.
- */
+  /** Merges the ranges as far as possible. A busy subject has a range in every log entry. */
   public static List<BacklogRange> joined(List<BacklogRange> runs) {
     List<BacklogRange> joined = new ArrayList<>();
     Map<Long, Integer> lastPlaces = new HashMap<>();
@@ -37,8 +40,7 @@ public record BacklogRange(
     return joined;
   }
 
-  /**  Returns the empty range that tells the catalog to delete a subject.
- */
+  /** Returns the empty range that tells the catalog to delete a subject. */
   public static BacklogRange forgotten(long logIndex, Subject subject, long subjectNumber) {
     return new BacklogRange(
         logIndex, subject, subjectNumber, Long.MAX_VALUE, Long.MAX_VALUE - 1, 0, 0);
@@ -56,8 +58,7 @@ public record BacklogRange(
     return messages == 0 && ids() > 0;
   }
 
-  /**  Returns whether {@code next} continues this range with IDs of the same kind.
- */
+  /** Returns whether {@code next} continues this range with IDs of the same kind. */
   private boolean continuesIn(BacklogRange next) {
     return subjectNumber == next.subjectNumber
         && toId + 1 == next.fromId

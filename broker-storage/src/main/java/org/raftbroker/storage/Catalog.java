@@ -14,9 +14,12 @@ import org.raftbroker.message.SubjectSettings;
  * ArchiveException} if it does not.
  */
 public interface Catalog extends AutoCloseable {
-  /**  Returns a shard's archiving progress, or empty if the shard was never initialized.
- * @throws ArchiveException if the catalog belongs to another cluster or has a different shard count
- */
+  /**
+   * Returns a shard's archiving progress, or empty if the shard was never initialized.
+   *
+   * @throws ArchiveException if the catalog belongs to another cluster or has a different shard
+   *     count
+   */
   Optional<ArchivedShard> shard(int shard);
 
   /** Returns the archive ID that the catalog belongs to, or empty if it has not been claimed. */
@@ -97,15 +100,20 @@ public interface Catalog extends AutoCloseable {
       long backlogMessages,
       long subjects) {}
 
-  /**  The archived part of a subject.
- * @param lastId the highest ID in use when it was recorded: at least {@code archivedId}
- * @param archivedId every message up to this ID is in the archive, or expired before it was archived
- * @param archivedMessageId the highest ID up to {@code archivedId} that belongs to a message; 0 if none. In a step, 0 also means that the step archives no message: the recorded value then stays
- * @param messages how many archived messages are kept
- * @param bytes the size of their frames; an estimate if older messages were removed
- * @param firstId no message before this ID can be read
- * @param createdAtMillis when the subject was created; 0 if it was deleted
- */
+  /**
+   * The archived part of a subject.
+   *
+   * @param lastId the highest ID in use when it was recorded: at least {@code archivedId}
+   * @param archivedId every message up to this ID is in the archive, or expired before it was
+   *     archived
+   * @param archivedMessageId the highest ID up to {@code archivedId} that belongs to a message; 0
+   *     if none. In a step, 0 also means that the step archives no message: the recorded value then
+   *     stays
+   * @param messages how many archived messages are kept
+   * @param bytes the size of their frames; an estimate if older messages were removed
+   * @param firstId no message before this ID can be read
+   * @param createdAtMillis when the subject was created; 0 if it was deleted
+   */
   record ArchivedSubject(
       Subject subject,
       long lastId,
@@ -118,14 +126,17 @@ public interface Catalog extends AutoCloseable {
       long createdAtMillis,
       SubjectSettings settings) {}
 
-  /**  One step of a shard's archiver: everything in the log after the previous step, up to {@code upToIndex}, is in the archive.
- * @param afterIndex where the previous step ended; -1 if there was none
- * @param forgotten subjects to delete, before the others are written
- * @param subjects the subjects that the step changed, with absolute values
- * @param reserved ranges of reserved IDs that are new or were extended
- * @param backlogMessages messages that are not archived yet
- * @param recoveryPointMillis the log time up to which all messages are archived after this step
- */
+  /**
+   * One step of a shard's archiver: everything in the log after the previous step, up to {@code
+   * upToIndex}, is in the archive.
+   *
+   * @param afterIndex where the previous step ended; -1 if there was none
+   * @param forgotten subjects to delete, before the others are written
+   * @param subjects the subjects that the step changed, with absolute values
+   * @param reserved ranges of reserved IDs that are new or were extended
+   * @param backlogMessages messages that are not archived yet
+   * @param recoveryPointMillis the log time up to which all messages are archived after this step
+   */
   record ArchiveStep(
       int shard,
       Incarnation incarnation,

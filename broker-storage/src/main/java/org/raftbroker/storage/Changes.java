@@ -10,16 +10,21 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.retention.Retention;
 
-/**  Everything that one log entry changes in a shard, written atomically. Values are absolute, so that writing the same changes twice is idempotent.
+/**
+ * Everything that one log entry changes in a shard, written atomically. Values are absolute, so
+ * that writing the same changes twice is idempotent.
+ *
  * @param timeMillis log time after the entry
  * @param level feature level after the entry
  * @param messages new messages, in ID assignment order
  * @param reserved reserved ID ranges that are new or were extended
  * @param origins new states of origins (producer sessions), each with only its newest outcome
  * @param forgottenOrigins origins to forget, before {@code origins} are written
- * @param expiredKeys the rows from which expired idempotency keys are removed, before {@code keys} are written
+ * @param expiredKeys the rows from which expired idempotency keys are removed, before {@code keys}
+ *     are written
  * @param backlog IDs that the entry assigned and that must be archived
- * @param archived ranges that are archived and leave the backlog; below feature level 3, their messages also leave the store
+ * @param archived ranges that are archived and leave the backlog; below feature level 3, their
+ *     messages also leave the store
  * @param clusterMap the cluster map, if the entry replaced it
  * @param split the state of the last split, if the entry changed it
  */

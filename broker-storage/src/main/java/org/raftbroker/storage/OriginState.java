@@ -4,14 +4,16 @@ import java.util.Collections;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
-/**  A shard's deduplication state for one origin (producer session): its progress and its latest outcomes.
+/**
+ * A shard's deduplication state for one origin (producer session): its progress and its latest
+ * outcomes.
+ *
  * @param lastTimeMillis the log time of the last submission
  * @param outcomes the outcomes of the latest {@link #WINDOW} submissions, by sequence number
  */
 public record OriginState(
     long lastSequence, long lastTimeMillis, SortedMap<Long, Outcome> outcomes) {
-  /**  Maximum number of in-flight submissions per origin (producer session).
- */
+  /** Maximum number of in-flight submissions per origin (producer session). */
   public static final int WINDOW = 8;
 
   public static final OriginState NEW = new OriginState(0, 0, new TreeMap<>());

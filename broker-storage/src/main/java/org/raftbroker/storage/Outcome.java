@@ -7,11 +7,12 @@ import java.util.List;
 import java.util.Locale;
 import java.util.OptionalLong;
 
-/**  The result of applying one submission: the IDs assigned to it. Stored in the producer session's deduplication state, so that a retry gets the same result.
+/**
+ * The result of applying one submission: the IDs assigned to it. Stored in the producer session's
+ * deduplication state, so that a retry gets the same result.
  */
 public final class Outcome {
-  /**  The submission's sequence number was not the next expected number, so nothing was changed.
- */
+  /** The submission's sequence number was not the next expected number, so nothing was changed. */
   public static final Outcome OUT_OF_ORDER =
       new Outcome(Kind.OUT_OF_ORDER, new long[0], new int[0]);
 

@@ -106,10 +106,13 @@ public interface ShardReader extends GroupView {
   /** Returns subjects that have unreadable messages to remove, in order of first use. */
   List<KnownSubject> removalsDue(int limit);
 
-  /**  Returns subjects that have unreadable messages in the archive: first the subjects without a backup hold, then the others by oldest hold.
- * @param after the last state of the previous page; null for the first page
- * @param heldBeforeMillis excludes holds that started at or after this time
- */
+  /**
+   * Returns subjects that have unreadable messages in the archive: first the subjects without a
+   * backup hold, then the others by oldest hold.
+   *
+   * @param after the last state of the previous page; null for the first page
+   * @param heldBeforeMillis excludes holds that started at or after this time
+   */
   List<KnownSubject> archiveRemovalsDue(
       @Nullable SubjectState after, long heldBeforeMillis, int limit);
 
@@ -131,15 +134,13 @@ public interface ShardReader extends GroupView {
   /** Returns the log time, which is an upper bound on all publish times. */
   long lastTimeMillis();
 
-  /**  Returns the reserved range that contains {@code id}, or null if the ID was not reserved.
- */
+  /** Returns the reserved range that contains {@code id}, or null if the ID was not reserved. */
   default Changes.@Nullable ReservedRange reservedRange(Subject subject, long id) {
     Changes.ReservedRange next = nextReservedRun(subject, id);
     return next != null && next.fromId() <= id ? next : null;
   }
 
-  /**  Returns the first reserved range that ends at or after an ID, or null if there is none.
- */
+  /** Returns the first reserved range that ends at or after an ID, or null if there is none. */
   Changes.@Nullable ReservedRange nextReservedRun(Subject subject, long fromId);
 
   default boolean isReserved(Subject subject, long id) {
@@ -175,11 +176,14 @@ public interface ShardReader extends GroupView {
   /** Returns the cluster map, if this shard stores it; initially {@link VersionedMap#NONE}. */
   VersionedMap clusterMap();
 
-  /**  Returns the oldest part of the backlog, in log order and in whole entries.
- * @param afterIndex returns only later log entries; -1 to start at the beginning
- * @param maxMessages stop after the entry that brings the total to this many messages; a range without messages counts as one message
- * @param maxBytes stop after the entry that brings the total frame size to this many bytes
- */
+  /**
+   * Returns the oldest part of the backlog, in log order and in whole entries.
+   *
+   * @param afterIndex returns only later log entries; -1 to start at the beginning
+   * @param maxMessages stop after the entry that brings the total to this many messages; a range
+   *     without messages counts as one message
+   * @param maxBytes stop after the entry that brings the total frame size to this many bytes
+   */
   List<BacklogRange> backlog(long afterIndex, long maxMessages, long maxBytes);
 
   /** Returns whether anything has expired, or is unreadable after a purge or a limit. */
@@ -237,10 +241,12 @@ public interface ShardReader extends GroupView {
   /** Returns the position after the last applied entry. Never accesses the disk. */
   JournalPosition journalEnd();
 
-  /**  Returns the next part of the journal, in whole entries.
- * @param maxRuns stop after the entry that brings the number of matching ID ranges to this limit
- * @return null if the journal no longer reaches back to {@code from}
- */
+  /**
+   * Returns the next part of the journal, in whole entries.
+   *
+   * @param maxRuns stop after the entry that brings the number of matching ID ranges to this limit
+   * @return null if the journal no longer reaches back to {@code from}
+   */
   @Nullable JournalPage journal(JournalPosition from, Predicate<Subject> wanted, int maxRuns);
 
   /** The sentinel returned when a lookup cannot be served from memory. */

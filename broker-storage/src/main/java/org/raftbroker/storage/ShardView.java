@@ -30,8 +30,7 @@ public interface ShardView extends GroupView {
   /** Returns the subject's state, or null if nothing was ever published or reserved on it. */
   @Nullable SubjectState subject(Subject subject);
 
-  /**  Returns all tracked origins (producer sessions). There are a few per node.
- */
+  /** Returns all tracked origins (producer sessions). There are a few per node. */
   Map<Long, OriginState> origins();
 
   /** Returns the state of a key, or null if it is unknown, or has expired at {@code nowMillis}. */
@@ -78,8 +77,9 @@ public interface ShardView extends GroupView {
   /** See {@link ShardReader#firstIdAtOrAfter}. */
   long firstIdAtOrAfter(Subject subject, long timeMillis);
 
-  /**  Returns a subject's first reserved range that ends at or after an ID, or null if there is none.
- */
+  /**
+   * Returns a subject's first reserved range that ends at or after an ID, or null if there is none.
+   */
   Changes.@Nullable ReservedRange nextReservedRun(Subject subject, long fromId);
 
   /** Returns how many of a subject's IDs in a range are reserved. */
@@ -88,10 +88,15 @@ public interface ShardView extends GroupView {
   /** Returns the last size mark at or after an ID with at most this many bytes, or null if none. */
   Changes.@Nullable SizeMark lastSizeMark(Subject subject, long fromId, long maxPublishedBytes);
 
-  /**  Returns unreadable or evicted messages that are still in the store, by subject, in order of first use. A subject that keeps no message is returned whole, and counts as one message without bytes.
- * @param maxMessages stop after this many messages; the last range then ends before its subject's first ID
- * @param maxBytes stop when the frames add up to this many bytes
- */
+  /**
+   * Returns unreadable or evicted messages that are still in the store, by subject, in order of
+   * first use. A subject that keeps no message is returned whole, and counts as one message without
+   * bytes.
+   *
+   * @param maxMessages stop after this many messages; the last range then ends before its subject's
+   *     first ID
+   * @param maxBytes stop when the frames add up to this many bytes
+   */
   List<Changes.RemovedRange> unreadable(int maxMessages, long maxBytes);
 
   /** Returns the ID up to which messages may outlive the subject's maximum age, or 0 if none do. */

@@ -3,10 +3,14 @@ package org.raftbroker.storage;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.HashRange;
 
-/**  A store's state after its last split. The store began as a copy of both halves. It hides the <em>foreign</em> subjects, those of the other half, immediately, and prunes them entry by entry.
+/**
+ * A store's state after its last split. The store began as a copy of both halves. It hides the
+ * <em>foreign</em> subjects, those of the other half, immediately, and prunes them entry by entry.
+ *
  * @param range the store's own subjects; all if it was never split, because it then has no others
  * @param logIndex the index of the split entry
- * @param isConfirmed whether the new shard is known to be running. Until then, other replicas may still need the entry to make their copy, so no snapshot may replace it
+ * @param isConfirmed whether the new shard is known to be running. Until then, other replicas may
+ *     still need the entry to make their copy, so no snapshot may replace it
  * @param pruned the pruning progress; null if it is finished
  */
 public record SplitState(

@@ -30,12 +30,16 @@ public record SubjectState(
   /** A restore by release 1.1 skipped more IDs than this, and recorded no {@link Gap}. */
   private static final long RESTORE_GAP = 1_000_000_000;
 
-  /**  The subject's highest assigned ID.
- * @param messageId the highest ID that was assigned to a message, not reserved; 0 if none
- * @param checksum running CRC-32C up to that message, see {@code MessageResponse.checksum}
- * @param reservedFrom first ID of the reserved range that ends at the head; 0 if the head is a message
- * @param millis the log time at which the last ID was assigned, or a later time; 0 if no ID was assigned
- */
+  /**
+   * The subject's highest assigned ID.
+   *
+   * @param messageId the highest ID that was assigned to a message, not reserved; 0 if none
+   * @param checksum running CRC-32C up to that message, see {@code MessageResponse.checksum}
+   * @param reservedFrom first ID of the reserved range that ends at the head; 0 if the head is a
+   *     message
+   * @param millis the log time at which the last ID was assigned, or a later time; 0 if no ID was
+   *     assigned
+   */
   public record Head(long id, long messageId, int checksum, long reservedFrom, long millis) {
     static final Head NONE = new Head(0, 0, 0, 0, 0);
   }
@@ -154,9 +158,11 @@ public record SubjectState(
             new Kept(idFloor + 1, 0, idFloor, 0));
   }
 
-  /**  Returns the state of a subject imported from the archive, with nothing in the store.
- * @param keptMessages how many of the IDs starting at its first ID were assigned to messages
- */
+  /**
+   * Returns the state of a subject imported from the archive, with nothing in the store.
+   *
+   * @param keptMessages how many of the IDs starting at its first ID were assigned to messages
+   */
   public static SubjectState adopted(
       long number,
       Catalog.ArchivedSubject known,
@@ -240,8 +246,7 @@ public record SubjectState(
     return tier == null ? archived.id : tier.uncheckedToId;
   }
 
-  /**  Returns whether the archive must be queried to determine if an ID has a message.
- */
+  /** Returns whether the archive must be queried to determine if an ID has a message. */
   public boolean isUnchecked(long id) {
     return uncheckedFromId() <= id && id <= uncheckedToId();
   }
@@ -383,8 +388,10 @@ public record SubjectState(
         : with(stored, after).with(tier.plusBacklog(-run.bytes()));
   }
 
-  /**  Returns the state after {@link EvictedRange}s were recorded up to an ID, either for unchecked IDs or for the next local messages. Requires a non-null {@link Tier}.
- */
+  /**
+   * Returns the state after {@link EvictedRange}s were recorded up to an ID, either for unchecked
+   * IDs or for the next local messages. Requires a non-null {@link Tier}.
+   */
   public SubjectState evictedUpTo(long id, long expiresByMillis) {
     Tier before = Objects.requireNonNull(tier);
     return with(
@@ -398,8 +405,10 @@ public record SubjectState(
             before.hold));
   }
 
-  /**  Returns the state after the archive has removed everything up to an ID. Requires a non-null {@link Tier}.
- */
+  /**
+   * Returns the state after the archive has removed everything up to an ID. Requires a non-null
+   * {@link Tier}.
+   */
   public SubjectState archiveRemovedUpTo(long id) {
     Tier before = Objects.requireNonNull(tier);
     return with(
@@ -468,8 +477,10 @@ public record SubjectState(
     return tier == null ? Hold.NONE : tier.hold;
   }
 
-  /**  Starts a backup hold if evicted messages are unreadable, and the previous hold has been removed.
- */
+  /**
+   * Starts a backup hold if evicted messages are unreadable, and the previous hold has been
+   * removed.
+   */
   public SubjectState withRenewedHold(long nowMillis) {
     if (tier == null || tier.hold.toId > tier.removedId) {
       return this;

@@ -174,7 +174,8 @@ final class BackupRun {
                   .build());
       checkpoints.add(checkpoint);
       manifest.setOriginId(checkpoint.value().getOriginId());
-      manifest.setClusterId(checkpoint.value().getClusterId()); // LogCopy checks that all shards match
+      manifest.setClusterId(
+          checkpoint.value().getClusterId()); // LogCopy checks that all shards match
       // Set only after a split, so that version 1.0 can read all other backups.
       if (checkpoint.value().getFirstShards() < nodes.shards()) {
         manifest.setFirstShards(checkpoint.value().getFirstShards());

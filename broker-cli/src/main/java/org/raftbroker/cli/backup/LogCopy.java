@@ -28,14 +28,18 @@ import org.raftbroker.proto.backup.LogSegment;
  * time; any thread may query the progress.
  */
 final class LogCopy implements AutoCloseable {
-  /**  The upload interval. Entries are batched into segments, because object stores charge per request.
- */
+  /**
+   * The upload interval. Entries are batched into segments, because object stores charge per
+   * request.
+   */
   private static final Duration PERIOD = Duration.ofSeconds(1);
 
   private static final int SEGMENT_BYTES = 8 << 20;
 
-  /**  The maximum number of upload intervals to wait for a node whose clock is behind. Exceeds the tolerated clock skew.
- */
+  /**
+   * The maximum number of upload intervals to wait for a node whose clock is behind. Exceeds the
+   * tolerated clock skew.
+   */
   private static final int MAX_WAITS = 45;
 
   private final Repository repository;

@@ -18,8 +18,10 @@ import org.raftbroker.proto.admin.Replica;
 
 /** Finds the problems that an operator should check, as text. Has no side effects. */
 final class ClusterProblems {
-  /**  The replication lag, in log entries, that is reported as a problem: about one second of full load.
- */
+  /**
+   * The replication lag, in log entries, that is reported as a problem: about one second of full
+   * load.
+   */
   static final long LARGE_LAG = 10_000;
 
   private ClusterProblems() {}

@@ -80,7 +80,8 @@ final class ClusterReport {
       String id = member.member().getId();
       String grpc = member.member().getGrpcAddress();
       String address = member.member().getHttpAddress();
-      String http = address.isEmpty() ? UNKNOWN : address; // unknown if only the cluster map lists the member
+      String http =
+          address.isEmpty() ? UNKNOWN : address; // unknown if only the cluster map lists the member
       String membership = view.membership(id).map(ClusterReport::lowerCase).orElse(UNKNOWN);
       if (node == null) {
         table.row(
@@ -210,8 +211,9 @@ final class ClusterReport {
     return json;
   }
 
-  /**  Returns a new replica's progress as JSON. The lag is null if the replica does not exist yet.
- */
+  /**
+   * Returns a new replica's progress as JSON. The lag is null if the replica does not exist yet.
+   */
   private static Map<String, Object> json(Arrival arrival) {
     return arrival.behind() == null
         ? Json.object("member", arrival.memberId())

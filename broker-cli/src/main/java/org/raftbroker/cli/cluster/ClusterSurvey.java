@@ -36,8 +36,10 @@ public final class ClusterSurvey {
   private final Servers servers;
   private final Map<String, MemberView> viewById = new LinkedHashMap<>();
 
-  /**  The newest cluster map reported by any member. Disconnected or removed members report stale maps.
- */
+  /**
+   * The newest cluster map reported by any member. Disconnected or removed members report stale
+   * maps.
+   */
   private @Nullable ClusterDescription map;
 
   private record Asked(

@@ -17,8 +17,7 @@ import picocli.CommandLine.ScopeType;
 
 /** The certificates and the token for a secured cluster. */
 public final class CredentialOptions {
-  /**  How often the token file is reloaded, because a subscription can outlive its token.
- */
+  /** How often the token file is reloaded, because a subscription can outlive its token. */
   private static final Duration REREAD_TOKEN = Duration.ofSeconds(1);
 
   @Option(

@@ -31,8 +31,7 @@ import picocli.CommandLine.ParentCommand;
           + " --count or Ctrl-C; unprinted messages are released to the group."
     })
 public final class ConsumeCommand implements Callable<Integer>, WorkerListener {
-  /**  How long the worker must be idle before the reason is printed.
- */
+  /** How long the worker must be idle before the reason is printed. */
   private static final Duration IDLE_AFTER = Duration.ofSeconds(1);
 
   @ParentCommand CommandContext parent;

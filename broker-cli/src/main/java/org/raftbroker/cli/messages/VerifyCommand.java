@@ -34,8 +34,7 @@ import picocli.CommandLine.ParentCommand;
           + " messages do not count as missing."
     })
 public final class VerifyCommand implements Callable<Integer> {
-  /**  The error reasons for messages that are legitimately absent.
- */
+  /** The error reasons for messages that are legitimately absent. */
   private static final Set<String> GONE = Set.of("MESSAGE_EXPIRED", "MESSAGE_REMOVED");
 
   @ParentCommand CommandContext parent;

@@ -8,7 +8,9 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/**  Regression test: a development cluster adopted unrelated files in its directory, and later deleted them.
+/**
+ * Regression test: a development cluster adopted unrelated files in its directory, and later
+ * deleted them.
  */
 final class LocalClusterTest {
   @TempDir Path directory;

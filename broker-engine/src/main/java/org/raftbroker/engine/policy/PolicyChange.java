@@ -20,12 +20,16 @@ import org.raftbroker.proto.admin.Tenant;
 
 /** Computes the policy that results from a change. Free of side effects. */
 public final class PolicyChange {
-  /**  Maximum encoded policy size. The whole policy is written in one log entry; this size fits a few thousand keys.
- */
+  /**
+   * Maximum encoded policy size. The whole policy is written in one log entry; this size fits a few
+   * thousand keys.
+   */
   private static final int MAX_BYTES = 512 * 1024;
 
-  /**  Maximum subject quota. Each node keeps the subject names of a tenant with such a quota in memory.
- */
+  /**
+   * Maximum subject quota. Each node keeps the subject names of a tenant with such a quota in
+   * memory.
+   */
   private static final int MAX_SUBJECTS = 100_000;
 
   private static final int SHA256_BYTES = 32;

@@ -76,12 +76,16 @@ public record GroupService(
   private static final int REPAIR_PAGE = 1_000;
   private static final Duration REPAIR_PERIOD = Duration.ofSeconds(5);
 
-  /**  Limits concurrency, because each listing or dead-letter read can use megabytes of heap and of bandwidth to the leader.
- */
+  /**
+   * Limits concurrency, because each listing or dead-letter read can use megabytes of heap and of
+   * bandwidth to the leader.
+   */
   private static final int CONCURRENT_LISTINGS = 2;
 
-  /**  Leaders apply one change at a time, so excess changes queue on this node, where they cannot hit the peer RPC timeout.
- */
+  /**
+   * Leaders apply one change at a time, so excess changes queue on this node, where they cannot hit
+   * the peer RPC timeout.
+   */
   private static final int CONCURRENT_CHANGES = 4;
 
   private static final int MAX_WAITING_PER_TENANT = 2_048;
@@ -418,8 +422,7 @@ public record GroupService(
                     : settle(group, own));
   }
 
-  /**  Applies an administrative change (seek, drop or resend) to one of the group's subjects.
- */
+  /** Applies an administrative change (seek, drop or resend) to one of the group's subjects. */
   public CompletableFuture<StepResult> apply(Group group, Step step) {
     return leaders
         .ask(step.subject(), about(group).setStep(CommandCodec.toProto(step)))

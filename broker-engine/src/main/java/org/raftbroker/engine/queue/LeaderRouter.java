@@ -28,8 +28,7 @@ import org.raftbroker.time.Scheduler;
  */
 public record LeaderRouter(
     String selfId, Shards shards, Dispatchers own, RemoteDispatchers peers, Scheduler scheduler) {
-  /**  The request timeout, which is longer than a leader election.
- */
+  /** The request timeout, which is longer than a leader election. */
   private static final Duration TIMEOUT = Duration.ofSeconds(5);
 
   private static final Duration RETRY = Duration.ofMillis(50);

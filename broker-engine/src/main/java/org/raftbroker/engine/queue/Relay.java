@@ -52,8 +52,9 @@ public final class Relay {
   /** The public API guarantees a status every 2 s. */
   private static final int TICKS_PER_STATUS = 4;
 
-  /**  When pending settlements reach this heap usage, the relay stops reading the worker's requests.
- */
+  /**
+   * When pending settlements reach this heap usage, the relay stops reading the worker's requests.
+   */
   private static final int MAX_IN_FLIGHT_BYTES = 4 << 20;
 
   final LeaderRouter leaders;

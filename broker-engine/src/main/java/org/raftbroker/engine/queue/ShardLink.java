@@ -39,8 +39,10 @@ final class ShardLink {
   /** The leader responds to every ping, so silence indicates a failure. */
   private static final long SILENCE_NANOS = TimeUnit.SECONDS.toNanos(3);
 
-  /**  Maximum number of settlements per frame. They fit even with maximum-length subjects and reasons.
- */
+  /**
+   * Maximum number of settlements per frame. They fit even with maximum-length subjects and
+   * reasons.
+   */
   private static final int MAX_FRAME_SETTLEMENTS = 2_000;
 
   /** Heap usage of a settlement and its lease, excluding their strings. */
@@ -112,7 +114,9 @@ final class ShardLink {
     for (List<Lease> batch : leasesByToken.values()) {
       batch.stream().filter(child::owns).forEach(child::hold);
     }
-    leasesByToken.keySet().removeAll(child.leasesByToken.keySet()); // all leases of a batch have the same subject
+    leasesByToken
+        .keySet()
+        .removeAll(child.leasesByToken.keySet()); // all leases of a batch have the same subject
     child.extensions.putAll(extensions);
     child.extensions.keySet().retainAll(child.leasesByToken.keySet());
     extensions.keySet().retainAll(leasesByToken.keySet());

@@ -14,8 +14,10 @@ import org.raftbroker.proto.admin.Tenant;
  * the cluster. Thread-safe.
  */
 final class Usage {
-  /**  Minimum retry delay. With shorter delays, the retries of a throttled tenant would slow down other tenants.
- */
+  /**
+   * Minimum retry delay. With shorter delays, the retries of a throttled tenant would slow down
+   * other tenants.
+   */
   private static final long MIN_RETRY_MILLIS = 250;
 
   /** The retry delay for quotas that only the tenant itself can free. */

@@ -46,15 +46,19 @@ final class Sweeper {
   private static final Duration PERIOD = Duration.ofSeconds(1);
   private static final long COLLECT_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-  /**  Maximum number of subjects collected between sweeps (about two megabytes). A scan finds the subjects that do not fit.
- */
+  /**
+   * Maximum number of subjects collected between sweeps (about two megabytes). A scan finds the
+   * subjects that do not fit.
+   */
   private static final int MAX_COLLECTED = 32_768;
 
   /** The pause after scanning a page, as a multiple of the time that the page took. */
   private static final int PAUSE_FACTOR = 3;
 
-  /**  The number of scans per retention time limit. Removal may be late by up to the limit divided by this value, or by an hour.
- */
+  /**
+   * The number of scans per retention time limit. Removal may be late by up to the limit divided by
+   * this value, or by an hour.
+   */
   private static final int WALKS_PER_LIMIT = 4;
 
   private static final long MAX_WALK_PAUSE_SECONDS = 3_600;
@@ -125,8 +129,7 @@ final class Sweeper {
         });
   }
 
-  /**  Proposes a sweep of one page of subjects, and returns the delay before the next page.
- */
+  /** Proposes a sweep of one page of subjects, and returns the delay before the next page. */
   private CompletableFuture<Duration> step() {
     Retention retention = shard.leads() ? reader.retention() : Retention.NONE;
     isPaused = retention.isPaused();
@@ -166,8 +169,10 @@ final class Sweeper {
         : propose(subjects).thenApply(outcome -> pause);
   }
 
-  /**  Proposes sweeps of the subjects in consecutive log entries. The number of matching groups limits how many subjects fit in an entry.
- */
+  /**
+   * Proposes sweeps of the subjects in consecutive log entries. The number of matching groups
+   * limits how many subjects fit in an entry.
+   */
   private CompletableFuture<Outcome> propose(List<Subject> subjects) {
     List<Subject> first = subjects.subList(0, shard.subjectsPerEntry(subjects));
     Tenants tenants = shard.hasLevel(FeatureLevel.ISOLATION) ? shard.tenants() : Tenants.NONE;

@@ -17,16 +17,13 @@ final class ReadThreads implements AutoCloseable {
   /** More than one, so that a thread can read the next batch while an event loop sends. */
   static final int RUNS_PER_THREAD = 4;
 
-  /**  Runs the tasks that read no messages.
- */
+  /** Runs the tasks that read no messages. */
   final Scheduler threads;
 
-  /**  Permits for reads of the local store.
- */
+  /** Permits for reads of the local store. */
   final Permits here;
 
-  /**  Permits for reads that wait for the archive or another node.
- */
+  /** Permits for reads that wait for the archive or another node. */
   final Permits elsewhere;
 
   ReadThreads(Scheduler scheduler, int threadCount) {

@@ -88,8 +88,7 @@ final class SubjectTail {
     memory.remove(now[0]);
   }
 
-  /**  Removes all messages, because of a gap between them and the next message.
- */
+  /** Removes all messages, because of a gap between them and the next message. */
   void reset() {
     synchronized (memory) {
       while (chunks.length > 0) {

@@ -41,8 +41,9 @@ public final class Subscription {
   enum For {
     CLIENT,
     CLIENT_WITH_PROGRESS,
-    /**  A peer node. It receives progress frames; broadcasts reach it independently of subscriptions.
- */
+    /**
+     * A peer node. It receives progress frames; broadcasts reach it independently of subscriptions.
+     */
     NODE
   }
 

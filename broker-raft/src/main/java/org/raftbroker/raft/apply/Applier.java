@@ -83,8 +83,10 @@ import org.raftbroker.storage.VersionedMap;
  * new rule must depend on {@link ShardView#level}.
  */
 public final class Applier {
-  /**  How long an origin (producer session) is retained after its last submission. Far longer than any retry takes.
- */
+  /**
+   * How long an origin (producer session) is retained after its last submission. Far longer than
+   * any retry takes.
+   */
   static final long ORIGIN_MEMORY_MILLIS = Duration.ofHours(1).toMillis();
 
   /**
@@ -94,12 +96,15 @@ public final class Applier {
    */
   private static final long MAX_REMOVED_BYTES = 8 * 1024 * 1024;
 
-  /**  Maximum number of IDs in the outcomes retained for deduplication: the full windows of 16 nodes, or 4 MiB.
- */
+  /**
+   * Maximum number of IDs in the outcomes retained for deduplication: the full windows of 16 nodes,
+   * or 4 MiB.
+   */
   private static final long MAX_ORIGIN_IDS = 512 * 1024;
 
-  /**  Maximum amount by which a subject without a tenant may raise the ID floor of other subjects.
- */
+  /**
+   * Maximum amount by which a subject without a tenant may raise the ID floor of other subjects.
+   */
   private static final long MAX_SHARED_FLOOR_STEP = 100_000;
 
   private static final long MICROS_PER_MILLI = 1_000;
@@ -321,8 +326,10 @@ public final class Applier {
     return outcome;
   }
 
-  /**  Bounds the deduplication state of abandoned origins (producer sessions). Each rejected submission abandons its origin.
- */
+  /**
+   * Bounds the deduplication state of abandoned origins (producer sessions). Each rejected
+   * submission abandons its origin.
+   */
   private void retireOldOrigins() {
     List<Map.Entry<Long, OriginState>> newestFirst =
         new ArrayList<>(new TreeMap<>(view.origins()).entrySet());
@@ -536,8 +543,7 @@ public final class Applier {
     return retention.isPaused() ? SubjectSettings.DEFAULT : settings;
   }
 
-  /**  Stores a subject's new state, in which a purge or a limit may have removed messages.
- */
+  /** Stores a subject's new state, in which a purge or a limit may have removed messages. */
   private void keep(Subject subject, SubjectState before, SubjectState after) {
     subjects.put(subject, after);
     if (after.firstId() > before.firstId()) {
@@ -832,8 +838,7 @@ public final class Applier {
     return new Outcome(new long[] {id}, new int[0]);
   }
 
-  /**  Adds a reserved ID range, replacing the shorter range that it extends, if any.
- */
+  /** Adds a reserved ID range, replacing the shorter range that it extends, if any. */
   private void add(ReservedRange run) {
     reserved.put(new RangeStart(run.subject(), run.fromId()), run);
   }
@@ -901,14 +906,18 @@ public final class Applier {
     return Outcome.NO_IDS;
   }
 
-  /**  Returns whether the shard has run without an archive. A shard with an archive initializes it at feature level 1.
- */
+  /**
+   * Returns whether the shard has run without an archive. A shard with an archive initializes it at
+   * feature level 1.
+   */
   private boolean isEmbedded() {
     return !backlog.isOpen() && view.level() >= FeatureLevel.ISOLATION;
   }
 
-  /**  Returns whether this log has not assigned any ID yet, meaning that all existing subjects were imported from the archive.
- */
+  /**
+   * Returns whether this log has not assigned any ID yet, meaning that all existing subjects were
+   * imported from the archive.
+   */
   private boolean isUntouched() {
     return !backlog.isOpen() && (lastSubjectNumber == 0 || backlog.hasIncarnation());
   }

@@ -9,8 +9,7 @@ import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.SubjectState;
 
-/**  One entry's changes to the archive backlog. Records nothing until the archive is initialized.
- */
+/** One entry's changes to the archive backlog. Records nothing until the archive is initialized. */
 final class Backlog {
   private final ShardView view;
   private final long logIndex;
@@ -32,8 +31,7 @@ final class Backlog {
     return state.open();
   }
 
-  /**  Returns the entry's additions, merged into as few ID ranges as possible.
- */
+  /** Returns the entry's additions, merged into as few ID ranges as possible. */
   List<BacklogRange> added() {
     return BacklogRange.joined(added);
   }
@@ -63,8 +61,7 @@ final class Backlog {
     return after.changedAt(logIndex);
   }
 
-  /**  Adds only the last ID of a gap, because the whole gap would fill the backlog.
- */
+  /** Adds only the last ID of a gap, because the whole gap would fill the backlog. */
   void addGap(Subject subject, SubjectState before, long toId) {
     if (isOpen()) {
       add(new BacklogRange(logIndex, subject, before.number(), toId, toId, 0, 0));
@@ -81,8 +78,7 @@ final class Backlog {
     added.add(run);
   }
 
-  /**  Starts importing subjects from an archive that another log has written.
- */
+  /** Starts importing subjects from an archive that another log has written. */
   void adopt(Incarnation incarnation) {
     if (!hasIncarnation()) {
       state = new ArchiveState(incarnation, false);
@@ -95,8 +91,10 @@ final class Backlog {
             hasIncarnation() ? state.incarnation() : new Incarnation(newIncarnation, 0), true);
   }
 
-  /**  Enables archiving for a shard that has run without an archive. Everything so far counts as archived, so the archiver finds both databases behind the log, and resynchronizes them.
- */
+  /**
+   * Enables archiving for a shard that has run without an archive. Everything so far counts as
+   * archived, so the archiver finds both databases behind the log, and resynchronizes them.
+   */
   void enable() {
     state = new ArchiveState(state.incarnation(), true, logIndex, 0, 0, 0, true);
   }
@@ -105,8 +103,10 @@ final class Backlog {
     return state.incarnation().number() != 0;
   }
 
-  /**  Removes the backlog ranges up to a log index and returns them. Returns an empty list if they were already removed.
- */
+  /**
+   * Removes the backlog ranges up to a log index and returns them. Returns an empty list if they
+   * were already removed.
+   */
   List<BacklogRange> archivedUpTo(long upToIndex) {
     boolean isNew = upToIndex > state.archivedIndex() && upToIndex < logIndex;
     if (!isOpen() || !isNew) {

@@ -27,8 +27,10 @@ public record IdSkip(long minIds, boolean followsRates, long earlierTotal) {
    */
   private static final long RATE_WINDOW_MILLIS = 3_600_000;
 
-  /**  Maximum number of subjects with an individual skip count. Above this limit, the skip count of all subjects is raised.
- */
+  /**
+   * Maximum number of subjects with an individual skip count. Above this limit, the skip count of
+   * all subjects is raised.
+   */
   private static final int MAX_BUSY_SUBJECTS = 1_024;
 
   private static final int PAGE_SUBJECTS = 1_000;

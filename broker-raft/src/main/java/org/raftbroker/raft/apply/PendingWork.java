@@ -153,8 +153,10 @@ final class PendingWork {
     }
   }
 
-  /**  Returns the number of reserved IDs from each group's first unsettled ID up to {@code lastId}. It reads each reserved range once, rather than once per group.
- */
+  /**
+   * Returns the number of reserved IDs from each group's first unsettled ID up to {@code lastId}.
+   * It reads each reserved range once, rather than once per group.
+   */
   private Map<Long, Long> reservedIdsByCursor(Subject subject, SubjectState state, long lastId) {
     if (!hasGaps(state)) {
       return Map.of();

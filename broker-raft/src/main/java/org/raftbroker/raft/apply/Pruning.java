@@ -28,14 +28,15 @@ record Pruning(ShardView view, GroupEdits edits, Function<Subject, SubjectState>
   /** The number of dead letters examined per entry. They are read with their bodies. */
   private static final int DEAD_LETTERS = 256;
 
-  /**  From feature level 3 on, the maximum number of cursors and dead-letter bytes that one entry prunes.
- */
+  /**
+   * From feature level 3 on, the maximum number of cursors and dead-letter bytes that one entry
+   * prunes.
+   */
   private static final int CURSORS = 2_048;
 
   private static final int DEAD_LETTER_BYTES = 8 << 20;
 
-  /**  Prunes the next batch, and returns the resulting split state.
- */
+  /** Prunes the next batch, and returns the resulting split state. */
   SplitState next() {
     SplitState split = view.split();
     SplitState.Pruned from = split.pruned();

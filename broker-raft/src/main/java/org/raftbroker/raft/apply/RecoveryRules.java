@@ -37,8 +37,10 @@ import org.raftbroker.storage.VersionedMap;
  * changes never pass through a log. Free of side effects; each instance computes one write.
  */
 public final class RecoveryRules {
-  /**  Minimum size of a gap. The catalog does not distinguish gaps from reservations, so shorter ID ranges count as reserved.
- */
+  /**
+   * Minimum size of a gap. The catalog does not distinguish gaps from reservations, so shorter ID
+   * ranges count as reserved.
+   */
   private static final long MIN_GAP_IDS = 1_000;
 
   private static final int MAX_GAPS = 64;
@@ -130,8 +132,11 @@ public final class RecoveryRules {
     return changes();
   }
 
-  /**  Returns the subjects of a page that a dead letter has stopped, but that never reached the catalog. They must be imported without messages, or new messages would overtake the dead letter.
- */
+  /**
+   * Returns the subjects of a page that a dead letter has stopped, but that never reached the
+   * catalog. They must be imported without messages, or new messages would overtake the dead
+   * letter.
+   */
   public static List<AdoptedSubject> missingStoppedSubjects(
       ShardView view, LogMetadataPage page, HashRange range) {
     Map<Subject, AdoptedSubject> missing = new LinkedHashMap<>();
@@ -158,8 +163,9 @@ public final class RecoveryRules {
     return List.copyOf(missing.values());
   }
 
-  /**  Loads the cursors and dead letters of a hash range, after the store has imported its subjects.
- */
+  /**
+   * Loads the cursors and dead letters of a hash range, after the store has imported its subjects.
+   */
   public Changes loadRows(LogMetadataPage page, HashRange range) {
     for (LogMetadataPage.Row row : page.getRowsList()) {
       Group group = Objects.requireNonNull(view.group(row.getGroup()));
@@ -175,8 +181,9 @@ public final class RecoveryRules {
     return changes();
   }
 
-  /**  Returns the state of an imported subject, with its longest reserved ranges converted to gaps.
- */
+  /**
+   * Returns the state of an imported subject, with its longest reserved ranges converted to gaps.
+   */
   static SubjectState withGaps(
       SubjectState adopted, SubjectState before, List<ReservedRange> reserved) {
     List<Gap> gaps =

@@ -25,9 +25,9 @@ final class SubjectLimits {
   final List<SizeMark> marks = new ArrayList<>();
   final Set<Subject> moved = new LinkedHashSet<>();
 
-  /** 
- * @param newRuns returns a subject's ID ranges that the entry has reserved or extended so far
- */
+  /**
+   * @param newRuns returns a subject's ID ranges that the entry has reserved or extended so far
+   */
   SubjectLimits(ShardView view, Function<Subject, List<ReservedRange>> newRuns) {
     this.view = view;
     this.newRuns = newRuns;

@@ -18,7 +18,9 @@ import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.SubjectState;
 
-/**  A batch of local copies of archived messages, to be compared with the archive. It holds one ID range for each of several subjects, so that the archive reads can run concurrently.
+/**
+ * A batch of local copies of archived messages, to be compared with the archive. It holds one ID
+ * range for each of several subjects, so that the archive reads can run concurrently.
  */
 final class LocalBatch {
   private static final int MAX_SUBJECTS = 64;
@@ -87,8 +89,7 @@ final class LocalBatch {
         .toList();
   }
 
-  /**  Splits an ID range at its gaps, where the archive may have any number of other messages.
- */
+  /** Splits an ID range at its gaps, where the archive may have any number of other messages. */
   private Collection<List<StoredMessage>> unexpiredBetweenGaps(Run run, long nowMillis) {
     Optional<SubjectState> state = Optional.ofNullable(reader.subject(run.subject));
     return run.messages.stream()

@@ -11,8 +11,10 @@ import org.raftbroker.raft.command.Command;
 
 /** Lets archivers change a shard through its log. Blocks. */
 record Proposals(ReplicatedShard shard, Waiter waiter) {
-  /**  The commit timeout, far longer than a normal commit. When it expires, another leader may have taken over.
- */
+  /**
+   * The commit timeout, far longer than a normal commit. When it expires, another leader may have
+   * taken over.
+   */
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
   /** Returns once this replica has applied the command, or throws {@link NotProposedException}. */
@@ -34,8 +36,10 @@ record Proposals(ReplicatedShard shard, Waiter waiter) {
     }
   }
 
-  /**  Indicates that a proposal failed. The command may still be applied, which the next leader detects.
- */
+  /**
+   * Indicates that a proposal failed. The command may still be applied, which the next leader
+   * detects.
+   */
   static final class NotProposedException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 

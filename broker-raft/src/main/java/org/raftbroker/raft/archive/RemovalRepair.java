@@ -38,8 +38,10 @@ final class RemovalRepair {
     this.subjects = new SubjectCursor(reader);
   }
 
-  /**  Repairs the next batch, and returns false when the pass is complete. Safe to retry after a failure.
- */
+  /**
+   * Repairs the next batch, and returns false when the pass is complete. Safe to retry after a
+   * failure.
+   */
   boolean step() {
     for (int i = 0; i < SUBJECTS_PER_STEP && ranges.size() < CONCURRENT_RANGES; i++) {
       KnownSubject known = subjects.current();

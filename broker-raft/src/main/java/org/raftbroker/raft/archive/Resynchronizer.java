@@ -237,9 +237,11 @@ final class Resynchronizer {
     return archive.durability(lastRepair) == Durability.DURABLE;
   }
 
-  /**  Runs one resynchronization step.
- * @param mayRemove false unless it is certain that no restored cluster needs the removed messages
- */
+  /**
+   * Runs one resynchronization step.
+   *
+   * @param mayRemove false unless it is certain that no restored cluster needs the removed messages
+   */
   StepResult step(boolean mayRemove) throws InterruptedException {
     return switch (phase) {
       case IN_SYNC -> {

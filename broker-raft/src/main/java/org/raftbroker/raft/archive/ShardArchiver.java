@@ -50,20 +50,22 @@ import org.slf4j.LoggerFactory;
  * therefore stop anywhere, and two leaders may briefly run concurrently.
  */
 final class ShardArchiver {
-  /**  Heap usage of an ID range and its last message in a batch that is not durable yet, excluding the subject name.
- */
+  /**
+   * Heap usage of an ID range and its last message in a batch that is not durable yet, excluding
+   * the subject name.
+   */
   private static final int RUN_BYTES = 250;
 
-  /**  Heap budget, across all shards, for batches that are waiting for the archive to fsync.
- */
+  /** Heap budget, across all shards, for batches that are waiting for the archive to fsync. */
   private static final long MAX_UNSETTLED_BYTES = Runtime.getRuntime().maxMemory() / 8;
 
-  /**  Maximum number of subjects per removal batch. A batch costs about two log entries.
- */
+  /** Maximum number of subjects per removal batch. A batch costs about two log entries. */
   private static final int MAX_REMOVALS = 4_096;
 
-  /**  The time limit for starting removals in one batch, because archiving waits for the batch to finish.
- */
+  /**
+   * The time limit for starting removals in one batch, because archiving waits for the batch to
+   * finish.
+   */
   private static final long REMOVAL_STEP_NANOS = TimeUnit.SECONDS.toNanos(3);
 
   /** Each removal scans a partition, so higher concurrency would delay reads. */
@@ -74,8 +76,7 @@ final class ShardArchiver {
 
   private static final Logger log = LoggerFactory.getLogger(ShardArchiver.class);
 
-  /**  Maximum number of bytes that one read of the store holds in addition to the current batch.
- */
+  /** Maximum number of bytes that one read of the store holds in addition to the current batch. */
   private static final long MAX_READ_BYTES = 1024 * 1024;
 
   private final ReplicatedShard shard;
@@ -100,16 +101,14 @@ final class ShardArchiver {
   // due.
   private @Nullable SubjectState removalCursor;
 
-  /**  A subject's newest message in a batch.
- */
+  /** A subject's newest message in a batch. */
   private record LastMessage(long id, int checksum) {
     static LastMessage of(StoredMessage message) {
       return new LastMessage(message.id(), MessageFrame.checksum(message.frame()));
     }
   }
 
-  /**  A batch that was written to the archive, covering a range of log entries.
- */
+  /** A batch that was written to the archive, covering a range of log entries. */
   private record Written(
       long afterIndex,
       long upToIndex,
@@ -134,8 +133,10 @@ final class ShardArchiver {
     this.range = reader.split().range();
   }
 
-  /**  Runs one archiving step; throws an {@link ArchiveException} if the archive or the catalog fails.
- */
+  /**
+   * Runs one archiving step; throws an {@link ArchiveException} if the archive or the catalog
+   * fails.
+   */
   StepResult step() throws InterruptedException {
     ArchiveState state = reader.archive();
     if (!state.open()) {
@@ -267,9 +268,12 @@ final class ShardArchiver {
     return full ? StepResult.MORE : StepResult.CAUGHT_UP;
   }
 
-  /**  Records the oldest written batch in the catalog and in the log, once it is durable in the archive.
- * @return false if no batch can be recorded now
- */
+  /**
+   * Records the oldest written batch in the catalog and in the log, once it is durable in the
+   * archive.
+   *
+   * @return false if no batch can be recorded now
+   */
   private boolean settle(ArchiveState state) throws InterruptedException {
     Written step = written.peek();
     if (step == null) {
@@ -288,7 +292,8 @@ final class ShardArchiver {
       written.clear();
       return true; // another leader archived this batch, so our totals are stale
     }
-    nextCatalogCheckNanos = context.nanoTime(); // the check stays due if the catalog rejects the batch
+    nextCatalogCheckNanos =
+        context.nanoTime(); // the check stays due if the catalog rejects the batch
     catalog.record(recorded);
     nextCatalogCheckNanos += CATALOG_CHECK_NANOS;
     context.proposals(shard).propose(new MarkArchived(step.upToIndex));
@@ -383,8 +388,10 @@ final class ShardArchiver {
         : lastId;
   }
 
-  /**  Reads the messages of a backlog range; returns false if another leader has moved them meanwhile.
- */
+  /**
+   * Reads the messages of a backlog range; returns false if another leader has moved them
+   * meanwhile.
+   */
   private boolean read(BacklogRange run, List<StoredMessage> messages) {
     long nextId = run.fromId();
     long bytesLeft = run.bytes();
@@ -458,8 +465,7 @@ final class ShardArchiver {
         .orElse(lastTimeMillis);
   }
 
-  /**  Returns a subject's state after the given backlog ranges are archived.
- */
+  /** Returns a subject's state after the given backlog ranges are archived. */
   private ArchivedSubject archived(
       Subject subject, List<BacklogRange> runs, @Nullable LastMessage last) {
     SubjectState before = reader.subject(subject);
@@ -477,8 +483,10 @@ final class ShardArchiver {
         : CatalogPages.toRow(known, reader.retention(), last.id(), last.checksum());
   }
 
-  /**  Returns the entire reserved range that ends with the given backlog range, so that it is stored as one row.
- */
+  /**
+   * Returns the entire reserved range that ends with the given backlog range, so that it is stored
+   * as one row.
+   */
   private ReservedRange reservedUpTo(BacklogRange run) {
     ReservedRange whole = reader.reservedRange(run.subject(), run.fromId());
     return new ReservedRange(

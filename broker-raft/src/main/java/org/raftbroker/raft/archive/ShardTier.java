@@ -28,8 +28,9 @@ public final class ShardTier {
 
   private static final long MAX_RETRY_MILLIS = 10_000;
 
-  /**  The timeout is long, because the first archiving step after a recovery reads the whole catalog.
- */
+  /**
+   * The timeout is long, because the first archiving step after a recovery reads the whole catalog.
+   */
   private static final Duration STEP_TIMEOUT = Duration.ofMinutes(30);
 
   /** How long a loss is reported after a read has found it; a waiting group repeats its read. */
@@ -73,8 +74,7 @@ public final class ShardTier {
             new Task(registry, "eviction", "cannot evict local copies", this::evict));
   }
 
-  /**  Runs the tasks that are due, and returns the nanoseconds until the next task is due.
- */
+  /** Runs the tasks that are due, and returns the nanoseconds until the next task is due. */
   public long step() {
     long waitNanos = Long.MAX_VALUE;
     for (Task task : tasks) {
@@ -124,8 +124,10 @@ public final class ShardTier {
     return leading == null || !mayRepair(leading) ? StepResult.IDLE : leading.evictor.step();
   }
 
-  /**  Returns whether this is a recovery drill, which only reads the databases because they still belong to the original cluster.
- */
+  /**
+   * Returns whether this is a recovery drill, which only reads the databases because they still
+   * belong to the original cluster.
+   */
   private boolean isDrill() {
     return shard.reader().retention().isDrill();
   }

@@ -18,8 +18,7 @@ final class SubjectCursor {
     this.reader = reader;
   }
 
-  /**  Returns the current subject, whose state may be outdated, or null after the last subject.
- */
+  /** Returns the current subject, whose state may be outdated, or null after the last subject. */
   @Nullable KnownSubject current() {
     if (page.isEmpty()) {
       page.addAll(reader.subjects("", lastName, PAGE_SUBJECTS));

@@ -23,8 +23,7 @@ public sealed interface Command {
   /** Maximum encoded size of a submission, excluding its command payload. */
   int OVERHEAD_BYTES = 64;
 
-  /**  The encoded size of an ID range.
- */
+  /** The encoded size of an ID range. */
   int ID_RUN_BYTES = 24;
 
   /**
@@ -189,8 +188,10 @@ public sealed interface Command {
   /** Updates a subject's settings. Returns its next ID, or 0 if the subject is unknown. */
   record UpdateSubject(Subject subject, SettingsChange settings) implements SubjectCommand {}
 
-  /**  Makes messages up to an ID unreadable, or all existing messages if the ID is above the head. Returns the first ID that can still be read, or 0 if the subject does not exist.
- */
+  /**
+   * Makes messages up to an ID unreadable, or all existing messages if the ID is above the head.
+   * Returns the first ID that can still be read, or 0 if the subject does not exist.
+   */
   record PurgeSubject(Subject subject, long upToId) implements SubjectCommand {}
 
   /**
@@ -211,8 +212,10 @@ public sealed interface Command {
     }
   }
 
-  /**  Applies cursor updates (steps) to a group if its epoch still matches. Returns one number per step: 0 if the step is rejected, the message ID for a resend, and 1 otherwise.
- */
+  /**
+   * Applies cursor updates (steps) to a group if its epoch still matches. Returns one number per
+   * step: 0 if the step is rejected, the message ID for a resend, and 1 otherwise.
+   */
   record AdvanceGroup(String name, long epoch, List<Step> steps) implements Command {
     public AdvanceGroup {
       steps = List.copyOf(steps);
@@ -303,9 +306,12 @@ public sealed interface Command {
    */
   record SkipIds() implements Command {}
 
-  /**  Imports subjects from the archive before it is opened; already known subjects are imported again. Has an effect only if {@link OpenArchive} would take effect.
- * @param incarnation set by the first such command, and ignored afterwards
- */
+  /**
+   * Imports subjects from the archive before it is opened; already known subjects are imported
+   * again. Has an effect only if {@link OpenArchive} would take effect.
+   *
+   * @param incarnation set by the first such command, and ignored afterwards
+   */
   record AdoptSubjects(Incarnation incarnation, List<AdoptedSubject> subjects) implements Command {
     public AdoptSubjects {
       subjects = List.copyOf(subjects);
@@ -324,18 +330,25 @@ public sealed interface Command {
     }
   }
 
-  /**  A subject that a new log imports from the archive.
- * @param reserved the reserved ranges in ascending ID order; a range that ends at the head can still grow
- * @param continued whether this only adds {@code reserved} to a previously imported subject, because a subject can have more ranges than one log entry can hold
- */
+  /**
+   * A subject that a new log imports from the archive.
+   *
+   * @param reserved the reserved ranges in ascending ID order; a range that ends at the head can
+   *     still grow
+   * @param continued whether this only adds {@code reserved} to a previously imported subject,
+   *     because a subject can have more ranges than one log entry can hold
+   */
   record AdoptedSubject(ArchivedSubject known, List<ReservedRange> reserved, boolean continued) {
     public AdoptedSubject {
       reserved = List.copyOf(reserved);
     }
   }
 
-  /**  Marks the archive as initialized. From then on, IDs may be assigned, and everything that gets an ID must be archived. Takes effect once per log. Below feature level 3, the log must not have assigned any ID yet.
- */
+  /**
+   * Marks the archive as initialized. From then on, IDs may be assigned, and everything that gets
+   * an ID must be archived. Takes effect once per log. Below feature level 3, the log must not have
+   * assigned any ID yet.
+   */
   record OpenArchive(long incarnation) implements Command {}
 
   /** Records that the unreadable messages up to this ID are removed from the archive as well. */

@@ -48,16 +48,17 @@ final class BackupReader implements BackupSource, AutoCloseable {
   private static final Duration UNREAD_LIMIT = Duration.ofMinutes(10);
   private static final Duration CHECK_PERIOD = Duration.ofSeconds(2);
 
-  /**  Maximum clock skew. A log time that is further in the future comes from a faulty clock. A backup with that timestamp would wait until that time, and then prune all other backups.
- */
+  /**
+   * Maximum clock skew. A log time that is further in the future comes from a faulty clock. A
+   * backup with that timestamp would wait until that time, and then prune all other backups.
+   */
   private static final Duration MAX_SKEW = Duration.ofSeconds(20);
 
   private static final int MAX_CHECKPOINTS_OF_SHARD = 4;
   private static final int READ_BYTES = 1 << 20;
   private static final int PAGE_BYTES = 2 << 20;
 
-  /**  Maximum number of entries per page, which matters when entries are tiny.
- */
+  /** Maximum number of entries per page, which matters when entries are tiny. */
   private static final int PAGE_ENTRIES = 10_000;
 
   private final DataDirectory data;
@@ -148,7 +149,12 @@ final class BackupReader implements BackupSource, AutoCloseable {
     }
     String id = UUID.randomUUID().toString();
     Path directory = Files.createDirectories(data.checkpoints()).resolve(id);
-    leases.put(id, new Lease(replica, List.of(), System.nanoTime())); // registered first, so that a failed checkpoint is also deleted
+    leases.put(
+        id,
+        new Lease(
+            replica,
+            List.of(),
+            System.nanoTime())); // registered first, so that a failed checkpoint is also deleted
     replica.logReaders.need(store.appliedIndex() + 1);
     store.checkpoint(directory);
     try {

@@ -18,8 +18,10 @@ final class ExpiryTask {
   /** The number of rows removed per entry on an idle shard, which takes a few milliseconds. */
   private static final int MIN_ROWS = 4_000;
 
-  /**  Maximum number of rows removed per entry, which bounds memory usage. Twice as many as three nodes can have in flight.
- */
+  /**
+   * Maximum number of rows removed per entry, which bounds memory usage. Twice as many as three
+   * nodes can have in flight.
+   */
   private static final int MAX_ROWS = 100_000;
 
   /** Converts bytes to rows, so that an entry's byte limit corresponds to {@link #MIN_ROWS}. */

@@ -31,8 +31,10 @@ final class LogCompaction {
    */
   private static final long STORE_PER_PINNED = 16;
 
-  /**  How often to check for files that only a snapshot pins. A busy shard takes snapshots more often than this anyway.
- */
+  /**
+   * How often to check for files that only a snapshot pins. A busy shard takes snapshots more often
+   * than this anyway.
+   */
   private static final long PINNED_CHECK_NANOS = TimeUnit.SECONDS.toNanos(10);
 
   private final RatisReplica replica;

@@ -53,8 +53,7 @@ final class LogSender extends LogAppenderBase {
   private static final long MIN_TIMEOUT_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
   private static final long MAX_TIMEOUT_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
-  /**  The reconnect delay. It is short, because a starting node rejects connections only briefly.
- */
+  /** The reconnect delay. It is short, because a starting node rejects connections only briefly. */
   private static final long RETRY_MILLIS = 100;
 
   private static final long BUSY_HEALTH_NANOS = TimeUnit.MILLISECONDS.toNanos(200);

@@ -79,8 +79,7 @@ final class MaxAgeTask {
     return hasMore;
   }
 
-  /**  Reads the next page of subjects. Returns false during the pause between passes.
- */
+  /** Reads the next page of subjects. Returns false during the pause between passes. */
   private boolean readPage() {
     if (System.nanoTime() - nextPassNanos < 0) {
       return false;

@@ -41,16 +41,21 @@ import org.raftbroker.message.Reason;
  * its view of the leader, voters and followers. Thread-safe.
  */
 final class RaftGroupHandle {
-  /**  The leadership transfer timeout, within which another replica becomes the leader or the old leader resumes.
- */
+  /**
+   * The leadership transfer timeout, within which another replica becomes the leader or the old
+   * leader resumes.
+   */
   private static final long TRANSFER_MILLIS = 1_000;
 
-  /**  How long to wait for a new leader. Longer than an election takes with the default election timeout.
- */
+  /**
+   * How long to wait for a new leader. Longer than an election takes with the default election
+   * timeout.
+   */
   private static final long ELECTION_MILLIS = 5_000;
 
-  /**  How long a follower may be silent before it counts as unresponsive. Longer than a JVM pause.
- */
+  /**
+   * How long a follower may be silent before it counts as unresponsive. Longer than a JVM pause.
+   */
   private static final long CONTACT_TIMEOUT_MILLIS = 5_000;
 
   private static final long POLL_NANOS = 5_000_000;

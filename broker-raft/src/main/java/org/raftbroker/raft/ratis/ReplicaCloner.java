@@ -29,8 +29,10 @@ import org.slf4j.LoggerFactory;
 final class ReplicaCloner {
   private static final Logger log = LoggerFactory.getLogger(ReplicaCloner.class);
 
-  /**  How long to try triggering the child shard's first election. After that, the normal election timeout applies.
- */
+  /**
+   * How long to try triggering the child shard's first election. After that, the normal election
+   * timeout applies.
+   */
   private static final long CAMPAIGN_MILLIS = 1_500;
 
   private final DataDirectory data;

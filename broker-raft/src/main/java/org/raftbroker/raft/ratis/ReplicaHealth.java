@@ -25,8 +25,9 @@ import org.slf4j.LoggerFactory;
 final class ReplicaHealth {
   private static final Logger log = LoggerFactory.getLogger(ReplicaHealth.class);
 
-  /**  Maximum age of a health report. A follower reports every second, unless it is stuck in a write.
- */
+  /**
+   * Maximum age of a health report. A follower reports every second, unless it is stuck in a write.
+   */
   private static final long FRESH_NANOS = TimeUnit.SECONDS.toNanos(2);
 
   /** A disk is slow if every write takes at least the stall threshold divided by this value. */

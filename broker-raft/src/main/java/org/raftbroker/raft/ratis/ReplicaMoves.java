@@ -39,8 +39,7 @@ final class ReplicaMoves {
    */
   private static final long MAX_LAG_ENTRIES = 1_000;
 
-  /**  The number of reconciliation steps between attempts to restart an out-of-service replica.
- */
+  /** The number of reconciliation steps between attempts to restart an out-of-service replica. */
   private static final int RECOVERY_STEPS = 5;
 
   private final RaftPeerId self;
@@ -79,8 +78,7 @@ final class ReplicaMoves {
     this.first = first;
   }
 
-  /**  Starts the next reconciliation step, unless a step is in progress.
- */
+  /** Starts the next reconciliation step, unless a step is in progress. */
   void reconcile() {
     if (isRunning.compareAndSet(false, true)) {
       steps.execute(
@@ -173,8 +171,11 @@ final class ReplicaMoves {
     }
   }
 
-  /**  Deletes the replica if it was removed from the voters while its node was down. The replica would never find out otherwise, because no leader contacts it. If this node should have a replica, the next step adds a new replica. Returns whether the replica was deleted.
- */
+  /**
+   * Deletes the replica if it was removed from the voters while its node was down. The replica
+   * would never find out otherwise, because no leader contacts it. If this node should have a
+   * replica, the next step adds a new replica. Returns whether the replica was deleted.
+   */
   private boolean deleteIfNotVoter() throws IOException {
     Voters.Known known = replica.voters.ask(self);
     boolean lost = known != null && !known.isChanging() && !known.has(self);

@@ -28,12 +28,15 @@ record ReplicaRecovery(RatisReplica replica, RaftPeerId self) {
    */
   private static final long CATCH_UP_MILLIS = 2_000;
 
-  /**  If a leader exists but does not contact a voter for this long, the leader's log sender for that voter is assumed dead.
- */
+  /**
+   * If a leader exists but does not contact a voter for this long, the leader's log sender for that
+   * voter is assumed dead.
+   */
   private static final long FORGOTTEN_MILLIS = 10_000;
 
-  /**  Advances the rebuild as far as currently possible. {@code placement} is empty if it is unknown.
- */
+  /**
+   * Advances the rebuild as far as currently possible. {@code placement} is empty if it is unknown.
+   */
   void resume(List<String> placement) throws IOException {
     Mark mark = replica.quarantine.mark();
     if (mark == null) {

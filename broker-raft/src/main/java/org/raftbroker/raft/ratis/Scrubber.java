@@ -34,8 +34,7 @@ final class Scrubber implements AutoCloseable {
   private static final Duration PERIOD = Duration.ofDays(1);
   private static final Duration RETRY = Duration.ofMinutes(5);
 
-  /**  The timeout of a full scrub, long enough to read 8 TB.
- */
+  /** The timeout of a full scrub, long enough to read 8 TB. */
   private static final Duration TIMEOUT = Duration.ofDays(7);
 
   /** The initial delay, because the disk is busy right after startup. */

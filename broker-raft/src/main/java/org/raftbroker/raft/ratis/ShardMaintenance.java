@@ -41,14 +41,18 @@ final class ShardMaintenance implements AutoCloseable {
   /** Timeout of the tasks that write or copy large files. */
   private static final Duration FILE_TIMEOUT = Duration.ofMinutes(30);
 
-  /**  Snapshots are checked more often than other tasks, because a snapshot pins the files that a compaction has replaced.
- */
+  /**
+   * Snapshots are checked more often than other tasks, because a snapshot pins the files that a
+   * compaction has replaced.
+   */
   private static final long SNAPSHOT_PERIOD_MILLIS = 250;
 
   private static final int MAX_STEPS_AT_A_TIME = 4;
 
-  /**  Maximum wait for a running replica move at shutdown. A move cannot be interrupted while it calls other nodes.
- */
+  /**
+   * Maximum wait for a running replica move at shutdown. A move cannot be interrupted while it
+   * calls other nodes.
+   */
   private static final int MAX_STEP_SECONDS = 30;
 
   private final ReplicatedShard.Context shared;

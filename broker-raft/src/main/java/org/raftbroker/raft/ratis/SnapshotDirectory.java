@@ -140,8 +140,10 @@ final class SnapshotDirectory implements StateMachineStorage {
     }
   }
 
-  /**  A snapshot that is verified when Ratis requests its file list, which Ratis does only to send the snapshot.
- */
+  /**
+   * A snapshot that is verified when Ratis requests its file list, which Ratis does only to send
+   * the snapshot.
+   */
   final class VerifiedSnapshot extends FileListSnapshotInfo {
     final Path path;
 

@@ -26,14 +26,18 @@ import org.slf4j.LoggerFactory;
 public record Survivor(Path root, String cluster, int firstShards) {
   private static final Logger log = LoggerFactory.getLogger(Survivor.class);
 
-  /**  How long a recovery request stays valid. A stale request must not split a cluster that has since recovered by itself.
- */
+  /**
+   * How long a recovery request stays valid. A stale request must not split a cluster that has
+   * since recovered by itself.
+   */
   public static final Duration REQUEST_LIFE = Duration.ofMinutes(10);
 
   private static final String PLAN = "plan";
 
-  /**  The number of log segments, counted from the end, that can contain an unapplied membership change.
- */
+  /**
+   * The number of log segments, counted from the end, that can contain an unapplied membership
+   * change.
+   */
   private static final int SCANNED_SEGMENTS = 2;
 
   /**

@@ -28,8 +28,7 @@ public final class RpcConnection implements AutoCloseable {
   /** A node that is still processing a request sends several keepalives within this timeout. */
   private static final int MAX_SILENCE_MILLIS = 4 * RpcServer.KEEPALIVE_MILLIS;
 
-  /**  The write timeout, which is ample for requests of at most a few megabytes.
- */
+  /** The write timeout, which is ample for requests of at most a few megabytes. */
   private static final int MAX_WRITE_SECONDS = 30;
 
   private final Socket socket;

@@ -423,8 +423,10 @@ final class ApplierTest {
     assertThat(store.view().origins()).containsOnlyKeys(2L, 3L);
   }
 
-  /**  Regression test: each rejected submission abandons a producer session, whose outcomes were retained for an hour.
- */
+  /**
+   * Regression test: each rejected submission abandons a producer session, whose outcomes were
+   * retained for an hour.
+   */
   @Test
   void retiredSessionNeverAppliesSubmissionTwice() {
     apply(1, new RaiseLevel(FeatureLevel.ISOLATION));
@@ -441,8 +443,10 @@ final class ApplierTest {
     assertThat(store.view().origins()).isEqualTo(remembered);
   }
 
-  /**  Regression test: a client with access to one subject outside any tenant could push the IDs of all new subjects beyond 32 bits.
- */
+  /**
+   * Regression test: a client with access to one subject outside any tenant could push the IDs of
+   * all new subjects beyond 32 bits.
+   */
   @Test
   void forgettingSubjectWithHighIdsRaisesOnlyItsOwnIdFloor() {
     apply(1, new RaiseLevel(FeatureLevel.ISOLATION));
@@ -579,8 +583,10 @@ final class ApplierTest {
     assertThat(store.reader().archive().backlogIds()).isEqualTo(2);
   }
 
-  /**  Regression test: one entry contained all reserved ranges of 500 subjects. This was more than the log accepts, and recovery never ended.
- */
+  /**
+   * Regression test: one entry contained all reserved ranges of 500 subjects. This was more than
+   * the log accepts, and recovery never ended.
+   */
   @Test
   void importsSubjectWithManyReservedRangesAcrossEntries() {
     ArchivedSubject known =

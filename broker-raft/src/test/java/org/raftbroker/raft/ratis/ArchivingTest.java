@@ -290,8 +290,7 @@ final class ArchivingTest {
     }
   }
 
-  /**  The points at which the archiver may crash while it archives a batch.
- */
+  /** The points at which the archiver may crash while it archives a batch. */
   enum CrashPoint {
     BEFORE_ARCHIVE,
     AFTER_ARCHIVE,
@@ -514,8 +513,10 @@ final class ArchivingTest {
     }
   }
 
-  /**  Regression test: rows that Cassandra had lost were treated as expired, so groups dropped their jobs.
- */
+  /**
+   * Regression test: rows that Cassandra had lost were treated as expired, so groups dropped their
+   * jobs.
+   */
   @Test
   void aLostRowIsAnErrorUntilAnOperatorSkipsIt() throws Exception {
     try (ThreeReplicas cluster = start("first")) {
@@ -582,8 +583,10 @@ final class ArchivingTest {
     }
   }
 
-  /**  Regression test: the recovery point was the time of the last archive write, regardless of the backlog size.
- */
+  /**
+   * Regression test: the recovery point was the time of the last archive write, regardless of the
+   * backlog size.
+   */
   @Test
   void theRecoveryPointPrecedesTheOldestUnarchivedMessage() throws Exception {
     keepLocalCopies();

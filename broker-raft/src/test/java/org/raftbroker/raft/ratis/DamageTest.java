@@ -77,8 +77,10 @@ class DamageTest {
     }
   }
 
-  /**  Regression test: reads of corrupt data failed over to other nodes, and no node reported the corruption.
- */
+  /**
+   * Regression test: reads of corrupt data failed over to other nodes, and no node reported the
+   * corruption.
+   */
   @Test
   void detectsStoreBitFlipOnFirstReadAndRepairsIt() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, MANY_SNAPSHOTS)) {

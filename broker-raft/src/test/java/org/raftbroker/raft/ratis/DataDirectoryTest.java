@@ -70,8 +70,7 @@ class DataDirectoryTest {
     }
   }
 
-  /**  Regression test: a node deleted these entries even in a directory that it had never used.
- */
+  /** Regression test: a node deleted these entries even in a directory that it had never used. */
   @Test
   void rejectsNewDirectoryWithConflictingEntries() throws Exception {
     for (String entry : List.of("checkpoints", "staging", "ballast")) {

@@ -19,8 +19,10 @@ class FollowerDownTest {
 
   @TempDir Path directory;
 
-  /**  Regression test: the thread that sends to an unreachable follower never paused. With dozens of shards, these threads took the CPU time that publishers needed.
- */
+  /**
+   * Regression test: the thread that sends to an unreachable follower never paused. With dozens of
+   * shards, these threads took the CPU time that publishers needed.
+   */
   @Test
   void downFollowerCostsLeaderLittleCpu() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, RaftConfig.DEFAULT)) {

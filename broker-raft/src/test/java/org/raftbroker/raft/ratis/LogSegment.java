@@ -18,8 +18,7 @@ final class LogSegment {
   private static final int SECTOR = 512;
   private static final int MIN_RESERVED = 32 * SECTOR;
 
-  /**  The offset of each entry, followed by the end offset of the last entry.
- */
+  /** The offset of each entry, followed by the end offset of the last entry. */
   final List<Integer> starts = new ArrayList<>();
 
   final byte[] bytes;

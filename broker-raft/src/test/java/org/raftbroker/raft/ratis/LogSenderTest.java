@@ -56,8 +56,10 @@ class LogSenderTest {
     }
   }
 
-  /**  Regression test: replication to a follower stopped if a snapshot removed a log segment while it was being sent.
- */
+  /**
+   * Regression test: replication to a follower stopped if a snapshot removed a log segment while it
+   * was being sent.
+   */
   @Test
   void followerCatchesUpAfterSegmentReadFailure() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, SMALL_FILES)) {

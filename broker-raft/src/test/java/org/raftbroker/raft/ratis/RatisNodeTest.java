@@ -75,8 +75,10 @@ class RatisNodeTest {
     }
   }
 
-  /**  Regression test: one thread restarted a failed replica while another thread considered it missing and deleted its files, every ten seconds.
- */
+  /**
+   * Regression test: one thread restarted a failed replica while another thread considered it
+   * missing and deleted its files, every ten seconds.
+   */
   @Test
   void replicasThatCannotStartKeepTheirFiles() throws Exception {
     int shards = 6;

@@ -139,8 +139,10 @@ class ReplicaMovesTest {
     }
   }
 
-  /**  Regression test: the replica never rejoined, because no node tells a replica that it was removed from the voters while it was down.
- */
+  /**
+   * Regression test: the replica never rejoined, because no node tells a replica that it was
+   * removed from the voters while it was down.
+   */
   @Test
   void memberDrainedAndReactivatedWhileDownRejoins() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, QUICK)) {
@@ -159,8 +161,10 @@ class ReplicaMovesTest {
     }
   }
 
-  /**  Regression test: a learner's log was not repaired after a crash. The replica never started again, but still counted as a voter.
- */
+  /**
+   * Regression test: a learner's log was not repaired after a crash. The replica never started
+   * again, but still counted as a voter.
+   */
   @Test
   void replicaResumesCatchUpAfterCrash() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, QUICK)) {
@@ -250,8 +254,10 @@ class ReplicaMovesTest {
     }
   }
 
-  /**  Regression test: each new snapshot deleted the snapshot that was being sent, and the log entries after it.
- */
+  /**
+   * Regression test: each new snapshot deleted the snapshot that was being sent, and the log
+   * entries after it.
+   */
   @Test
   void replicaCatchesUpWhilePublishesTriggerNewSnapshots() throws Exception {
     // The catch-up rate must exceed the publish rate, or the replica never catches up, but is low
@@ -276,7 +282,8 @@ class ReplicaMovesTest {
         try {
           cluster.node("n1").publish(ORDERS, body.substring(0, 30_000));
         } catch (CompletionException e) {
-          assertThat(e).hasCauseInstanceOf(BrokerException.class); // publishes may fail during an election
+          assertThat(e)
+              .hasCauseInstanceOf(BrokerException.class); // publishes may fail during an election
         }
       }
 

@@ -27,8 +27,7 @@ record DirectoryStore(Path root) implements ObjectStore {
 
   private static final String DRAFT_PREFIX = "raftbroker-draft-";
 
-  /**  Temporary files older than this are assumed to be leftovers of a killed process.
- */
+  /** Temporary files older than this are assumed to be leftovers of a killed process. */
   private static final Duration DRAFT_AGE = Duration.ofHours(1);
 
   @Override

@@ -16,8 +16,7 @@ public final class ReaderLeases {
   private static final Pattern NAME = Pattern.compile("raftbroker-lease-([0-9]{1,12})-.+");
   private static final long PERIOD_MILLIS = Duration.ofMinutes(10).toMillis();
 
-  /**  The number of periods for which a lease stays valid. This is also the tolerated clock skew.
- */
+  /** The number of periods for which a lease stays valid. This is also the tolerated clock skew. */
   private static final int VALID_PERIODS = 6;
 
   private final ObjectStore store;

@@ -47,8 +47,10 @@ import org.raftbroker.proto.backup.StoredFile;
  * </pre>
  */
 public final class Repository implements AutoCloseable {
-  /**  The size of the parts into which files are split. A part must fit in memory, and larger parts would save few requests.
- */
+  /**
+   * The size of the parts into which files are split. A part must fit in memory, and larger parts
+   * would save few requests.
+   */
   private static final int PART_BYTES = 8 << 20;
 
   private static final int HASH_BYTES = 32;
@@ -226,8 +228,10 @@ public final class Repository implements AutoCloseable {
     return stored;
   }
 
-  /**  Rejects a cluster that a recovery has replaced, because its backups would displace the recovered cluster's backups.
- */
+  /**
+   * Rejects a cluster that a recovery has replaced, because its backups would displace the
+   * recovered cluster's backups.
+   */
   private void requireNotSuperseded(String clusterId) throws IOException {
     String newestId = null;
     for (Instant time : times().descendingSet()) {

@@ -158,8 +158,10 @@ final class RepositoryTest {
     assertThat(new Verifier(repository).damage(at(20))).isEmpty();
   }
 
-  /**  Regression test: all old files in TARGET/tmp were deleted, as were unrelated files whose names resembled backup parts.
- */
+  /**
+   * Regression test: all old files in TARGET/tmp were deleted, as were unrelated files whose names
+   * resembled backup parts.
+   */
   @Test
   void neverDeletesUnrelatedFiles() throws IOException {
     finished(10, 10, "a");

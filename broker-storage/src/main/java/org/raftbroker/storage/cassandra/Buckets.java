@@ -17,8 +17,7 @@ final class Buckets {
   static final int BUCKET_IDS = 1024;
   static final int EPOCH_BUCKETS = 16_384;
 
-  /**  Maximum size of a frame that is stored inline. Larger frames are stored in parts.
- */
+  /** Maximum size of a frame that is stored inline. Larger frames are stored in parts. */
   static final int INLINE_BYTES = 64 * 1024;
 
   /**

@@ -4,7 +4,9 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import org.raftbroker.message.Subject;
 
-/**  A cache of the index rows known to exist in Cassandra, with their expiry. Known rows need not be written again; a cache miss only costs an extra write. Thread-safe.
+/**
+ * A cache of the index rows known to exist in Cassandra, with their expiry. Known rows need not be
+ * written again; a cache miss only costs an extra write. Thread-safe.
  */
 final class IndexRows {
   /** About 150 bytes per row; enough for 20,000 concurrently active subjects. */

@@ -187,8 +187,10 @@ record Schema(CassandraConfig config, CqlSession session) {
         });
   }
 
-  /**  Returns whether all required tables are listed. Cassandra lists a table before it can be read, so the version is read only after this check.
- */
+  /**
+   * Returns whether all required tables are listed. Cassandra lists a table before it can be read,
+   * so the version is read only after this check.
+   */
   private static boolean isComplete(Set<String> tables) {
     return TABLES.stream()
         .allMatch(table -> table.level() > FeatureLevel.FIRST || tables.contains(table.name()));

@@ -18,8 +18,7 @@ record SchemaStatements(CassandraConfig config) {
   static final String VERSION_TABLE = "schema_version";
   static final String OWNER_TABLE = "owner";
 
-  /**  The key of the single row in the version table and in the owner table.
- */
+  /** The key of the single row in the version table and in the owner table. */
   static final String ROW_NAME = "archive";
 
   static final String LEVELED = "compaction = {'class': 'LeveledCompactionStrategy'}";

@@ -85,8 +85,9 @@ public final class PostgresCatalog implements Catalog {
         updated_at = EXCLUDED.updated_at
       WHERE known.last_id <= EXCLUDED.last_id""";
 
-  /**  Registers a shard that was created by a split, and therefore needs no separate initialization.
- */
+  /**
+   * Registers a shard that was created by a split, and therefore needs no separate initialization.
+   */
   private static final String BEGIN_CHILD =
       """
       INSERT INTO shards (shard, incarnation, log_id, archived_index, backlog_messages)
@@ -99,8 +100,7 @@ public final class PostgresCatalog implements Catalog {
         backlog_messages = 0
       WHERE shard % ? = ? AND incarnation < ?""";
 
-  /**  A reserved range may occur twice in one archiver step, if it was extended.
- */
+  /** A reserved range may occur twice in one archiver step, if it was extended. */
   private static final String UPSERT_RESERVED =
       """
       INSERT INTO reserved_ids AS known (subject, from_id, to_id)
@@ -537,8 +537,10 @@ public final class PostgresCatalog implements Catalog {
             row.getInt(10), row.getInt(11), row.getLong(12), row.getInt(13), row.getLong(14)));
   }
 
-  /**  Returns the reserved ranges of the given subjects in ID order. Subjects without reservations are omitted.
- */
+  /**
+   * Returns the reserved ranges of the given subjects in ID order. Subjects without reservations
+   * are omitted.
+   */
   public Map<Subject, List<ReservedRange>> reserved(List<Subject> subjects) {
     String sql =
         "SELECT subject, from_id, to_id FROM reserved_ids"

@@ -40,8 +40,10 @@ import org.rocksdb.WriteOptions;
  * {@link StoreException}, including after it has been closed.
  */
 final class Database implements AutoCloseable {
-  /**  The polling interval during a write stall. Short compared with the flush or compaction that ends the stall.
- */
+  /**
+   * The polling interval during a write stall. Short compared with the flush or compaction that
+   * ends the stall.
+   */
   private static final long ROOM_POLL_NANOS = 1_000_000;
 
   /** Write throttling may end at any time, so a delayed write retries at least this often. */

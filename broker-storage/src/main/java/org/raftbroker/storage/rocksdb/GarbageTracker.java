@@ -49,7 +49,8 @@ final class GarbageTracker {
   // All guarded by "this". The first five are persisted in the row.
   private long messageBytes;
   private long rowBytes;
-  private long firstNumber = Long.MAX_VALUE; // start of the subject number range with deleted messages
+  private long firstNumber =
+      Long.MAX_VALUE; // start of the subject number range with deleted messages
   private long lastNumber;
   private long shrunkBytes; // how far the content is below its peak since the last compaction
   private long newBytes; // bytes deleted since a compaction was last considered

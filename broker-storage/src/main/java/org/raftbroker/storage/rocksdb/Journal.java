@@ -127,8 +127,7 @@ final class Journal {
     return Rows.numbers(Rows.JOURNAL, position.timeMillis(), position.logIndex());
   }
 
-  /**  Writes the subject, first ID, number of messages and bytes of each ID range.
- */
+  /** Writes the subject, first ID, number of messages and bytes of each ID range. */
   private static byte[] encode(List<StoredMessage> messages) {
     ByteArrayOutputStream row = new ByteArrayOutputStream();
     CodedOutputStream out = CodedOutputStream.newInstance(row, 512);

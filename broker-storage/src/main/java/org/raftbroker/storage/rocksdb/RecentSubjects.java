@@ -52,8 +52,9 @@ final class RecentSubjects {
     bytes -= states.remove(subject) == null ? 0 : STATE_BYTES + subject.name().length();
   }
 
-  /**  Records that a backlog range was archived; the rest of its subject's new state follows later.
- */
+  /**
+   * Records that a backlog range was archived; the rest of its subject's new state follows later.
+   */
   void archived(BacklogRange run) {
     states.computeIfPresent(run.subject(), (subject, state) -> state.withArchivedId(run.toId()));
   }

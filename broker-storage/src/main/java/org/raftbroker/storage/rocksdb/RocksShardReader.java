@@ -171,8 +171,7 @@ class RocksShardReader implements ShardReader {
     return state == null ? null : new KnownSubject(subject, state, settings(subject));
   }
 
-  /**  Lists rows that are keyed by subject number. A subject may be deleted concurrently.
- */
+  /** Lists rows that are keyed by subject number. A subject may be deleted concurrently. */
   private <T> List<T> named(
       byte tag, long fromNumber, int limit, BiFunction<Subject, Row, @Nullable T> as) {
     return store.db.list(
@@ -223,8 +222,10 @@ class RocksShardReader implements ShardReader {
     return first[0];
   }
 
-  /**  Visits the reserved ranges, starting at the first range that ends at or after an ID, until {@code wanted} returns false.
- */
+  /**
+   * Visits the reserved ranges, starting at the first range that ends at or after an ID, until
+   * {@code wanted} returns false.
+   */
   void forEachReservedRun(Subject subject, long fromId, Predicate<Changes.ReservedRange> wanted) {
     SubjectState state = subject(subject);
     if (state == null) {

@@ -342,8 +342,9 @@ public final class RocksShardStore implements AutoCloseable {
                 && message.expiresAtMillis() - changes.timeMillis() <= MAX_LOCAL_EXPIRY_MILLIS));
   }
 
-  /**  Returns the archived ranges that leave the store immediately, as they do below feature level 3.
- */
+  /**
+   * Returns the archived ranges that leave the store immediately, as they do below feature level 3.
+   */
   static List<BacklogRange> moved(Changes changes) {
     return changes.archived().isEmpty()
         ? List.of()
@@ -415,8 +416,10 @@ public final class RocksShardStore implements AutoCloseable {
     }
   }
 
-  /**  Deletes the reserved ranges of subjects whose state is being deleted. Usually a single seek shows that there are none.
- */
+  /**
+   * Deletes the reserved ranges of subjects whose state is being deleted. Usually a single seek
+   * shows that there are none.
+   */
   private void deleteReservedRuns(WriteBatch batch, Changes changes) throws RocksDBException {
     long[] numbers =
         changes.kept().forgotten().stream()
@@ -464,8 +467,7 @@ public final class RocksShardStore implements AutoCloseable {
     }
   }
 
-  /**  Deletes rows one by one; there are few of them, even if the ID range is large.
- */
+  /** Deletes rows one by one; there are few of them, even if the ID range is large. */
   private void deleteEach(
       WriteBatch batch, ColumnFamilyHandle family, byte tag, Changes.RemovedRange run)
       throws RocksDBException {

@@ -68,8 +68,7 @@ record SubjectRows(Database db, RecentSubjects recent) {
     // If some of these messages were removed meanwhile, the row was written, too.
     return Arrays.equals(row, db.get(Rows.subjectKey(subject.name())))
         ? state
-        : Objects.requireNonNullElse(
-            get(subject), state); // the subject may just have been deleted
+        : Objects.requireNonNullElse(get(subject), state); // the subject may just have been deleted
   }
 
   private byte @Nullable [] frameAfter(SubjectState state) {

@@ -197,8 +197,7 @@ final class CassandraArchiveTest {
     assertThat(row(query).getFormattedContents()).contains("LeveledCompactionStrategy");
   }
 
-  /**  Regression test: each finished job left two index rows behind.
- */
+  /** Regression test: each finished job left two index rows behind. */
   @ParameterizedTest
   @ValueSource(ints = {1, 2_500})
   void aRemovedSubjectLeavesNoRows(int messages) {
@@ -262,8 +261,10 @@ final class CassandraArchiveTest {
     }
   }
 
-  /**  Regression test: a restarted node failed reads during its first seconds, although it reported ready.
- */
+  /**
+   * Regression test: a restarted node failed reads during its first seconds, although it reported
+   * ready.
+   */
   @Test
   void aReadWaitsForTheFirstConnection() {
     var owner = new KeyspaceOwner("ours", KeyspaceOwner.Claim.OPTIONAL, 1);
@@ -273,8 +274,10 @@ final class CassandraArchiveTest {
     }
   }
 
-  /**  Regression test: a broker that initially saw only one of three Cassandra nodes created a keyspace with one replica.
- */
+  /**
+   * Regression test: a broker that initially saw only one of three Cassandra nodes created a
+   * keyspace with one replica.
+   */
   @Test
   void neverGuessesALowerReplicationFactor(CassandraServer server) {
     var three = new KeyspaceOwner("ours", KeyspaceOwner.Claim.OPTIONAL, 3);
@@ -306,8 +309,10 @@ final class CassandraArchiveTest {
     }
   }
 
-  /**  Regression test: these rows were lost when Cassandra nodes joined without streaming, which stopped archiving.
- */
+  /**
+   * Regression test: these rows were lost when Cassandra nodes joined without streaming, which
+   * stopped archiving.
+   */
   @Test
   void aConnectedNodeRewritesLostOwnerAndVersionRows(CassandraServer server) {
     CassandraConfig own = server.config();
@@ -421,8 +426,10 @@ final class CassandraArchiveTest {
         .withMessageContaining("message 1 of \"damaged\" without part 2");
   }
 
-  /**  Regression test: a row without a frame was served as an empty message, and could not be repaired.
- */
+  /**
+   * Regression test: a row without a frame was served as an empty message, and could not be
+   * repaired.
+   */
   @ParameterizedTest
   @ValueSource(strings = {"null", "0xffff"})
   void rowWithoutValidFrameIsCorrupt(String frame) {
@@ -440,8 +447,10 @@ final class CassandraArchiveTest {
     assertSame(archive.readIntact(subject, 1, 3, ALL).join(), messages(subject, 2, 3), 3);
   }
 
-  /**  Regression test: skipping a lost bucket also skipped all later buckets if the index was lost as well.
- */
+  /**
+   * Regression test: skipping a lost bucket also skipped all later buckets if the index was lost as
+   * well.
+   */
   @Test
   void findsMessagesWhoseIndexRowsAreLost() {
     Subject subject = new Subject("unindexed");

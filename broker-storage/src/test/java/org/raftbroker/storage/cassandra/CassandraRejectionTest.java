@@ -188,8 +188,10 @@ final class CassandraRejectionTest {
     }
   }
 
-  /**  Regression test: a node created a mistyped keyspace, and then treated all archived messages as expired.
- */
+  /**
+   * Regression test: a node created a mistyped keyspace, and then treated all archived messages as
+   * expired.
+   */
   @Test
   void reportsAMissingKeyspaceInsteadOfCreatingIt(CassandraServer server) {
     try (Scheduler scheduler = SystemScheduler.create("test", 1);

@@ -103,8 +103,7 @@ final class CassandraServer implements AutoCloseable {
     }
   }
 
-  /**  Returns a driver session, to check what the archive has written.
- */
+  /** Returns a driver session, to check what the archive has written. */
   CqlSession session() {
     return CqlSession.builder()
         .addContactPoint(new InetSocketAddress(InetAddress.getLoopbackAddress(), server.port()))

@@ -11,8 +11,7 @@ final class FrameSizesTest {
 
   private final FrameSizes sizes = new FrameSizes();
 
-  /**  Regression test: after a restart, responses were up to 64 times the requested size.
- */
+  /** Regression test: after a restart, responses were up to 64 times the requested size. */
   @Test
   void theFirstReadAssumesTheLargestRows() {
     assertThat(sizes.rows(ORDERS, WANTED_BYTES) * Buckets.INLINE_BYTES).isEqualTo(WANTED_BYTES);

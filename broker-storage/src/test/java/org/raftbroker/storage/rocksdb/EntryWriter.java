@@ -101,8 +101,7 @@ final class EntryWriter {
     return this;
   }
 
-  /**  In these tests, each ID is a separate backlog range.
- */
+  /** In these tests, each ID is a separate backlog range. */
   private void toBacklog(BacklogRange run) {
     if (archive.open()) {
       archive = archive.with(run);

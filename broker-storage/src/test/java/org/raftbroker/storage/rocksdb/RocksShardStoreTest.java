@@ -502,8 +502,10 @@ final class RocksShardStoreTest {
     store.close();
   }
 
-  /**  Small ranges use point deletes, and large ranges use a range delete. Both must stop at the end of the archived range.
- */
+  /**
+   * Small ranges use point deletes, and large ranges use a range delete. Both must stop at the end
+   * of the archived range.
+   */
   @ParameterizedTest
   @ValueSource(ints = {3, 100})
   void removesOnlyArchivedMessagesFromStore(int count) {

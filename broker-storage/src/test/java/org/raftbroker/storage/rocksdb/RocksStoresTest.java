@@ -156,7 +156,8 @@ final class RocksStoresTest {
             .findFirst()
             .orElseThrow();
     Files.delete(manifest);
-    Files.createSymbolicLink(manifest, directory.resolve("nowhere")); // a dangling link makes the copy fail
+    Files.createSymbolicLink(
+        manifest, directory.resolve("nowhere")); // a dangling link makes the copy fail
 
     assertThatThrownBy(() -> stores.restore(broken, target)).isInstanceOf(IOException.class);
 

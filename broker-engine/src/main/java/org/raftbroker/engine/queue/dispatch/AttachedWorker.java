@@ -22,8 +22,10 @@ import org.raftbroker.proto.peer.DispatchedBatch;
  * dispatcher's thread.
  */
 final class AttachedWorker {
-  /**  Maximum size of batches that the worker's connection has not accepted yet. A higher limit would let leases expire in transit.
- */
+  /**
+   * Maximum size of batches that the worker's connection has not accepted yet. A higher limit would
+   * let leases expire in transit.
+   */
   private static final long MAX_UNREAD_BYTES = 512 * 1024;
 
   /**
@@ -32,8 +34,10 @@ final class AttachedWorker {
    */
   private static final int MAX_MESSAGES = 10_000;
 
-  /**  Maximum time that data counts as in transit. After that, unread data is buffered on the worker's node, which has its own limit, and must not delay other workers.
- */
+  /**
+   * Maximum time that data counts as in transit. After that, unread data is buffered on the
+   * worker's node, which has its own limit, and must not delay other workers.
+   */
   private static final long TRANSIT_NANOS = TimeUnit.SECONDS.toNanos(2);
 
   /** Whether the log records that the worker may hold leases. */
@@ -155,8 +159,10 @@ final class AttachedWorker {
     return worker().getConcurrency() - stuckHandlers;
   }
 
-  /**  Returns whether the worker will have capacity for a suspect message once it has settled its current leases.
- */
+  /**
+   * Returns whether the worker will have capacity for a suspect message once it has settled its
+   * current leases.
+   */
   boolean mayBeIsolated() {
     return accepts() && (messages == 0 ? tokens.size() : 0) < handlers();
   }

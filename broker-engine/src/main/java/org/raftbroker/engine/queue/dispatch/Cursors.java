@@ -50,15 +50,16 @@ final class Cursors {
     group = changed;
   }
 
-  /**  Marks the group as changed. From now on, the state machine is expected to reject the proposed steps.
- */
+  /**
+   * Marks the group as changed. From now on, the state machine is expected to reject the proposed
+   * steps.
+   */
   void close() {
     closed = true;
     scheduler.close();
   }
 
-  /**  Proposes the next cursor updates without waiting to batch them.
- */
+  /** Proposes the next cursor updates without waiting to batch them. */
   void hurry() {
     proposer.hurry();
   }
@@ -86,8 +87,10 @@ final class Cursors {
     wake.run();
   }
 
-  /**  Applies a step to the in-memory cursor and proposes it to the log. {@code then} receives whether the step took effect.
- */
+  /**
+   * Applies a step to the in-memory cursor and proposes it to the log. {@code then} receives
+   * whether the step took effect.
+   */
   void advance(SubjectQueue subject, Step step, Consumer<Boolean> then) {
     if (subject.isDropped() || !subject.cursor.apply(group, step)) {
       then.accept(false); // a seek or a skip has passed the message
@@ -110,8 +113,7 @@ final class Cursors {
         });
   }
 
-  /**  Proposes an administrative change: a seek, drop or resend.
- */
+  /** Proposes an administrative change: a seek, drop or resend. */
   CompletableFuture<StepResult> administer(Step step) {
     CompletableFuture<StepResult> committed = new CompletableFuture<>();
     SubjectQueue before = scheduler.load(step.subject(), term.millis());

@@ -27,8 +27,10 @@ import org.raftbroker.time.Scheduler;
  * the store. Public methods are thread-safe and never block.
  */
 public final class Dispatcher {
-  /**  How often leadership is checked. The wait for workers to reconnect starts only when the new term is detected, so the period is short.
- */
+  /**
+   * How often leadership is checked. The wait for workers to reconnect starts only when the new
+   * term is detected, so the period is short.
+   */
   private static final Duration LEADERSHIP_PERIOD = Duration.ofMillis(500);
 
   private final ReplicatedShard shard;

@@ -159,15 +159,16 @@ final class GroupQueue {
     return leases.settle(settlements, true).all;
   }
 
-  /**  Proposes an administrative change: a seek, drop or resend.
- */
+  /** Proposes an administrative change: a seek, drop or resend. */
   CompletableFuture<StepResult> administer(Step step) {
     requireRoom();
     return cursors.administer(step);
   }
 
-  /**  Applies backpressure: rejects the call if cursor updates accumulate faster than the log commits them.
- */
+  /**
+   * Applies backpressure: rejects the call if cursor updates accumulate faster than the log commits
+   * them.
+   */
   private void requireRoom() {
     if (payloads.isTenantOverdrawn() || scheduler.isTenantOverdrawn()) {
       throw new BrokerException(
@@ -182,8 +183,7 @@ final class GroupQueue {
     transitBytes = bytes;
   }
 
-  /**  Leases as many messages as possible, and proposes the cursor updates that are due.
- */
+  /** Leases as many messages as possible, and proposes the cursor updates that are due. */
   void serve() {
     if (cursors.isClosed()) {
       proposer.flush(); // callers are waiting for their rejections
@@ -353,8 +353,7 @@ final class GroupQueue {
         .build();
   }
 
-  /**  Proposes the pending cursor updates ahead of a group change.
- */
+  /** Proposes the pending cursor updates ahead of a group change. */
   void flush() {
     proposer.flush();
   }

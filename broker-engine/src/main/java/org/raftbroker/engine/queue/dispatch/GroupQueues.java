@@ -46,8 +46,7 @@ final class GroupQueues {
   /** The guaranteed heap for a group's subjects, enough for about a hundred subjects. */
   private static final long MIN_ACCOUNT_BYTES = 64 * 1024;
 
-  /**  Maximum number of queued requests per tenant and request type.
- */
+  /** Maximum number of queued requests per tenant and request type. */
   private static final int MAX_WAITING_QUERIES = 16_384;
 
   private static final int MAX_WAITING_CHANGES = 1_024;
@@ -59,8 +58,7 @@ final class GroupQueues {
   /** One group change at a time, so that limits are exact and the log stays free for publishes. */
   final FairLimiter changes;
 
-  /**  Limits retention previews, which run for seconds on other threads.
- */
+  /** Limits retention previews, which run for seconds on other threads. */
   final FairLimiter scans;
 
   final LeaderTerm term;

@@ -12,8 +12,7 @@ import org.raftbroker.proto.Lease;
 final class HeldBatch {
   final long token;
 
-  /**  The leases in settlement order. Only the first lease's timeout is running.
- */
+  /** The leases in settlement order. Only the first lease's timeout is running. */
   final Deque<Lease> leases;
 
   // Nullable, because a lost batch can keep its worker's slot indefinitely and must not keep the
@@ -63,8 +62,9 @@ final class HeldBatch {
     return leases.remove();
   }
 
-  /**  Returns whether the message is charged a failed attempt if the lease ends without a settlement.
- */
+  /**
+   * Returns whether the message is charged a failed attempt if the lease ends without a settlement.
+   */
   boolean countsAsAttempt() {
     return isAlone && worker != null && (hasStarted || !worker.worker().getReportsStart());
   }

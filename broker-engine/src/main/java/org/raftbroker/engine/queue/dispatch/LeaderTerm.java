@@ -110,8 +110,10 @@ final class LeaderTerm {
     return !over;
   }
 
-  /**  Returns whether this term's in-flight proposals may still change cursors that a new term would have read.
- */
+  /**
+   * Returns whether this term's in-flight proposals may still change cursors that a new term would
+   * have read.
+   */
   boolean isProposing() {
     return !lastProposal.isDone();
   }

@@ -32,7 +32,10 @@ import org.raftbroker.proto.peer.DispatchedBatch;
 import org.raftbroker.proto.peer.DispatchedMessage;
 import org.raftbroker.proto.peer.SettleStatus;
 
-/**  The batches that workers hold in one group, from their grant or claim until they are settled or expire. It translates lease events into cursor updates (steps). Confined to the dispatcher's thread.
+/**
+ * The batches that workers hold in one group, from their grant or claim until they are settled or
+ * expire. It translates lease events into cursor updates (steps). Confined to the dispatcher's
+ * thread.
  */
 final class Leases {
   private static final Duration DEAD_LETTER_RETRY = Duration.ofSeconds(1);
@@ -42,8 +45,10 @@ final class Leases {
 
   private static final int BATCH_BYTES = 250;
 
-  /**  Suspect messages are redelivered at different times within this window, so that a dead worker's messages do not end up together again.
- */
+  /**
+   * Suspect messages are redelivered at different times within this window, so that a dead worker's
+   * messages do not end up together again.
+   */
   private static final long MAX_SUSPECT_DELAY_MILLIS = 1_000;
 
   /** The minimum delay of a message whose dead letter exceeds its tenant's quota. */
@@ -514,8 +519,10 @@ final class Leases {
             .build());
   }
 
-  /**  Proposes the step for an ID that is marked as taken. The ID stays taken until the step is committed.
- */
+  /**
+   * Proposes the step for an ID that is marked as taken. The ID stays taken until the step is
+   * committed.
+   */
   private void propose(SubjectQueue queue, Step step, Consumer<SettleStatus> response) {
     cursors.advance(
         queue,

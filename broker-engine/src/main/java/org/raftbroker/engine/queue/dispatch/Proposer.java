@@ -9,7 +9,9 @@ import org.raftbroker.group.Step;
 import org.raftbroker.group.StepResult;
 import org.raftbroker.raft.command.Command.AdvanceGroup;
 
-/**  Collects the cursor updates (steps) of one group, and proposes them to the log together and in order. Confined to the dispatcher's thread.
+/**
+ * Collects the cursor updates (steps) of one group, and proposes them to the log together and in
+ * order. Confined to the dispatcher's thread.
  */
 final class Proposer {
   /** Half of a default log entry. A dead letter with a larger body is proposed alone. */
@@ -21,8 +23,10 @@ final class Proposer {
    */
   private static final long MAX_UNCOMMITTED_BYTES = 4 << 20;
 
-  /**  The number of in-flight messages at which a group counts as busy. Below it, waiting to batch settlements costs more time than it saves.
- */
+  /**
+   * The number of in-flight messages at which a group counts as busy. Below it, waiting to batch
+   * settlements costs more time than it saves.
+   */
   private static final int BUSY_MESSAGES = 100;
 
   private static final Duration LINGER = Duration.ofMillis(5);

@@ -156,8 +156,10 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
     return taken.isEmpty() && pins == 0 && !blocked;
   }
 
-  /**  Pins the queue in memory while a cursor update is uncommitted, because the store would return a stale cursor.
- */
+  /**
+   * Pins the queue in memory while a cursor update is uncommitted, because the store would return a
+   * stale cursor.
+   */
   void pin() {
     pins++;
   }
@@ -168,8 +170,7 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
     hasSkipped &= pins > 0;
   }
 
-  /**  Records that one of the queue's uncommitted cursor updates is a skip.
- */
+  /** Records that one of the queue's uncommitted cursor updates is a skip. */
   void skipped() {
     hasSkipped = pins > 0;
   }
@@ -178,8 +179,7 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
     return hasSkipped;
   }
 
-  /**  Prevents new leases until the queue's cursor updates are committed.
- */
+  /** Prevents new leases until the queue's cursor updates are committed. */
   void awaitCommit() {
     awaitsCommit = pins > 0;
   }

@@ -18,8 +18,10 @@ final class UnorderedQueue extends SubjectQueue {
   /** Heap usage of an entry of {@link #returned}. */
   private static final int NEXT_BYTES = 40;
 
-  /**  The heap usage of unsettled IDs at which a cursor counts as large: reading and writing it then costs several times as much as a message.
- */
+  /**
+   * The heap usage of unsettled IDs at which a cursor counts as large: reading and writing it then
+   * costs several times as much as a message.
+   */
   private static final int LARGE_CURSOR_BYTES = 1024;
 
   private final Group group;

@@ -80,8 +80,10 @@ final class Workers {
     }
   }
 
-  /**  Stops new batches for up to half of the workers while suspect messages are waiting. Returns an isolated worker with no leases, or null if there is none yet.
- */
+  /**
+   * Stops new batches for up to half of the workers while suspect messages are waiting. Returns an
+   * isolated worker with no leases, or null if there is none yet.
+   */
   @Nullable AttachedWorker isolate(int suspects) {
     if (suspects == 0) {
       if (isIsolating) {

@@ -83,8 +83,7 @@ public final class PatternDelivery {
   private final PatternIndex<PatternSubscription> subscriptions = new PatternIndex<>();
   private @Nullable BrokerException ended;
 
-  /**  Creates the instance. The clock determines which messages have expired.
- */
+  /** Creates the instance. The clock determines which messages have expired. */
   public PatternDelivery(
       Shards shards,
       PatternReader here,

@@ -45,8 +45,10 @@ public final class PatternReader implements ApplyListener, AutoCloseable {
    */
   static final int MAX_BYTES = 64 * 1024;
 
-  /**  The size limit of a poll result. It is small, because every subscription may hold a result in memory at the same time.
- */
+  /**
+   * The size limit of a poll result. It is small, because every subscription may hold a result in
+   * memory at the same time.
+   */
   private static final int MAX_POLL_BYTES = 4 * 1024;
 
   /**

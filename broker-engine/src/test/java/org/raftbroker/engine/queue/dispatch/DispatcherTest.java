@@ -663,8 +663,10 @@ final class DispatcherTest {
     assertThat(describe().getGroup().getBacklog()).isZero();
   }
 
-  /**  Publishes messages that have failed and are due in an hour, and then messages without any attempts.
- */
+  /**
+   * Publishes messages that have failed and are due in an hour, and then messages without any
+   * attempts.
+   */
   private void publishAndFail(Subject subject, int failed, int untried) {
     leader.publish(Stream.generate(subject::name).limit(failed + untried));
     long dueMillis = leader.millis() + Duration.ofHours(1).toMillis();

@@ -146,8 +146,10 @@ final class PatternReaderTest {
         .containsExactly("orders.a#3");
   }
 
-  /**  Regression test: reading a purged ID range returned the subject's next message instead, so one page held that message 256 times.
- */
+  /**
+   * Regression test: reading a purged ID range returned the subject's next message instead, so one
+   * page held that message 256 times.
+   */
   @Test
   void purgedRangesDoNotRereadNextMessage() {
     Subject subject = new Subject("orders.a");
