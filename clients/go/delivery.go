@@ -16,7 +16,7 @@ var (
 	// ErrLeaseLost means that the lease has ended, or that no node has confirmed it in time.
 	ErrLeaseLost = errors.New("the lease was lost")
 	// ErrHandlerTimeout means that the handler has reached the [HandlerTimeout].
-	ErrHandlerTimeout = errors.New("the handler timed out")
+	ErrHandlerTimeout = errors.New("the handler reached its timeout")
 )
 
 // Delivery is one attempt to process a message from a consumer group.

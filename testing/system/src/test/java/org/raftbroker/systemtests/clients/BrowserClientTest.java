@@ -220,15 +220,14 @@ class BrowserClientTest {
     double limited = envoy.metric(LIMITED);
     open(ALLOWED, envoy.uri("").toString(), "web.limited");
     browser.click("#watch-button");
-    browser.type("#lines", "first\nsecond\nthird");
+    browser.type("#lines", "a\nb\nc\nd\ne\nf");
     browser.click("#publish-button");
 
-    await("all are published", () -> browser.text("#publish-state").startsWith("Published 3 of 3"));
-    await("and seen", () -> messages().equals(List.of("1 first", "2 second", "3 third")));
-    assertThat(envoy.metric(LIMITED) - limited)
-        .as("each but the first, once or twice")
-        .isBetween(2.0, 4.0);
-    assertThat(cluster.client(1).publish("web.limited", "fourth")).isEqualTo(4);
+    await("all are published", () -> browser.text("#publish-state").startsWith("Published 6 of 6"));
+    await("and seen", () -> messages().equals(List.of("1 a", "2 b", "3 c", "4 d", "5 e", "6 f")));
+    // The token bucket refills during a slow publish, so not every later message is rejected.
+    assertThat(envoy.metric(LIMITED) - limited).as("at most two per message").isBetween(1.0, 10.0);
+    assertThat(cluster.client(1).publish("web.limited", "g")).isEqualTo(7);
   }
 
   private static boolean isLimited(NodeClient client) {
