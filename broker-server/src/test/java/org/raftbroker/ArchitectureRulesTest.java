@@ -60,7 +60,7 @@ final class ArchitectureRulesTest {
     wrong("config", "config", "org.slf4j.Logger log;");
     wrong("group", "group", "org.raftbroker.storage.ShardReader reader;");
     wrong("retention", "retention", "org.raftbroker.storage.ShardReader reader;");
-    wrong("sweepers", "engine.retention", "org.raftbroker.engine.queue.Groups groups;");
+    wrong("sweepers", "engine.retention", "org.raftbroker.engine.queue.GroupService groups;");
     wrong("tls", "tls", "io.grpc.Status status;");
     wrong("storage", "storage", "org.raftbroker.raft.Shard shard;");
     wrong("rocksdb", "storage.rocksdb", "org.raftbroker.raft.Shard shard;");

@@ -210,7 +210,7 @@ public final class TestShard
           return switch (method.getName()) {
             case "publish" -> publishOrHold((List<NewMessage>) args[0]);
             case "read" -> hangs ? new CompletableFuture<>() : method.invoke(shard, args);
-            case "isStoredHere" -> !hangs && (boolean) method.invoke(shard, args);
+            case "isStoredLocally" -> !hangs && (boolean) method.invoke(shard, args);
             case "subjects" -> isStale ? completedFuture(List.of()) : method.invoke(shard, args);
             case "readBarrier" -> shard.readBarrier().thenRun(() -> isStale = false);
             default -> method.invoke(shard, args);

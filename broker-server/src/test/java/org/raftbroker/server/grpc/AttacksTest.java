@@ -40,7 +40,7 @@ final class AttacksTest {
             directory,
             TestLimits.with(
                 Map.of(
-                    "maxCallsBesideStreams",
+                    "maxUnaryCalls",
                     MAX_CALLS - MAX_STREAMS,
                     "maxStreamsPerConnection",
                     MAX_STREAMS,
@@ -108,7 +108,7 @@ final class AttacksTest {
       RawHttp2.Frame rejected = client.await(frame -> frame.type() == RawHttp2.RST_STREAM);
 
       assertThat(rejected.stream()).isEqualTo(2 * MAX_CALLS + 1);
-      assertThat(rejected.errorCode()).isEqualTo(RawHttp2.REJECTED_STREAM);
+      assertThat(rejected.errorCode()).isEqualTo(RawHttp2.REFUSED_STREAM);
     }
   }
 

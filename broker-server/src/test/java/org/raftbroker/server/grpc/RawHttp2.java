@@ -30,7 +30,7 @@ final class RawHttp2 implements AutoCloseable {
   static final int END_STREAM = 1;
   static final int END_HEADERS = 4;
 
-  static final int REJECTED_STREAM = 7;
+  static final int REFUSED_STREAM = 7;
   static final int ENHANCE_YOUR_CALM = 11;
 
   private static final int MAX_FRAME = 16_384;

@@ -1,5 +1,7 @@
 package org.raftbroker.server.grpc;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import java.lang.reflect.RecordComponent;
 import java.util.Arrays;
 import java.util.Map;
@@ -12,6 +14,7 @@ public final class TestLimits {
   /** Returns the default limits with the named values overridden. */
   public static LimitsConfig with(Map<String, ?> values) {
     RecordComponent[] limits = LimitsConfig.class.getRecordComponents();
+    assertThat(limits).extracting(RecordComponent::getName).containsAll(values.keySet());
     Object[] arguments = new Object[limits.length];
     try {
       for (int i = 0; i < limits.length; i++) {

@@ -40,7 +40,7 @@ import org.raftbroker.storage.Outcome;
 final class PeerConnectionsTest {
   private static final Subject ORDERS = new Subject("orders");
   private static final PeerConfig SHORT_TIMEOUTS =
-      new PeerConfig(Duration.ofMillis(50), Duration.ofMillis(300), Duration.ofMillis(300));
+      new PeerConfig(Duration.ofMillis(50), Duration.ofSeconds(1), Duration.ofSeconds(1));
 
   @TempDir Path directory;
   private final Member first = TestNode.member("n1");
@@ -56,7 +56,6 @@ final class PeerConnectionsTest {
 
   @AfterEach
   void stop() {
-
     nodes.forEach(TestNode::close);
   }
 
@@ -158,9 +157,9 @@ final class PeerConnectionsTest {
   @Test
   void timesOutUnresponsivePeer() throws Exception {
     TestNode impatient = start("n2", SHORT_TIMEOUTS);
-    here.close();
-    nodes.remove(here);
-    here = start("n1", PeerConfig.DEFAULT).holdPublishes();
+    // Connect first: in a cold JVM, connecting can take longer than both calls wait.
+    get(impatient.peers.awaitMapOnceConnected("n1", 0));
+    here.holdPublishes();
     CompletableFuture<List<Outcome>> call =
         impatient.peers.forward("n1", 0, List.of(submission("a")));
 

@@ -238,7 +238,7 @@ final class PublishFrame {
     private int count;
     private boolean isFollowed;
 
-    // Written before unansweredParts is decremented, read after it has reached 0.
+    // Written before inFlightParts is decremented, read after it has reached 0.
     private @Nullable Outcome outcome;
     private @Nullable Throwable failure;
 
