@@ -160,7 +160,7 @@ public record WireFormat(LimitsConfig limits) {
     return count == 0 ? 1 : count;
   }
 
-  /** Returns why the log has rejected a message; see {@link Outcome#isRefused}. */
+  /** Returns why the log has rejected a message; see {@link Outcome#isRejected}. */
   public static BrokerException rejection(NewMessage message, Outcome outcome, int position) {
     OptionalLong head = outcome.unexpectedHead(position);
     if (head.isEmpty()) {
