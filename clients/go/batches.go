@@ -13,7 +13,8 @@ const (
 	// frameSettlements keeps a frame within a node's request size limit, even with the longest subjects and reasons.
 	frameSettlements = 1000
 	longestTick      = 250 * time.Millisecond
-	// Starting moveBefore ahead of its deadline, a worker tries other nodes for moveAttempt each.
+	// moveBefore is how long before its deadline a worker starts trying other nodes, and moveAttempt is the timeout per
+	// node.
 	moveBefore  = 3 * time.Second
 	moveAttempt = 2 * time.Second
 )
@@ -77,8 +78,8 @@ func (b *batch) current() *contract.Lease {
 	return b.left[0].Lease
 }
 
-// isAtRisk does not count repeated settlements: on a slow link, their results may be queued behind a large message on
-// every new stream.
+// isAtRisk returns whether the batch has work that a lease expiry would lose. It ignores resent settlements: on a slow
+// link, their results may be queued behind a large message on every new stream.
 func (b *batch) isAtRisk() bool {
 	return b.current() != nil || (!b.lost && slices.ContainsFunc(b.unanswered, func(u *unanswered) bool { return u.sends <= 1 }))
 }
@@ -125,7 +126,7 @@ func (b *batches) lose(batch *batch, now time.Time) {
 	b.warnings.add(warnLost, current, now)
 	if batch.run != nil {
 		b.abandon(batch, &contract.Settlement{Lease: current, Action: contract.Settlement_RELEASE}, ErrLeaseLost)
-	} else if i := slices.Index(b.waiting, batch); i >= 0 { // otherwise, it waits for the result of START
+	} else if i := slices.Index(b.waiting, batch); i >= 0 { // otherwise, the batch is awaiting its START result
 		b.waiting = slices.Delete(b.waiting, i, i+1)
 		b.release(batch)
 	}
@@ -202,13 +203,14 @@ func (b *batches) tick(now time.Time) {
 			b.renew(batch, now)
 		}
 	}
-	// These batches were already in flight when the node learned of the stuck handlers.
+	// Release the waiting batches if stuck handlers leave no free slot. The batches were already in flight when the node
+	// learned of the stuck handlers.
 	if b.stuck > 0 && b.running+b.stuck >= b.concurrency {
 		b.releaseWaiting()
 	}
 }
 
-// isUrgent returns whether the worker has leases at risk that it can still retain.
+// isUrgent returns whether the worker holds leases that are at risk but have not expired yet.
 func (b *batches) isUrgent(now time.Time) bool {
 	if now.Before(b.deadline) {
 		for _, batch := range b.byToken {

@@ -144,7 +144,7 @@ type worker struct {
 	handler      Handler
 	drainTimeout time.Duration
 	onStatus     func(*GroupStatus)
-	// The worker drains when caller is done. life is cancelled when the worker stops.
+	// The worker drains when the caller context is done. The life context is cancelled when the worker stops.
 	caller, life context.Context
 	// changed is signalled when there may be something new to send.
 	changed chan struct{}

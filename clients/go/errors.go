@@ -82,7 +82,7 @@ func (e *Error) Unwrap() error { return e.cause }
 func (e *Error) MayHaveHappened() bool { return e.isOutage() }
 
 // isOutage returns whether the node is unreachable, unavailable or unresponsive, in which case another node may
-// succeed. A killed node cancels its calls.
+// succeed. Cancellation counts too, because calls to a killed node end with that status.
 func (e *Error) isOutage() bool {
 	return e.Code == codes.Unavailable || e.Code == codes.DeadlineExceeded || e.Code == codes.Canceled
 }

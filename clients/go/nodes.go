@@ -30,10 +30,10 @@ type nodes struct {
 	closed   atomic.Bool
 
 	mutex sync.Mutex
-	// all is in failover order: a failed node moves to the end.
+	// all lists the nodes in failover order. A failed node moves to the end.
 	all    []*node
 	leader *node
-	// open also includes replaced nodes until their last call ends.
+	// open holds the nodes with open connections, including replaced nodes until their last call ends.
 	open map[*node]struct{}
 }
 
@@ -141,7 +141,7 @@ func (n *nodes) moveToEnd(failed *node) (replaced bool) {
 	defer n.mutex.Unlock()
 	index := slices.Index(n.all, failed)
 	if index < 0 {
-		return false // another call has replaced it
+		return false // another call has already replaced the node
 	}
 	if n.leader == failed {
 		n.leader = nil

@@ -52,7 +52,7 @@ type Publisher struct {
 	added chan struct{}
 
 	mutex sync.Mutex
-	// unanswered is in send order; responses arrive in the same order.
+	// unanswered holds the in-flight messages in send order. Responses arrive in the same order.
 	unanswered []*Pending
 	// sent is the number of in-flight messages sent on the current stream.
 	sent int

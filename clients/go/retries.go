@@ -49,7 +49,7 @@ func (r *retries) isHopeless() bool {
 	return r.nodes.closed.Load() || (!r.nodes.answered.Load() && r.absences == r.failures && r.absences >= r.nodes.count())
 }
 
-// wait returns nil when it is time for the next attempt, or the final error if there is none.
+// wait returns nil when it is time for the next attempt, or the final error if no attempts remain.
 func (r *retries) wait(ctx context.Context, failure *Error) error {
 	pause := r.pauseAfter(failure)
 	if ctx.Err() != nil || !failure.isTransient() || r.isHopeless() || pause >= r.left() {

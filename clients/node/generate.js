@@ -1,5 +1,5 @@
-// Generates src/contract from the contract and its imports. buf compiles the files of one directory, so this script first
-// copies them there.
+// Generates src/contract from the API's .proto files and their imports. buf compiles the files of one directory, so
+// this script first copies all files into one directory.
 import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";

@@ -294,7 +294,7 @@ class Driver:
 
     async def consume(self, group: str, concurrency: int, drain_millis: int, handler_millis: int) -> None:
         async def hang(message: Delivery) -> None:
-            """Raises an exception when the handler must stop. Only a thread needs the flag for that."""
+            """Raises an exception when the handler must stop. Only threaded handlers need to poll `is_lost`."""
             while isinstance(self.client, Client) or not message.is_lost:  # noqa: ASYNC110 (there is only this flag)
                 await asyncio.sleep(0.01)
             raise asyncio.CancelledError

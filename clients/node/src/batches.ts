@@ -34,13 +34,16 @@ export interface Run {
 
 interface Held {
   left: LeasedMessage[];
-  /** Keyed by message ID, in order. */
+  /** The settlements awaiting a result, keyed by message ID, in order. */
   readonly unanswered: Map<bigint, Unanswered>;
   readonly leaseMillis: number;
   renewedAt: number;
   lost: boolean;
   run?: Run | undefined;
-  /** Shared by the batch's runs until aborted, because creating a controller costs more than a fast handler. */
+  /**
+   * Shared by the batch's handler invocations until aborted, because creating a controller costs more than a fast
+   * handler.
+   */
   stop?: AbortController;
 }
 
@@ -50,8 +53,8 @@ function currentOf({ lost, run, left }: Held): Lease | undefined {
 }
 
 /**
- * Repeated settlements do not count: on a slow link, their results may be queued behind a large message on every new
- * stream.
+ * Returns whether the batch has work that a lease expiry would lose. Ignores resent settlements: on a slow link, their
+ * results may be queued behind a large message on every new stream.
  */
 function isAtRisk(batch: Held): boolean {
   return (
@@ -92,12 +95,12 @@ export class Batches {
     private readonly warnings: Warnings,
   ) {}
 
-  /** Whether the worker drains, and every message has a result or was dropped. */
+  /** Whether the worker is draining and every message has either been dropped or received its settlement result. */
   get isDrained(): boolean {
     return this.draining && this.byToken.size === 0;
   }
 
-  /** Processes a frame, except for its results. */
+  /** Processes a frame, except for its settlement results. */
   receive({ heldMillis, batches, lost }: ConsumeResponse, now: number): void {
     this.connected = true;
     if (heldMillis > 0n) {
@@ -225,13 +228,14 @@ export class Batches {
         this.renew(batch, current, now);
       }
     }
-    // These batches were already in flight when the node learned of the stuck handlers.
+    // Release the waiting batches if stuck handlers leave no free slot. The batches were already in flight when the
+    // node learned of the stuck handlers.
     if (this.reports && this.stuck > 0 && this.isFull) {
       this.releaseWaiting();
     }
   }
 
-  /** Returns whether the worker has leases at risk that it can still retain. */
+  /** Returns whether the worker holds leases that are at risk but have not expired yet. */
   isUrgent(now: number): boolean {
     const { deadline, byToken } = this;
     return now < deadline && deadline < Infinity && [...byToken.values()].some(isAtRisk);

@@ -24,7 +24,7 @@ export async function call<I extends DescMessage, O extends DescMessage>(
   request: MessageInitShape<I>,
   { signal, once }: CallOptions & { readonly once?: boolean },
 ): Promise<MessageShape<O>> {
-  // In the transport, a request that cannot be encoded would look like an outage.
+  // Encode the request here, because an encoding error inside the transport would look like an outage.
   const bytes = toBinary(method.input, create(method.input, request)).length;
   const retries = new Retries(nodes);
   for (;;) {

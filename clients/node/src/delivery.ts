@@ -46,8 +46,9 @@ export interface Delivery extends GroupMessage {
 }
 
 /**
- * Processes a message. Returning acknowledges it, after a returned promise has resolved. An exception retries it, with its text as the
- * reason. A generator would never run: its message is released, and the worker ends with a TypeError.
+ * Processes a message. Returning acknowledges it, after a returned promise has resolved. An exception retries it, with
+ * its text as the reason. Generator functions are not supported, because their body would never run: the message is
+ * released, and the worker ends with a TypeError.
  */
 export type Handler = (message: Delivery) => unknown;
 

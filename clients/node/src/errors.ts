@@ -70,8 +70,8 @@ export class BrokerError extends Error {
   }
 
   /**
-   * Whether the node is unreachable, unavailable or unresponsive, in which case another node may succeed. A killed node
-   * cancels its calls.
+   * Whether the node is unreachable, unavailable or unresponsive, in which case another node may succeed. Cancellation
+   * counts too, because calls to a killed node end with that status.
    */
   get isOutage(): boolean {
     return (

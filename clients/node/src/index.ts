@@ -85,12 +85,13 @@ function processName(): string {
 // A connection that is idle for 10 s is pinged, and closed if nothing arrives within 3 s.
 const KEEPALIVE = { pingIntervalMs: 10_000, pingTimeoutMs: 3_000 };
 
-// In megabytes. With the default of 10, Node.js rejects calls while a few large messages are being sent.
+// The session memory limit, in megabytes. With the default of 10, Node.js rejects calls while a few large messages are
+// being sent.
 const MEMORY = { maxSessionMemory: 4_096 };
 
 /**
- * A session reports its failure after its calls have ended. By then it may be closed, and the error would crash the
- * process.
+ * An HTTP/2 session reports its failure after its calls have ended. By then the session may be closed, and the
+ * unhandled error would crash the process.
  */
 class Sessions extends Http2SessionManager {
   override async request(...request: Parameters<Http2SessionManager["request"]>) {

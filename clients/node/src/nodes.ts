@@ -10,7 +10,7 @@ export interface Node {
   /** Fails if it is certain that no request can be sent. */
   connect(): Promise<void>;
   close(): void;
-  /** Returns this node with a new connection, which prefers another address of its name. */
+  /** Returns this node with a new connection, which prefers a different IP address for the host name. */
   renewed(): Node;
 }
 
@@ -117,7 +117,7 @@ export class Nodes {
    */
   leave(node: Node): void {
     if (this.closed || !this.nodes.includes(node)) {
-      return; // another call has replaced it
+      return; // another call has already replaced the node
     }
     if (node === this.leader) {
       this.leader = undefined;

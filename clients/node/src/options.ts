@@ -41,7 +41,7 @@ export interface PublishOptions {
   readonly idempotencyKey?: string;
   /** Delivered with the message unchanged. */
   readonly headers?: Readonly<Record<string, string>>;
-  /** When the message expires, rounded up to whole seconds; 0 means never. */
+  /** The message's time to live, rounded up to whole seconds; 0 means that it never expires. */
   readonly expirationSeconds?: number;
   /**
    * Makes the publish conditional on the subject's highest ID being this value; 0 requires the message to be the

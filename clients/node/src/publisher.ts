@@ -50,7 +50,7 @@ function isOverdue(message: Pending): boolean {
  * (TOO_MANY_PENDING, ARCHIVE_BACKLOG_FULL): it is resent after the accepted messages.
  */
 export class Publisher {
-  /** In send order; responses arrive in the same order. */
+  /** The in-flight messages in send order; responses arrive in the same order. */
   private unanswered: Pending[] = [];
   /** The number of in-flight messages sent on the current stream. */
   private sent = 0;
@@ -167,8 +167,8 @@ export class Publisher {
   }
 
   /**
-   * Sends all unacknowledged and new messages to a node until the stream breaks, and resolves to the reason; to
-   * undefined if the next stream starts at the leader, or the publisher is closed.
+   * Sends all unacknowledged and new messages to a node until the stream breaks, and resolves to the reason. Resolves
+   * to undefined if the next stream starts at the leader, or the publisher is closed.
    */
   private async publishAt(node: Node): Promise<BrokerError | undefined> {
     const attempt = (this.attempt = new Attempt(this.nodes, node, Broker.method.publishStream));

@@ -17,7 +17,8 @@ export class ReceiveWorker extends Worker {
   protected readonly method = Broker.method.receive;
 
   protected async workAt(attempt: Attempt, self: Self, firstFrameMillis: number): Promise<void> {
-    // Receive cannot drain, so a worker that drains ends this stream. Its leases outlive it.
+    // The Receive RPC does not support draining, so a draining worker closes this stream instead. The leases remain
+    // valid.
     const stream = new Attempt(this.nodes, attempt.node, this.method, attempt.signal);
     stream.limit(firstFrameMillis);
     try {

@@ -8,7 +8,7 @@ export const LONGEST_PAUSE_MILLIS = 1_000;
 /** Limits the duration of a single attempt. An unresponsive node must not consume the whole call timeout. */
 export const ATTEMPT_MILLIS = 3_000;
 
-/** 2 Mbit/s. On a slower link, a large message needs several attempts. */
+/** The assumed minimum bandwidth, 2 Mbit/s. On a slower link, a large message needs several attempts. */
 const SLOW_BYTES_PER_MILLI = 262;
 
 /**
@@ -44,7 +44,7 @@ export class Retries {
     return (ATTEMPT_MILLIS + requestBytes / SLOW_BYTES_PER_MILLI) * 2 ** this.timeouts;
   }
 
-  /** Resolves when it is time for the next attempt; rejects with the failure if there is none. */
+  /** Resolves when it is time for the next attempt; rejects with the failure if no attempts remain. */
   async wait(failure: BrokerError, signal?: AbortSignal): Promise<void> {
     signal?.throwIfAborted();
     const millis = this.pauseAfter(failure);

@@ -54,7 +54,7 @@ class _Held:
     left: deque[LeasedMessage]
     lease_seconds: float
     renewed_at: float
-    unanswered: dict[int, _Unanswered] = field(default_factory=dict)  # by id, in their order
+    unanswered: dict[int, _Unanswered] = field(default_factory=dict)  # keyed by message ID, in order
     run: Run | None = None
     lost: bool = False
 
@@ -67,8 +67,9 @@ class _Held:
 
     @property
     def is_at_risk(self) -> bool:
-        """Repeated settlements do not count: on a slow link, their results may be queued behind a large message on
-        every new stream."""
+        """Whether the batch has work that a lease expiry would lose. Ignores resent settlements: on a slow link, their
+        results may be queued behind a large message on every new stream.
+        """
         return self.current is not None or (not self.lost and any(u.sends <= 1 for u in self.unanswered.values()))
 
 
@@ -97,7 +98,7 @@ class Batches:
 
     @property
     def is_empty(self) -> bool:
-        """Whether every message has a result, or was dropped."""
+        """Whether every message has either been dropped or received its settlement result."""
         return not self._by_token
 
     def receive(self, frame: ConsumeResponse, now: float) -> None:
@@ -132,7 +133,7 @@ class Batches:
         self._warnings.add(LOST, current, now)
         if batch.run:
             self._abandon(batch.run, Settlement(lease=current, action=Settlement.RELEASE))
-        elif batch in self.waiting:  # otherwise, it waits for the result of START
+        elif batch in self.waiting:  # otherwise, the batch is awaiting its START result
             self.waiting.remove(batch)
             self._release(batch)
 
@@ -190,12 +191,13 @@ class Batches:
                 run.stop()
             elif self.connected and now - batch.renewed_at >= batch.lease_seconds / 3:
                 self._renew(batch, now)
-        # These batches were already in flight when the node learned of the stuck handlers.
+        # Release the waiting batches if stuck handlers leave no free slot. The batches were already in flight when the
+        # node learned of the stuck handlers.
         if self._stuck and self.running + self._stuck >= self._concurrency:
             self._release_waiting()
 
     def is_urgent(self, now: float) -> bool:
-        """Returns whether the worker has leases at risk that it can still retain."""
+        """Returns whether the worker holds leases that are at risk but have not expired yet."""
         return now < self._deadline < math.inf and any(batch.is_at_risk for batch in self._by_token.values())
 
     def must_move(self, now: float) -> bool:

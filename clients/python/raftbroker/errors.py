@@ -9,7 +9,7 @@ import grpc
 from google.rpc.error_details_pb2 import ErrorInfo, RetryInfo
 from google.rpc.status_pb2 import Status
 
-# A killed node cancels its calls.
+# CANCELLED counts as an outage, because calls to a killed node end with that status.
 _OUTAGES = {grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED, grpc.StatusCode.CANCELLED}
 
 # gRPC reports an INTERNAL error with such a text if the connection breaks while a message is being written, or if a

@@ -40,7 +40,7 @@ _CHANNEL_OPTIONS = [
     ("grpc.max_reconnect_backoff_ms", 2_000),
     # Larger than the highest configurable body size limit (8 MiB), unlike gRPC's default of 4 MiB.
     ("grpc.max_receive_message_length", 16 << 20),
-    # By default, a new channel would share the connection of the one that it replaces.
+    # By default, a new channel would share the connection of the channel that it replaces.
     ("grpc.use_local_subchannel_pool", 1),
 ]
 

@@ -35,7 +35,7 @@ class Nodes:
         # In failover order: a failed node moves to the end.
         self._nodes = [Node(address, options) for address in addresses]
         self._leader: Node | None = None
-        # Also includes replaced nodes while calls use them.
+        # All nodes, including replaced nodes that calls are still using.
         self.all = WeakSet(self._nodes)
 
     def __len__(self) -> int:
@@ -83,7 +83,7 @@ class Nodes:
         """Moves the node to the end of the failover order and replaces its connection. The address may be a proxy or
         resolve to several nodes, so a new connection may reach a healthy node."""
         if node not in self._nodes:
-            return  # Another call has replaced it.
+            return  # Another call has already replaced the node.
         if node is self._leader:
             self._leader = None
         self._nodes.remove(node)

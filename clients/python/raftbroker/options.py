@@ -58,7 +58,7 @@ class PublishOptions(TypedDict, total=False):
     headers: Mapping[str, str]
     """Delivered with the message unchanged."""
     expiration_seconds: float
-    """When the message expires, rounded up to whole seconds; 0 means never."""
+    """The message's time to live, rounded up to whole seconds; 0 means that it never expires."""
     expected_last_id: int
     """Makes the publish conditional on the subject's highest ID being this value; 0 requires the message to be the
     subject's first. On a mismatch, the publish fails with UNEXPECTED_LAST_ID, and the error's `last_id` is the highest
@@ -76,9 +76,10 @@ class ConsumeOptions(TypedDict, total=False):
     drain_timeout: float
     """Seconds that running handlers have to finish once draining starts; default 30."""
     drain_on_sigterm: bool
-    """Whether SIGTERM drains the worker; default True. The program's own handler is called too. Without one, SIGTERM
-    terminates the process if it is still running 3 s after the last worker has drained. Python allows all this only for
-    a worker that is started in the main thread."""
+    """Whether SIGTERM drains the worker; default True. The program's own handler is called too. If the program has no
+    handler, SIGTERM terminates the process if it is still running 3 s after the last worker has drained. Python
+    supports signal handling only for a worker that is started in the main thread.
+    """
 
 
 def require_known(given: Mapping[str, object], known: frozenset[str]) -> None:

@@ -49,7 +49,7 @@ class Publisher:
     def __init__(self, nodes: Nodes, requests: Requests) -> None:
         self._nodes = nodes
         self._requests = requests
-        # In send order; responses arrive in the same order.
+        # The in-flight messages in send order; responses arrive in the same order.
         self._unanswered: list[_Pending] = []
         # The number of in-flight messages sent on the current stream.
         self._sent = 0
@@ -154,7 +154,7 @@ class Publisher:
         finally:
             stream.cancel()
             writer.cancel()
-            # Ignore its exception: if the stream breaks, the reader gets the reason.
+            # Ignore the writer's exception: if the stream breaks, the reader gets the reason.
             await asyncio.gather(writer, return_exceptions=True)
             self._moving = False
 

@@ -18,7 +18,7 @@ ATTEMPT_TIMEOUT = 3.0
 """Limits the duration of a single attempt, in seconds. An unresponsive node must not consume the whole call timeout."""
 
 _SLOW_BYTES_PER_SECOND = 256 << 10
-"""2 Mbit/s. On a slower link, a large message needs several attempts."""
+"""The assumed minimum bandwidth, 2 Mbit/s. On a slower link, a large message needs several attempts."""
 
 _MAX_DOUBLINGS = 10
 
@@ -51,7 +51,7 @@ class Retries:
         return (ATTEMPT_TIMEOUT + request_bytes / _SLOW_BYTES_PER_SECOND) * (1 << min(self.timeouts, _MAX_DOUBLINGS))
 
     async def wait(self, failure: BrokerError) -> None:
-        """Returns when it is time for the next attempt; raises the failure if there is none."""
+        """Returns when it is time for the next attempt; raises the failure if no attempts remain."""
         pause = self.pause_after(failure)
         if not failure.is_transient or self.is_hopeless or pause >= self.left:
             raise failure

@@ -89,7 +89,7 @@ class Worker:
         return on_sigterm(drain, self._options.get("drain_on_sigterm", True))
 
     async def next(self, signal: Callable[[], object] | None = None) -> Delivery | None:
-        """Waits for a message that may start; returns None if no more will. `signal` stops its handler."""
+        """Waits for a message that may start, or returns None if no more will start. `signal` stops its handler."""
         await asyncio.sleep(0)  # the stream must get its turn, even if the handler never waits
         while not (self._batches.draining or self.task.done()):
             if run := self._batches.start(self.loop.time(), signal):
@@ -198,7 +198,7 @@ class Worker:
             self._silence = None
             stream.cancel()
             writer.cancel()
-            # Ignore its exception: if the stream breaks, the reader gets the reason.
+            # Ignore the writer's exception: if the stream breaks, the reader gets the reason.
             await asyncio.gather(writer, return_exceptions=True)
 
     async def _write(self, stream: _Stream, first: broker.ConsumeRequest) -> None:

@@ -178,7 +178,7 @@ func (h *history) check(address string) report {
 	for who, seen := range map[string]map[message]string{"the subscriber": h.delivered, "a worker": h.worked, "a new client": stored} {
 		for m, body := range acknowledged {
 			for h.body(seen, m) == "" && ctx.Err() == nil {
-				time.Sleep(betweenPublishes) // it may still be on its way
+				time.Sleep(betweenPublishes) // the message may still be in flight
 			}
 			if got := h.body(seen, m); got != body {
 				h.fail("%s got %q instead of %q for %v", who, got, body, m)

@@ -27,7 +27,7 @@ import (
 const (
 	module  = "raftbroker.org/raftbroker"
 	sources = "../../proto/src/main/proto"
-	// A Go program cannot contain two .proto files of the same name, so these get a directory.
+	// A Go program cannot contain two .proto files of the same name, so the file names get a directory prefix.
 	prefix = "raftbroker/"
 )
 
@@ -48,7 +48,7 @@ func main() {
 	}
 }
 
-// compile returns the files that the contract imports, then the contract.
+// compile returns the descriptors of the imported files, followed by the API's own .proto files.
 func compile() ([]*descriptorpb.FileDescriptorProto, error) {
 	imported := protocompile.ResolverFunc(func(path string) (protocompile.SearchResult, error) {
 		file, err := protoregistry.GlobalFiles.FindFileByPath(path)

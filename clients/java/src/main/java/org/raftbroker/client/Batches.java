@@ -124,10 +124,8 @@ final class Batches {
       return lost || message == null ? null : message.getLease();
     }
 
-    /**
-     * Ignores resent settlements: on a slow link, their results may be queued behind a large
-     * message on every new stream.
-     */
+    /**  Returns whether the batch has work that a lease expiry would lose. Ignores resent settlements: on a slow link, their results may be queued behind a large message on every new stream.
+ */
     boolean isAtRisk() {
       return current() != null || (!lost && inFlight.stream().anyMatch(next -> next.sends <= 1));
     }
@@ -177,7 +175,7 @@ final class Batches {
     warnings.add(Warnings.LOST, current, now);
     if (batch.run != null) {
       abandon(batch.run, Settlements.of(current, Action.RELEASE));
-    } else if (waiting.remove(batch)) { // otherwise, it waits for the result of START
+    } else if (waiting.remove(batch)) { // otherwise, the batch is awaiting its START result
       release(batch);
     }
   }
@@ -275,13 +273,15 @@ final class Batches {
         renew(batch, current, now);
       }
     }
-    // These batches were already in flight when the node learned of the stuck handlers.
+    // Release the waiting batches if stuck handlers leave no free slot. The batches were already in
+    // flight when the node learned of the stuck handlers.
     if (stuck > 0 && running + stuck >= concurrency) {
       releaseWaiting();
     }
   }
 
-  /** Returns whether the worker holds messages that are at risk but can still be kept. */
+  /**  Returns whether the worker holds leases that are at risk but have not expired yet.
+ */
   boolean isUrgent(long now) {
     return deadline.isPresent()
         && !isOverdue(now)
@@ -321,7 +321,8 @@ final class Batches {
     return running == 0;
   }
 
-  /** Returns whether every message has a result, or was dropped. */
+  /**  Returns whether every message has either been dropped or received its settlement result.
+ */
   boolean isEmpty() {
     return byToken.isEmpty();
   }

@@ -10,7 +10,8 @@ import org.jspecify.annotations.Nullable;
  * a failure. The overall timeout starts at construction. Not thread-safe.
  */
 final class Failover {
-  /** A shorter attempt would rarely succeed. */
+  /**  The minimum attempt timeout. A shorter attempt would rarely succeed.
+ */
   private static final Duration SHORTEST_ATTEMPT = Duration.ofSeconds(1);
 
   private final Timeouts times;

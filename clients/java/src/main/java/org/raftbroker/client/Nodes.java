@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * returned a leader hint. Thread-safe.
  */
 final class Nodes implements AutoCloseable {
-  // In failover order. A node that fails moves to the end.
+  // The node addresses in failover order. A node that fails moves to the end.
   private final List<String> addresses;
   private final Function<String, Connection> connect;
   private final Map<String, Connection> connections = new HashMap<>();

@@ -24,13 +24,15 @@ import org.raftbroker.proto.LeasedMessage;
 final class Receive {
   private static final String METHOD = "Receive";
 
-  /** A grant needs a commit, so a shorter wait could miss messages that are ready. */
+  /**  The minimum wait time. Granting a lease requires a commit, so a shorter wait could miss messages that are ready.
+ */
   private static final Duration SHORTEST_WAIT = Duration.ofMillis(250);
 
   /** How long to wait for more messages after the first has arrived. */
   private static final Duration LINGER = Duration.ofMillis(50);
 
-  /** Nodes send a status at least every 2 s, but a large message takes longer. */
+  /**  How long the stream may be idle. Nodes send a status at least every 2 s, but a large message takes longer.
+ */
   private static final Duration MAX_SILENCE = Duration.ofSeconds(25);
 
   private static final Duration RELEASE_TIMEOUT = Duration.ofSeconds(3);
@@ -41,7 +43,7 @@ final class Receive {
   private final int max;
   private final List<LeasedMessage> messages = new ArrayList<>();
 
-  // The wait time starts when the first frame arrives.
+  // Whether the first frame has arrived, which starts the wait time.
   private boolean accepted;
   private long beganNanos;
   private Duration wait;

@@ -12,7 +12,8 @@ final class RetryRounds {
   private static final long FIRST_PAUSE_MILLIS = 50;
   private static final long MAX_PAUSE_MILLIS = 1000;
 
-  /** 2 Mbit/s. On a slower link, a large message needs several attempts. */
+  /**  The assumed minimum bandwidth, 2 Mbit/s. On a slower link, a large message needs several attempts.
+ */
   private static final long SLOW_BYTES_PER_SECOND = 256 * 1024;
 
   private static final int MAX_DOUBLINGS = 10;

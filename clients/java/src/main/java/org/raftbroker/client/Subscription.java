@@ -105,9 +105,9 @@ public final class Subscription implements AutoCloseable {
     } else if (frame.hasProgress()
         && lastReceivedMillis == 0
         && options.start().equals(StartAt.newMessages())) {
-      // Pin a start at new messages to an ID, because it would mean a later position after a
-      // reconnect. Other start positions are stable. Once a message has been received, its ID must
-      // remain the resume point, because rollback detection uses it.
+      // Resolve the "new messages" start position to an ID, because it would mean a later position
+      // after a reconnect. Other start positions are stable. Once a message has been received, its
+      // ID must remain the resume point, because rollback detection uses it.
       nextId = Math.max(nextId, frame.getProgress().getHeadId() + 1);
     }
   }

@@ -43,7 +43,7 @@ class BatchesTest {
   }
 
   @Test
-  void newStreamReportsAndRenewsLeasesAndResendsPendingSettlements() {
+  void reconnectRestoresLeasesAndPendingSettlements() {
     receive(batch(4));
     process(ACK);
     process(ACK);
@@ -154,7 +154,7 @@ class BatchesTest {
   }
 
   @Test
-  void afterTheDeadlineNothingStartsAndAFailureCostsNoAttempt() {
+  void expiredDeadlineStopsProcessingWithoutCountingAnAttempt() {
     receive(batch(3));
     holdFor(6);
     Batches.Run first = start();
@@ -191,7 +191,7 @@ class BatchesTest {
   }
 
   @Test
-  void aSuspectStartsOnlyAfterTheResultOfStart() {
+  void suspectMessageWaitsForStartConfirmation() {
     receive(batch(1).setAlone(true));
     assertThat(sent()).containsExactly(settlement(1, START));
 

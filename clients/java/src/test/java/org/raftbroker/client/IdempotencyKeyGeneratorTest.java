@@ -7,9 +7,8 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class IdempotencyKeyGeneratorTest {
-  /**
-   * Nodes store such keys together. Storing a key separately cost more than storing its message.
-   */
+  /**  Nodes store keys that differ only in the last character together. Storing each key separately cost more than storing its message.
+ */
   @Test
   void consecutiveKeysDifferInTheLastCharacterAcrossSubjects() {
     List<String> keys = Stream.generate(new IdempotencyKeyGenerator()::next).limit(35).toList();

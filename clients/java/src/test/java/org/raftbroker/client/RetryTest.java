@@ -96,7 +96,8 @@ class RetryTest {
     }
   }
 
-  /** This happened when a node was killed between two calls. */
+  /**  Regression test for a node that was killed between two calls.
+ */
   @Test
   void aConnectionThatWasJustClosedIsAnOutage() throws Exception {
     com.google.rpc.Status closed =

@@ -41,7 +41,8 @@ public final class DevBroker implements BeforeAllCallback, TestInstancePreConstr
   private static final String UNTIL_END_OF_INPUT =
       "exec 3<&0; (read -r _ <&3; kill $$) >/dev/null 2>&1 & exec \"$@\"";
 
-  // Static, because the node outlives JUnit's contexts, as Spring's cached contexts do.
+  // The shared node. It is static because, like Spring's cached contexts, it outlives JUnit's
+  // contexts.
   private static @Nullable Node node;
 
   /** Keeps a reference to the process, because its stdin must stay open. */
