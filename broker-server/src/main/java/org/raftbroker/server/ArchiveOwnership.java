@@ -30,8 +30,8 @@ record ArchiveOwnership(MapEditor editor, CassandraArchive archive, Catalog cata
     if (!map.archiveId().isEmpty()) {
       return new KeyspaceOwner(map.archiveId(), Claim.RECORDED, localCopies);
     }
-    // A new cluster has not reached the feature level of release 1.1 either, but is about to claim
-    // the keyspace.
+    // A low feature level alone does not identify a cluster from an earlier release: a new cluster
+    // also starts at a low level, but is about to claim the keyspace.
     Levels levels = map.levels();
     boolean isFromEarlierRelease =
         current.isKnown()

@@ -530,9 +530,9 @@ public final class BrokerNode {
     if (!servesAnyShard) {
       servedNothingNanos = System.nanoTime();
     }
-    // A shard without a quorum fails only its own subjects, and no other node serves them either.
-    // However, if its peers belong to another cluster, this node may have been replaced by a
-    // recovery.
+    // A shard without a quorum does not normally make this node unready: only that shard's subjects
+    // fail, and no other node can serve them either. However, if the peers belong to another
+    // cluster, a disaster recovery may have replaced this node.
     if (!servesAnyShard
         || !own.foreignNodes().isEmpty()
         || !(wasReady || System.nanoTime() - servedNothingNanos > LEADER_WAIT.toNanos())) {
@@ -562,7 +562,7 @@ public final class BrokerNode {
   }
 
   private List<String> problemsOf(ReplicatedShard shard) {
-    String impairment = shard.impairment(); // first, because status may block on the disk
+    String impairment = shard.impairment(); // check before status(), which may block on the disk
     return Stream.of(
             impairment != null ? impairment : problem(shard),
             catchUp.isBehind(shard) ? "is catching up after startup" : null)

@@ -200,7 +200,7 @@ final class ControlPlane {
         .setRestorePoint(isUndecided ? restore.proposal() : ratis.restorePoint())
         .setMemberId(self.id())
         .setDisk(self.disk())
-        .setBootstrapped(!isUndecided) // this node may have voted
+        .setBootstrapped(!isUndecided) // if true, this node may have voted
         .setJoining(!isUndecided && ratis.clusterId().isEmpty())
         .putAllFirstDisks(ratis.firstDisks())
         .setShards(cluster.shards())
@@ -244,7 +244,8 @@ final class ControlPlane {
       @Override
       public void bootstrap(SortedMap<String, String> firstDisks, String restorePoint)
           throws IOException {
-        // The other nodes' map may have advanced during a restore.
+        // Use the initial voters rather than the current cluster map, which the other nodes may
+        // have changed during the restore.
         ratis.bootstrap(firstDisks, restore.initialVoters(restorePoint), restorePoint, listener);
       }
 
@@ -315,7 +316,8 @@ final class ControlPlane {
     splits.start(maintenance);
   }
 
-  /** Immediately runs the next iteration of the tasks scheduled by {@link #start}. May block. */
+  /**  Immediately runs the next iteration of the tasks scheduled by {@link #start}. May block.
+ */
   void step() throws InterruptedException, ExecutionException, TimeoutException, IOException {
     placement.reconcile();
     join.step();

@@ -15,7 +15,8 @@ import org.slf4j.LoggerFactory;
 final class Int32Limit implements ApplyListener {
   private static final Logger log = LoggerFactory.getLogger(Int32Limit.class);
 
-  /** Leaves room for five recoveries. */
+  /**  The warning threshold. It leaves room for the IDs that five disaster recoveries would skip.
+ */
   private static final long WARNING_ID = 3L << 29;
 
   private static final long LOG_PAUSE_MILLIS = Duration.ofMinutes(10).toMillis();

@@ -116,9 +116,9 @@ public final class Main implements Callable<Integer> {
 
   public static void main(String[] args) {
     if (Runtime.getRuntime().availableProcessors() <= 2) {
-      // Otherwise the JDK may start a thread per asynchronous stage, and Ratis uses one stage per
-      // append. This cost up to half of a node's throughput. The property is read once, before the
-      // first such stage.
+      // Without this property, the JDK may start a thread per asynchronous stage, and Ratis uses
+      // one stage per append. Those threads cost up to half of a node's throughput. The property is
+      // read once, before the first such stage.
       System.setProperty("java.util.concurrent.ForkJoinPool.common.parallelism", "2");
     }
     // gRPC and the JDK use java.util.logging; earlier events go to standard error unformatted.
@@ -230,7 +230,8 @@ public final class Main implements Callable<Integer> {
 
   private void awaitReady(BrokerNode node) throws InterruptedException {
     for (Readiness now = node.hurry(READY_TIMEOUT); !now.ready(); now = node.hurry(READY_TIMEOUT)) {
-      // Must not happen earlier: Ratis logs errors if it is closed while adding a group.
+      // Do not allow shutdown before this point, because Ratis logs errors if it is closed while
+      // adding a group.
       started.complete(node);
       System.err.println("not ready yet: " + String.join("; ", now.reasons()));
     }

@@ -33,7 +33,8 @@ final class Security {
    */
   private static final int COUNT_PAUSE_FACTOR = 20;
 
-  /** Covers one count and the delay that follows it. */
+  /**  The timeout for counting the tenants' subjects once, including the delay that follows.
+ */
   private static final Duration COUNT_TIMEOUT = Duration.ofMinutes(30);
 
   final CurrentPolicy policy;
@@ -88,7 +89,7 @@ final class Security {
   }
 
   private void count() throws InterruptedException, ExecutionException {
-    // Not part of the measured time, because it may wait for an election.
+    // Exclude this call from the measured time, because it may wait for an election.
     Map<String, Long> deadLetterBytes = groups.deadLetterBytes(quotas.limitedPrefixes()).get();
     long begin = System.nanoTime();
     quotas.count(shards, deadLetterBytes);

@@ -41,7 +41,7 @@ final class SharedStorage implements StorageAdmin.Databases {
   final PostgresCatalog catalog;
   private volatile @Nullable Archiver archiver;
 
-  // Callers share the checks that are in progress. Guarded by this.
+  // The storage checks in progress, shared by concurrent callers. Guarded by this.
   private @Nullable CompletableFuture<List<StorageCheck>> checking;
 
   SharedStorage(NodeConfig config, CurrentMap map, Scheduler scheduler) {
@@ -99,7 +99,7 @@ final class SharedStorage implements StorageAdmin.Databases {
       throw new ArchiveException("the cluster has no ID yet");
     }
     String archiveId = map.map().archiveId();
-    if (archiveId.isEmpty() || catalog.isClaimedBy(archiveId)) { // skip a foreign catalog
+    if (archiveId.isEmpty() || catalog.isClaimedBy(archiveId)) { // skip another cluster's catalog
       catalog.raiseLevel(level); // first, to stop older versions from recovering shards
     }
     archive.raiseLevel(level);

@@ -76,7 +76,7 @@ final class WarmUp {
           }
           responded++;
         } catch (ExecutionException e) {
-          // Can be caused by full disks, for example. Other shards may still respond.
+          // A round can fail because of a full disk, for example. Other shards may still respond.
           log.atDebug().setCause(e).log("warm-up round failed");
         }
       }

@@ -23,7 +23,8 @@ import org.raftbroker.proto.admin.Action;
  */
 public record Caller(
     Principal principal, String address, BooleanSupplier isWithdrawn, Access access) {
-  /** Returns the name under which this caller gets its share of a node's resources. */
+  /**  Returns the client name used to share a node's resources fairly among callers.
+ */
   public String client() {
     return access.isSecured ? access.policy.get().clientOf(principal) : address;
   }

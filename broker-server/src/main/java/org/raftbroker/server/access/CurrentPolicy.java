@@ -42,7 +42,8 @@ public final class CurrentPolicy {
     return policy;
   }
 
-  /** Runs a task after each change, before other nodes learn that this node has it. */
+  /**  Runs a task after each policy change, before other nodes learn that this node has applied the change.
+ */
   void watch(Runnable task) {
     editor.current().watch(map -> task.run());
   }
@@ -56,7 +57,8 @@ public final class CurrentPolicy {
     return last != null && last.isDone() && !last.isCompletedExceptionally();
   }
 
-  /** Tries to confirm the policy, unless that is done or in progress. Not thread-safe. */
+  /**  Tries to confirm that the policy is up to date, unless a confirmation has succeeded or is in progress. Not thread-safe.
+ */
   public void confirm() {
     CompletableFuture<?> last = confirmation;
     if (editor.current().isKnown() && (last == null || last.isCompletedExceptionally())) {

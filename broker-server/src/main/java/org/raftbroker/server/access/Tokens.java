@@ -48,7 +48,8 @@ public final class Tokens {
           task -> new Thread(task, "tokens"));
   private final Cache<String, Principal> valid;
 
-  // Guarded by this. Separate from the cache, so that forged tokens cannot evict valid ones.
+  // Verifications in progress. Kept separate from the cache, so that forged tokens cannot evict
+  // valid tokens. Guarded by this.
   private final Map<String, CompletableFuture<Principal>> pending = new HashMap<>();
   private final Multiset<String> pendingAddresses = HashMultiset.create();
 
@@ -78,10 +79,8 @@ public final class Tokens {
     return cached != null ? CompletableFuture.completedFuture(cached) : enqueue(token, address);
   }
 
-  /**
-   * Returns a check of whether a verified token has become invalid. Each use starts a verification
-   * if one is due and reports the result of the previous one, so it must be polled.
-   */
+  /**  Returns a supplier that reports whether a verified token has become invalid. The supplier must be polled: each call starts a new verification when due, and returns the previous verification's result.
+ */
   BooleanSupplier withdrawal(String token) {
     AtomicBoolean isWithdrawn = new AtomicBoolean();
     return () -> {

@@ -163,7 +163,8 @@ public final class ClusterClock implements InstantSource {
   }
 
   private synchronized void establish() {
-    // After a long downtime, a wrong clock that other nodes then adopt would delete messages.
+    // After a long downtime, wait longer for a peer. If this clock is wrong and other nodes adopt
+    // it, messages would be deleted.
     Duration alone = wasUnconfirmed ? ClusterTime.HOLD : ALONE;
     if (!compared
         && nanoClock.getAsLong() - startNanos < alone.toNanos()
@@ -177,7 +178,8 @@ public final class ClusterClock implements InstantSource {
     isEstablished = true;
   }
 
-  /** Returns whether the node has restored a log whose time no comparison has considered yet. */
+  /**  Returns whether the node has restored a log whose timestamps have not been included in a clock comparison yet.
+ */
   private boolean hasUnseenLog() {
     return !isEstablished && confirmsDowntime && beforeRestart == null && logMillis.getAsLong() > 0;
   }
@@ -322,7 +324,8 @@ public final class ClusterClock implements InstantSource {
     logAheadMillis = newestEntryMillis - time.millis();
     if (!isIsolated) {
       compared = true;
-      // A new cluster has nothing to protect yet, and may have heard only from a wrong clock.
+      // Do not treat the time as established in a new cluster, which has no data to protect yet and
+      // may only have compared against a wrong clock.
       boolean hasHistory =
           pastMillis > 0 || responses.stream().anyMatch(one -> one.reading.getClusterMillis() != 0);
       if (time.isConfirmed() && hasHistory) {

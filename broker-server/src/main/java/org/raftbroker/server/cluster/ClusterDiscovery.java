@@ -116,8 +116,8 @@ public final class ClusterDiscovery {
       }
     }
     withData.addAll(own.sightings().recent().keySet());
-    // An initial member may have just bootstrapped with this disk, which only its response can
-    // show.
+    // Exclude the initial members. They may have just bootstrapped the cluster with this node's
+    // disk, which only their bootstrap responses reveal.
     withData.removeAll(initialMembers);
     boolean hasListened = searchesLeft.getAndUpdate(left -> Math.max(0, left - 1)) == 0;
     return new Discovery(withData, unreachable, hasListened && expected.isPresent());

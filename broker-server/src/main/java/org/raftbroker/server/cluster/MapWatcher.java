@@ -114,10 +114,8 @@ public final class MapWatcher {
     }
   }
 
-  /**
-   * Returns a peer's response; null as soon as this node's replica has the map again. After an
-   * election, followers may be asking each other, and would both miss what their replicas apply.
-   */
+  /**  Waits for a peer's response, but returns null as soon as the local replica has the map again. Otherwise, after an election, two followers could wait for each other and miss the updates that their own replicas apply.
+ */
   private @Nullable MapVersion awaitUnlessHere(CompletableFuture<MapVersion> response)
       throws InterruptedException, ExecutionException {
     while (true) {

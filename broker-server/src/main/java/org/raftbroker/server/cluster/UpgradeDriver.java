@@ -41,7 +41,8 @@ public final class UpgradeDriver {
   private final IntConsumer raiseArchive;
   private final InstantSource clock;
 
-  // Each leader raises the level once, because a database may have been restored to a lower one.
+  // The feature level that this node has raised the cluster to. Each new leader repeats the
+  // operation once, because a database may have been restored to a lower level.
   private int raisedTo = FeatureLevel.FIRST;
   private long failedNanos;
   private volatile @Nullable ExecutionException failure;
@@ -80,7 +81,8 @@ public final class UpgradeDriver {
     return last == null ? null : last.getMessage();
   }
 
-  /** Runs the next step now, if one is due. Thread-safe; may block. */
+  /**  Runs the next upgrade step immediately, if a step is due. Thread-safe; may block.
+ */
   public synchronized void step()
       throws InterruptedException, ExecutionException, TimeoutException {
     ClusterMap map = editor.current().map();

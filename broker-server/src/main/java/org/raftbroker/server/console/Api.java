@@ -47,7 +47,8 @@ import org.raftbroker.server.http.Exchange;
  * console's threads may use it.
  */
 record Api(LocalNodeClient node, OtherNodes others) {
-  /** Short, so that a node that hangs does not delay the page's next update. */
+  /**  The timeout for queries to other nodes. It is short, so that a hung node does not delay the page's next update.
+ */
   private static final Duration OTHERS_TIMEOUT = Duration.ofMillis(800);
 
   /** Maximum number of body bytes to display. The page indicates when a body is truncated. */

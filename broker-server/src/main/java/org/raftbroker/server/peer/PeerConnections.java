@@ -43,7 +43,8 @@ public final class PeerConnections implements Peers, RemoteDispatchers {
   /** The timeout for queries that a peer serves without waiting. */
   private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(1);
 
-  /** The peer responds within 5 s; the rest is for connecting. */
+  /**  The timeout for a cluster map long poll. The peer responds within 5 s, and the remaining time allows for connecting.
+ */
   private static final Duration AWAIT_MAP_TIMEOUT = Duration.ofSeconds(8);
 
   private final Membership membership;

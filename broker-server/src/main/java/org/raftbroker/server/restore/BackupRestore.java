@@ -68,7 +68,8 @@ record BackupRestore(Repository repository, Consumer<String> progress) {
   /** Stages this node's shards, and follows the splits of all shards that come from the backup. */
   void stage(RecoveryPlan plan, ShardRecovery point, String selfId, StagedShards shards)
       throws IOException {
-    // Never released, because other members may not have started to read yet.
+    // The lease is never released, because other members may not have started reading the backup
+    // yet.
     if (!repository.leases().acquire("restore")) {
       log.atWarn()
           .log(

@@ -85,7 +85,8 @@ record DatabaseRestore(PostgresCatalog catalog, ClusterMap firstMap) {
         newest(catalog.recoveryTables().snapshots(), range)
             .orElse(new Snapshot(range, 0, List.of()));
     Incarnation incarnation = Incarnation.ofRecovery(plan.getTimeMillis());
-    // Downloaded first, because in a drill the running cluster soon replaces the snapshot.
+    // Download the snapshot first, because during a recovery drill the original cluster keeps
+    // running and soon replaces it.
     Path file = replica.scratchFile();
     try (OutputStream out = Files.newOutputStream(file)) {
       for (String hash : snapshot.pages()) {
@@ -149,11 +150,12 @@ record DatabaseRestore(PostgresCatalog catalog, ClusterMap firstMap) {
     } while (page.size() == PAGE_SUBJECTS);
   }
 
-  /** Returns a subject whose unarchived IDs count as reserved. */
+  /**  Converts a catalog row to a restored subject, treating its unarchived IDs as reserved.
+ */
   private static Command.AdoptedSubject adopted(ArchivedSubject row, List<ReservedRange> archived) {
     List<ReservedRange> reserved = new ArrayList<>();
     for (ReservedRange run : archived) {
-      if (run.fromId() <= row.archivedId()) { // in a drill, the runs may be newer than the row
+      if (run.fromId() <= row.archivedId()) { // in a drill, a range may be newer than the row
         reserved.add(
             new ReservedRange(row.subject(), run.fromId(), Math.min(run.toId(), row.archivedId())));
       }

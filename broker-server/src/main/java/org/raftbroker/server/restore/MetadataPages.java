@@ -22,13 +22,8 @@ import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.SubjectState;
 
-/**
- * Reads a shard's metadata while the shard changes. Page boundaries depend on the rows' keys, so
- * most pages stay the same from one snapshot to the next (content-defined chunking).
- *
- * <p>Dead letters are read after the cursors that have passed them, and resent letters after the
- * dead letters that they came from. A job that moves meanwhile is therefore seen twice rather than
- * missed.
+/**  Reads a shard's metadata while the shard changes. Page boundaries depend on the rows' keys, so most pages stay the same from one snapshot to the next (content-defined chunking). 
+ * <p>Dead letters are read after the cursors that have passed them, and resent letters after the dead letters that they came from. A message that changes state during the read is therefore seen twice rather than missed.
  */
 final class MetadataPages {
   private static final int READ_ROWS = 1_000;
@@ -86,7 +81,8 @@ final class MetadataPages {
     Cursor cursor = reader.cursor(group, subject);
     cursor.clearResent();
     SubjectState state = reader.subject(subject);
-    // The catalog has no publish times, so a restore could not tell that the group started later.
+    // If the group started after the subject's last message, save an explicit cursor. A restore
+    // could not derive it, because the catalog has no publish times.
     if (cursor.isEmpty() && state != null && state.head().millis() < group.startMillis()) {
       cursor.startAfter(state.lastId());
     }

@@ -41,7 +41,8 @@ public final class Restore {
     this.stores = stores;
   }
 
-  /** Returns each shard's initial voters: after {@link #stage}, unless the plan is empty. */
+  /**  Returns each shard's initial voters. Unless the plan is empty, {@link #stage} must be called first.
+ */
   public List<List<String>> initialVoters(String plan) {
     return plan.isEmpty() ? recovery.firstMap.placements() : stagedVoters;
   }

@@ -44,7 +44,8 @@ public final class CallBudget extends ChannelInboundHandlerAdapter {
 
   private final long maxBytes = Runtime.getRuntime().maxMemory() / 4;
 
-  /** Above this, an event loop sheds its own large clients instead of waiting for another loop. */
+  /**  Above this threshold, an event loop cancels calls of its own largest clients instead of waiting for another loop to free memory.
+ */
   private final long urgentBytes = maxBytes + maxBytes / 4;
 
   private final Map<Ends, MeteredConnection> connections = new ConcurrentHashMap<>();
@@ -148,7 +149,8 @@ public final class CallBudget extends ChannelInboundHandlerAdapter {
               .flatMap(MeteredConnection::shares)
               .filter(share -> share.bytes() > 0)
               .toList();
-      // The second grouping tells the addresses of unauthenticated clients apart.
+      // Group by client and then by connection owner, which distinguishes unauthenticated clients
+      // by address.
       List<Share> greediest =
           largestGroup(largestGroup(all, Share::client), Share::connectionOwner);
       if (greediest.isEmpty()) {
@@ -179,10 +181,8 @@ public final class CallBudget extends ChannelInboundHandlerAdapter {
     }
   }
 
-  /**
-   * Sheds this loop's shares in rank order, and frees enough memory that this search rarely has to
-   * run.
-   */
+  /**  Frees the memory of this event loop's shares in priority order. Frees more than the minimum, so that the search for the largest client rarely has to run.
+ */
   private void shed(List<Share> shares) {
     long target = bytes.get() - sum(shares) / SHED_FRACTION;
     for (Share share :

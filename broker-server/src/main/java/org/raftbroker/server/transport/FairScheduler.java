@@ -21,10 +21,12 @@ import java.util.function.ObjLongConsumer;
  * <p>Confined to the event loop.
  */
 public final class FairScheduler {
-  /** Short compared to any timeout, and long compared to the overhead of a round. */
+  /**  A client's time slice per round. It is short compared to any timeout, and long compared to the overhead of a round.
+ */
   static final long QUANTUM_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
-  /** Ordinary errors take less time than this, and never suspend a client. */
+  /**  The time that a task may waste without penalty. Ordinary errors take less time, so they never suspend a client.
+ */
   private static final long FREE_WASTE_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
 
   /**
@@ -74,9 +76,8 @@ public final class FairScheduler {
     this.nanoTime = nanoTime;
   }
 
-  /**
-   * Runs a task now or in the client's next turn. A task that is already waiting keeps its place.
-   */
+  /**  Runs a task now or when the client is next scheduled. A task that is already waiting keeps its place.
+ */
   public void submit(Object client, Runnable task) {
     Account account = accountOf(client);
     if (account.mayRun() && account.waiting.isEmpty()) {
@@ -119,7 +120,7 @@ public final class FairScheduler {
       if (isWasted && spent > FREE_WASTE_NANOS) {
         chargeWaste(account, spent - FREE_WASTE_NANOS, start + spent);
       }
-      isWasted = false; // an enclosing task belongs to another account
+      isWasted = false; // do not charge the waste to an enclosing task's client
       account.balanceNanos -= spent;
       spentInRoundNanos += spent;
       if (spentInRoundNanos >= QUANTUM_NANOS) {

@@ -204,7 +204,8 @@ public final class MeteredCall {
   }
 
   private void recount() {
-    // A single request counts until its call ends: first encoded, then decoded.
+    // A unary request is counted until its call ends, first at its encoded size and then at its
+    // decoded size.
     long delivered =
         isStream ? queuedBytes + retainedBytes : Math.max(requests.start, retainedBytes);
     long unreserved = Math.max(0, responses.bytes() - coveredBytes());
@@ -248,7 +249,7 @@ public final class MeteredCall {
       if (sender.connection.loop().inEventLoop()) {
         sender.onResponse(wireBytes);
       } else {
-        // for the health service
+        // the health service responds from other threads
         sender.connection.loop().execute(() -> sender.onResponse(wireBytes));
       }
     }

@@ -37,7 +37,8 @@ final class MeteredConnection extends ChannelDuplexHandler {
   /** All unauthenticated connections and calls count as this one client. */
   static final String UNAUTHENTICATED = "unauthenticated";
 
-  /** An estimate that includes the buffers of a TLS handshake. */
+  /**  The estimated memory used by a handshake, including the TLS buffers.
+ */
   private static final long HANDSHAKE_BYTES = 32 << 10;
 
   private static final long RESET_WINDOW_NANOS = TimeUnit.SECONDS.toNanos(10);
@@ -53,7 +54,8 @@ final class MeteredConnection extends ChannelDuplexHandler {
   private volatile Share owner = unauthenticated;
   private @Nullable Frames frames;
 
-  /** Everything received before authentication counts, because a handshake may keep it. */
+  /**  The bytes received before authentication. All of them are counted, because the handshake may retain them.
+ */
   private long handshakeBytes;
 
   private long unsentBytes;
@@ -92,7 +94,8 @@ final class MeteredConnection extends ChannelDuplexHandler {
     }
   }
 
-  /** Lifts the reset limit, with which one client of a proxy could disconnect all the others. */
+  /**  Marks the connection as shared and disables its stream reset limit. Otherwise, one client of a proxy could exceed the limit and disconnect all other clients.
+ */
   void markShared() {
     isShared = true;
   }
@@ -158,7 +161,7 @@ final class MeteredConnection extends ChannelDuplexHandler {
   /** Counts the socket's backlog, because errors and ping responses bypass flow control. */
   private void countUnsent() {
     long unsent = channel.isActive() ? channel.bytesBeforeWritable() : 0;
-    if (unsent != Long.MAX_VALUE) { // which Netty returns while it closes the channel
+    if (unsent != Long.MAX_VALUE) { // Netty returns this value while closing the channel
       owner.count(unsent - unsentBytes);
       unsentBytes = unsent;
     }

@@ -43,7 +43,7 @@ export class Chart {
     this.unitOf = unitOf;
     this.least = least;
     this.points = [];
-    this.at = null; // index of the selected point; null: the newest
+    this.at = null; // index of the selected point, or null for the newest point
 
     this.values = series.map(() => el("span", {class: "value"}, "–"));
     this.reach = MINUTE;

@@ -14,7 +14,7 @@ export function sum(items, valueOf) {
 export class History {
   constructor() {
     this.nodes = [];
-    this.steps = []; // two successive readings of one node each
+    this.steps = []; // each element holds two successive readings of one node
     this.points = [];
   }
 
@@ -44,7 +44,10 @@ export class History {
   }
 }
 
-/** Returns a quantile of the values that the steps have added to a histogram, calculated as in Prometheus; undefined without values. */
+/**
+ * Returns a quantile of the values added to a histogram during the given sampling intervals, calculated as in
+ * Prometheus. Returns undefined if there are no values.
+ */
 function quantile(q, steps, name) {
   const added = (countOf) => sum(steps, ({before, after}) => countOf(after[name]) - countOf(before[name]));
   const wanted = q * added((histogram) => histogram.count);

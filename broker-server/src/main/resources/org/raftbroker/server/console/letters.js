@@ -9,7 +9,7 @@ import {addressOf} from "./subjects.js";
 import {messageRow} from "./watch.js";
 
 const TYPING_MILLIS = 300;
-// Each dead letter takes a separate request, so more would take too long.
+// Maximum number of dead letters per bulk operation. Each needs a separate request, so more would take too long.
 const MAX_TOGETHER = 10000;
 
 export class DeadLetters {

@@ -11,7 +11,7 @@ const byId = (id) => document.getElementById(id);
 const urlSafe = (bytes) => toBase64(bytes).replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
 const random = () => urlSafe(crypto.getRandomValues(new Uint8Array(32)));
 
-// Requests wait for this, while the dialog is open or a login is being completed.
+// Requests wait for this promise while the dialog is open or a login is being completed.
 let pending = completeLogin().catch((error) => ask(`The login failed: ${error.message}`));
 
 /** Returns the token; null if there is none. */

@@ -5,7 +5,7 @@ import {el, setText, show} from "./dom.js";
 
 const PAGE_SIZE = 50;
 const REFRESH_MILLIS = 5000;
-// An empty page may be followed by others with rows. Read at most this many to find one.
+// Maximum number of pages to read in search of rows, because an empty page may be followed by non-empty pages.
 const EMPTY_PAGES = 20;
 
 export class PagedTable {

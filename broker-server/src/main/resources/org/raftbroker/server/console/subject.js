@@ -70,7 +70,7 @@ export class Subject {
   }
 
   describe(subject, policy) {
-    // A subject's own setting overrides that of its policy.
+    // A subject's own settings override its retention policy.
     const settings = Object.fromEntries(Object.entries(subject.settings).map(([name, own]) => [name, Number(own) ? own : policy?.limits?.[name] ?? own]));
     const limits = [
       settings.maxMessages !== "0" ? `the newest ${plural(settings.maxMessages, "message")}` : null,

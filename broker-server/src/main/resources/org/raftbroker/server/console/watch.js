@@ -37,8 +37,8 @@ export class Watch {
   constructor(subject, onMessages) {
     this.onMessages = onMessages;
     this.subject = subject;
-    this.nextId = null; // the id to resume from; null: not watching
-    this.abort = null; // ends the current stream; null: paused, or not watching
+    this.nextId = null; // the ID to resume from, or null if not watching
+    this.abort = null; // ends the current stream; null if paused or not watching
     this.seen = 0;
     this.waiting = [];
     this.from = el("select", {id: "watch-from", onchange: () => this.start()},

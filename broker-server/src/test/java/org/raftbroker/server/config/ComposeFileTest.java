@@ -186,10 +186,8 @@ class ComposeFileTest {
             });
   }
 
-  /**
-   * With wrong addresses, neither reports an error: Envoy rejects clients, and Prometheus shows
-   * nothing.
-   */
+  /**  Neither Envoy nor Prometheus reports wrong broker addresses: Envoy just rejects clients, and Prometheus shows no data.
+ */
   @Test
   void envoyAndPrometheusTargetTheBrokers() throws IOException {
     String front = Files.readString(REPOSITORY.resolve("deploy/envoy/front.yaml"));

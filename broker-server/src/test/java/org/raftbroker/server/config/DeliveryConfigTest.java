@@ -17,13 +17,13 @@ final class DeliveryConfigTest {
   @TempDir private Path directory;
 
   @Test
-  void theTailIsASeventhOfTheHeapByDefault() throws IOException {
+  void tailCacheDefaultsToOneSeventhOfTheHeap() throws IOException {
     assertThat(read("").tailBytes())
         .isCloseTo(Runtime.getRuntime().maxMemory() / 7, within(1L << 20));
   }
 
   @Test
-  void aSubjectMayUseAQuarterOfTheTail() throws IOException {
+  void subjectMayUseAQuarterOfTheTailCache() throws IOException {
     DeliveryConfig config = read("delivery: {tailBytes: 64MiB}\n");
 
     assertThat(config.tailBytes()).isEqualTo(64L << 20);

@@ -111,7 +111,7 @@ class BrokerMetricsTest {
   }
 
   @Test
-  void onlyEntriesThatAreAtLeastHalfFullMakeALeaderBusy() {
+  void leaderBusyTimeCountsOnlyEntriesAtLeastHalfFull() {
     metrics.onCommitted(0, 2047, (256 << 10) - 1, 1000 * MILLISECOND);
     metrics.onCommitted(5, 1, 256 << 10, 250 * MILLISECOND);
     metrics.onCommitted(5, 2048, 100_000, 500 * MILLISECOND);
@@ -363,8 +363,8 @@ class BrokerMetricsTest {
     }
     long allocated = threads.getCurrentThreadAllocatedBytes() - before;
 
-    // Not zero: the measurement itself takes a few bytes, and histograms sometimes rotate their
-    // buffers.
+    // Allow some allocation, because the measurement itself takes a few bytes, and histograms
+    // sometimes rotate their buffers.
     assertThat(allocated).isLessThan(calls);
   }
 

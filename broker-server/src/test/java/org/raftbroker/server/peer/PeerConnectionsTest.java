@@ -110,10 +110,8 @@ final class PeerConnectionsTest {
         .until(() -> get(here.peers.forward("n2", 0, List.of(submission("a")))).size() == 1);
   }
 
-  /**
-   * Regression test: a node that had been called before it started was reported as not confirming a
-   * new key.
-   */
+  /**  Regression test: if a call to a node had failed before the node started, the node was later reported as not having confirmed a new API key.
+ */
   @Test
   void earlierConnectionFailureDoesNotFailAMapRequest() throws Exception {
     assertThatThrownBy(() -> get(here.peers.awaitMap("n2", 0))).hasMessageContaining("UNAVAILABLE");
@@ -165,8 +163,8 @@ final class PeerConnectionsTest {
         impatient.peers.forward("n1", 0, List.of(submission("a")));
 
     assertThatThrownBy(() -> get(call)).hasMessageContaining("no response within");
-    // The next call uses a new stream. Its response may be too late, too, so only its arrival
-    // counts.
+    // The next call uses a new stream. Its response may be too late, too, so check only that the
+    // call reaches the peer.
     var unused = impatient.peers.forward("n1", 0, List.of(submission("b"), submission("c")));
     Awaitility.await().until(() -> here.heldMessages() >= 2);
   }
@@ -233,10 +231,8 @@ final class PeerConnectionsTest {
     assertThat(one.getUnreachableNodes()).isEqualTo(1);
   }
 
-  /**
-   * Peers keep their streams open as long as possible, so waiting for their end would never
-   * succeed.
-   */
+  /**  Peers keep their streams open as long as possible, so waiting for the streams to close would block forever.
+ */
   @Test
   void stoppingNodeDoesNotWaitForItsPeers() throws Exception {
     TestNode there = start("n2", PeerConfig.DEFAULT);

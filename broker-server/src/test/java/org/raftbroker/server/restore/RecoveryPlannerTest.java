@@ -45,7 +45,7 @@ final class RecoveryPlannerTest {
   }
 
   @Test
-  void theLastTermDecidesBetweenTwoOfFiveReplicas() throws IOException {
+  void prefersTheSurvivingReplicaWithTheHighestLastTerm() throws IOException {
     RecoveryPlan plan =
         planner(List.of())
             .forSurvivors(
@@ -81,7 +81,7 @@ final class RecoveryPlannerTest {
   }
 
   @Test
-  void rejectsAShardWithoutASourceAndAClusterThatNeedsNoRecovery() {
+  void rejectsImpossibleOrUnnecessaryRecovery() {
     assertThatThrownBy(
             () -> planner(List.of()).forSurvivors(List.of(disk("a", 2, replica(0, "abc"))), "new"))
         .hasMessageContainingAll("shard 1", "restore.from");
@@ -95,7 +95,7 @@ final class RecoveryPlannerTest {
   }
 
   @Test
-  void aSlightlyNewerDatabaseCopyBeatsABackup() throws IOException {
+  void prefersASlightlyNewerDatabaseCopyToABackup() throws IOException {
     ShardRecovery databases =
         offers(Source.DATABASES, 6).get(0).toBuilder().setPointMillis(6 * HOUR + 1).build();
 
@@ -127,7 +127,7 @@ final class RecoveryPlannerTest {
   }
 
   @Test
-  void settingsLeftFromADrillOrAMigrationAreRejectedForSurvivors() {
+  void survivorRecoveryRejectsLeftoverDrillOrMigrationSettings() {
     for (RestoreConfig config :
         List.of(
             new RestoreConfig("dir", null, false, OptionalLong.empty(), true),
@@ -156,7 +156,8 @@ final class RecoveryPlannerTest {
         .toList();
   }
 
-  /** Returns a replica whose log ends at five o'clock; each letter is a voter. */
+  /**  Returns a replica whose log ends at five o'clock; each letter of {@code voters} is a voter ID.
+ */
   private static Replica.Builder replica(int shard, String voters) {
     return Replica.newBuilder()
         .setShard(shard)

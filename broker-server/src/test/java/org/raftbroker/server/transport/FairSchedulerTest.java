@@ -24,7 +24,7 @@ final class FairSchedulerTest {
           () -> now);
 
   @Test
-  void aClientInDebtDoesNotDelayOthers() {
+  void clientOverItsQuantumDoesNotDelayOthers() {
     scheduler.submit("greedy", task("first", 10));
     scheduler.submit("greedy", task("second", 10));
 
@@ -49,7 +49,7 @@ final class FairSchedulerTest {
   }
 
   @Test
-  void runsWaitingTasksInOrderUnlessCancelledAndThenStops() {
+  void runsUncancelledTasksInOrder() {
     List<Runnable> tasks = List.of(task("a", 2), task("b", 2), task("c", 2), task("d", 2));
     tasks.forEach(task -> scheduler.submit("client", task));
 

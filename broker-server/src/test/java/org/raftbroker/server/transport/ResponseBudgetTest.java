@@ -53,7 +53,7 @@ final class ResponseBudgetTest {
   }
 
   @Test
-  void aWaitingResponseProceedsWhenEarlierOnesAreRead() {
+  void waitingResponseProceedsWhenEarlierResponsesAreRead() {
     Flow flow = new Flow("shop");
     List<Reservation> earlier = fill(flow);
     Reservation waiting = budget.open(flow);

@@ -91,7 +91,8 @@ public record BackupAdmin(BackupSource source, MapEditor editor, InstantSource c
   }
 
   private CompletableFuture<RecordBackupResponse> recordBackup(RecordBackupRequest request) {
-    // A time in the future would silence the alert until then.
+    // Cap the timestamp at the current time, because a future timestamp would silence the backup
+    // alert until then.
     long millis = Math.min(request.getUntilMillis(), clock.millis());
     return editor
         .change(map -> map.withBackupMillis(Math.max(map.backupMillis(), millis)))

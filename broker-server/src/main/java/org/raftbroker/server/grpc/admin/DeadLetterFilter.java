@@ -31,12 +31,14 @@ record DeadLetterFilter(SubjectPattern subjects, String reason) {
         && letter.getReason().toLowerCase(Locale.ROOT).contains(reason);
   }
 
-  /** Returns a position before all matches. */
+  /**  Returns a position that sorts before every matching dead letter.
+ */
   SubjectId start() {
     return SubjectId.newBuilder().setSubject(subjects.prefix()).build();
   }
 
-  /** Returns whether matches may follow a dead letter that is after {@link #start}. */
+  /**  Returns whether any later dead letter can match. The given dead letter must sort after {@link #start}.
+ */
   boolean mayMatchAfter(DeadLetter letter) {
     return letter.getSubject().startsWith(subjects.prefix());
   }

@@ -202,10 +202,8 @@ record GroupAdmin(GroupService groups) {
             });
   }
 
-  /**
-   * Requires more than visibility of the subjects, because failure reasons often quote the message,
-   * and worker descriptions include addresses.
-   */
+  /**  Returns a group if the caller may inspect it. Permission to see its subjects is not enough, because failure reasons often quote the message, and worker descriptions include addresses.
+ */
   private CompletableFuture<Group> inspected(Caller caller, String name) {
     return groups
         .get(name)
@@ -223,7 +221,7 @@ record GroupAdmin(GroupService groups) {
       Caller caller, ListPositionsRequest request) {
     Subject subject = new Subject(request.getSubject());
     if (!GroupAccess.isVisible(caller, List.of(subject.name()))) {
-      caller.require(Action.FETCH, subject); // throws, naming a sufficient permission
+      caller.require(Action.FETCH, subject); // throws an error that names a sufficient permission
     }
     return groups
         .positions(subject, group -> GroupAccess.isVisible(caller, group.subjects()))

@@ -129,7 +129,7 @@ record SubjectAdmin(Shards shards, Quotas quotas) {
       Caller caller, DescribeSubjectRequest request) {
     Subject subject = new Subject(request.getSubject());
     if (!new VisibleSubjects(caller.visible()).contains(subject)) {
-      caller.require(Action.FETCH, subject); // throws, naming a sufficient permission
+      caller.require(Action.FETCH, subject); // throws an error that names a sufficient permission
     }
     return describe(subject);
   }

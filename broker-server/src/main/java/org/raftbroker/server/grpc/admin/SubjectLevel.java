@@ -12,7 +12,8 @@ import org.raftbroker.proto.admin.SubjectDescription;
  * not depend on branch size. Accessed by one read at a time.
  */
 final class SubjectLevel {
-  /** Each large branch needs its own read. This many reads fill a console page. */
+  /**  Maximum number of reads per page. Each large branch needs its own read, and this limit is enough to fill a console page.
+ */
   private static final int MAX_READS = 50;
 
   /** Sorts after every character of a subject. */

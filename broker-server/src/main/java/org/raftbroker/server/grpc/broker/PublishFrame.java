@@ -238,7 +238,7 @@ final class PublishFrame {
     private int count;
     private boolean isFollowed;
 
-    // Written before unansweredParts is decremented, read after it has reached 0.
+    // Written before inFlightParts is decremented, and read after it has reached 0.
     private @Nullable Outcome outcome;
     private @Nullable Throwable failure;
 
@@ -256,7 +256,8 @@ final class PublishFrame {
       messages.add(message);
     }
 
-    /** Records the result, and frees the contents, which the shard's limit no longer covers. */
+    /**  Records the result and frees the message contents, which no longer count toward the shard's memory limit.
+ */
     void complete(@Nullable Outcome result, @Nullable Throwable cause) {
       outcome = result;
       failure = cause;

@@ -75,7 +75,8 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
     Call stream = new Call(call);
     open.add(stream);
     stream.start();
-    // Read after the stream was added. endAll writes it first, so no stream is missed.
+    // Read the shutdown reason after registering the stream. endAll sets the reason first, so no
+    // stream is missed.
     BrokerException reason = ended;
     if (reason != null) {
       stream.end(reason);

@@ -107,7 +107,8 @@ public final class ClientCertificates extends ServerTransportFilter {
       PeerIdentity holder =
           certificates.holder(Pem.certificates(URLDecoder.decode(pem, StandardCharsets.US_ASCII)));
       if (holder.kind() != PeerIdentity.Kind.CLIENT) {
-        // Certificates are public, so a proxy could otherwise act as any node.
+        // Reject forwarded node certificates: certificates are public, so a proxy could otherwise
+        // impersonate any node.
         throw new CertificateException("it belongs to " + holder);
       }
       return holder;

@@ -11,7 +11,8 @@ import org.jspecify.annotations.Nullable;
 public final class Request<T> {
   private static final byte[] RELEASED = {};
 
-  /** Real data rarely compresses better than 20 to 1; gzip reaches 1,000 to 1. */
+  /**  The compression ratio above which a frame is a suspected compression bomb. Real data rarely exceeds 20:1, whereas gzip can reach 1,000:1.
+ */
   private static final int BOMB_RATIO = 100;
 
   private static final int MAX_CHEAP_BYTES = 16 << 10;
@@ -70,9 +71,8 @@ public final class Request<T> {
     return message;
   }
 
-  /**
-   * Returns whether inflating the frame has produced implausibly many bytes that no message needed.
-   */
+  /**  Returns whether the frame decompressed to an implausibly large size, most of which the decoded message does not use.
+ */
   boolean isCompressionBomb() {
     return isCompressionBomb;
   }

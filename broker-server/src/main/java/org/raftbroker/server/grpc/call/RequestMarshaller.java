@@ -12,7 +12,8 @@ import org.raftbroker.server.transport.AliasingMarshaller;
 
 /** Copies request frames out of gRPC's buffers, and leaves all decoding to {@link Request}. */
 public record RequestMarshaller<T>(RequestDecoder<T> decoder) implements Marshaller<Request<T>> {
-  /** Makes gRPC accept gzip but pass it through, so that it is inflated in the client's turn. */
+  /**  Makes gRPC accept gzip frames without decompressing them, so that decompression is deferred until the client is scheduled.
+ */
   public static final DecompressorRegistry DEFERRED_GZIP =
       DecompressorRegistry.emptyInstance()
           .with(Codec.Identity.NONE, false)
@@ -33,7 +34,7 @@ public record RequestMarshaller<T>(RequestDecoder<T> decoder) implements Marshal
   @Override
   public Request<T> parse(InputStream stream) {
     try {
-      // gRPC knows the length of exactly those frames that did not pass through a decompressor.
+      // gRPC knows a frame's length if and only if the frame did not pass through a decompressor.
       return new Request<>(
           decoder, AliasingMarshaller.readAll(stream), !(stream instanceof KnownLength));
     } catch (IOException e) {

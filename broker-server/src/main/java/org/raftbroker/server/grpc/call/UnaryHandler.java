@@ -35,7 +35,8 @@ public record UnaryHandler<Q, A>(
    * A method's cost class, which determines how many calls a client may have in flight on a node.
    */
   public enum Kind {
-    /** Bounded by the backlog limit of its shard instead. */
+    /**  Has no concurrency limit, because the shard's backlog limit already bounds publishes.
+ */
     PUBLISH(0),
     /**
      * The cost is proportional to the request, and most of the time is spent waiting for
@@ -176,7 +177,8 @@ public record UnaryHandler<Q, A>(
       }
     }
 
-    /** Continues in the client's next turn on the event loop. Thread-safe. */
+    /**  Continues the call on the event loop when the client is next scheduled. Thread-safe.
+ */
     private void resume(Runnable step) {
       loop.execute(() -> loops.scheduler().submit(meter.client(), step));
     }
@@ -192,7 +194,7 @@ public record UnaryHandler<Q, A>(
       }
       long blockedBytes = reservation == null ? 0 : reservation.bytesBlockedOnConnection();
       if (reservation != null && blockedBytes > 0) {
-        awaitRoom(reservation, blockedBytes); // instead of reading a message only to drop it
+        awaitRoom(reservation, blockedBytes); // wait first, to avoid reading a message and then dropping it
         return;
       }
       Q message;
@@ -261,8 +263,8 @@ public record UnaryHandler<Q, A>(
       if (reservation != null
           && reply instanceof Encoded encoded
           && !reservation.tryGrowTo(encoded.size())) {
-        // The reading thread drops the response, so memory holds at most one such response per
-        // thread.
+        // No memory is available for the response. Drop it on the thread that read it, so that each
+        // thread holds at most one unreserved response.
         int size = encoded.size();
         loop.execute(() -> awaitRoom(reservation, size));
         return;
@@ -315,10 +317,8 @@ public record UnaryHandler<Q, A>(
       error.end(call, observer);
     }
 
-    /**
-     * Frees the request: gRPC keeps this listener until its loop has read the other requests that
-     * are waiting.
-     */
+    /**  Marks the call as closed and frees the request, because gRPC retains this listener until the event loop has read the other pending requests.
+ */
     private void markClosed() {
       closed = true;
       request = null;

@@ -49,7 +49,7 @@ final class ApiServer {
       return Optional.of(parse(response.body()));
     }
     JsonNode status = status(response.body());
-    // A 404 from a proxy does not have this reason.
+    // Check the reason too, to distinguish the API server's 404 from a proxy's 404.
     if (code == 404 && status.path("reason").asString("").equals("NotFound")) {
       return Optional.empty();
     }

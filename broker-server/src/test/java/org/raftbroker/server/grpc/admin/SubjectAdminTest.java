@@ -198,7 +198,7 @@ final class SubjectAdminTest {
   }
 
   @Test
-  void limitKeepsTheNewestMessagesAndRemovesOthersImmediately() {
+  void limitRemovesTheOldestMessagesImmediately() {
     create("orders", settings(3));
     for (int i = 1; i <= 5; i++) {
       publish("orders", "m" + i);
@@ -295,7 +295,8 @@ final class SubjectAdminTest {
     assertThat(Rejection.of(() -> create("orders", NONE)).reason()).isEqualTo("SUBJECT_EXISTS");
   }
 
-  /** Regression test: each such subject left rows that were never deleted. */
+  /**  Regression test: deleting an unused subject left rows that were never removed.
+ */
   @Test
   void deletingAnUnusedSubjectLeavesNoRows() {
     create("orders", settings(9));
