@@ -8,7 +8,7 @@ class PacerTest {
   private static final long START = 1_000;
 
   @Test
-  void closedLoopIsAlwaysDue() {
+  void closedLoopNeverWaits() {
     Pacer pace = Pacer.of(0, START);
 
     assertThat(pace.untilNext(START + 5)).isZero();

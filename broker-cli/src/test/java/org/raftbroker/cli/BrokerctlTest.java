@@ -87,7 +87,7 @@ class BrokerctlTest {
   /** Regression test: a backup to a full disk exited with code 0. */
   @ParameterizedTest
   @ValueSource(strings = {"subscribe orders --from 1", "fetch orders 1", "publish orders x", "-h"})
-  void failsIfItsOutputIsLost(String command) {
+  void failsIfStandardOutputCannotBeWritten(String command) {
     ctl("publish", "orders", "hello");
     OutputStream full =
         new OutputStream() {
@@ -225,7 +225,7 @@ class BrokerctlTest {
   }
 
   @Test
-  void lastLineNeedsNoLineFeedAndEmptyLinesAreMessages() {
+  void publishesEmptyAndUnterminatedLines() {
     withInput("a\n\nb", "publish", "orders", "-");
 
     assertThat(bodies("orders", 3)).containsExactly("a", "", "b");
@@ -642,7 +642,7 @@ class BrokerctlTest {
     assertThat(Ctl.run("publsh", "orders", "x").err()).contains("did you mean publish?");
     assertThat(ctl("publish", "orders", "x", "--expire", "5s").err())
         .contains("did you mean --expires?");
-    // --max-body is the first option with common letters, but not the closest match.
+    // --max-body is the first similar option, but --max-messages is the closest match.
     assertThat(ctl("subjects", "create", "orders", "--max-mesages", "5").err())
         .contains("did you mean --max-messages?");
     assertThat(ctl("subjects", "create", "orders", "--max-bite=5").err())

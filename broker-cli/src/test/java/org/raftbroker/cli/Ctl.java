@@ -22,7 +22,7 @@ public record Ctl(int exitCode, ByteString outBytes, String err) {
     return run(new ByteArrayInputStream(input.getBytes(UTF_8)), false, args);
   }
 
-  /** Runs brokerctl like a user at a terminal who types this text. */
+  /** Runs brokerctl on a simulated terminal, with {@code typed} as the user's input. */
   public static Ctl atTerminal(String typed, String... args) {
     return run(new ByteArrayInputStream(typed.getBytes(UTF_8)), true, args);
   }

@@ -330,7 +330,7 @@ public final class MemoryBroker implements AutoCloseable {
       for (PublishRequest message : frame.getMessagesList()) {
         PublishResult result = result(message);
         if (responsesUntilBreak.getAndDecrement() <= 0) {
-          // Stored, but its publisher gets no response: idempotency keys exist for this case.
+          // The message is stored but not acknowledged, so a safe retry needs its key.
           responsesUntilBreak.set(Integer.MAX_VALUE);
           ended = true;
           break;

@@ -20,13 +20,13 @@ import org.raftbroker.proto.admin.Replica.Role;
 import org.raftbroker.proto.admin.ShardPlacement;
 
 /**
- * A cluster map, and replicas that follow it step by step under the test's control. Thread-safe.
+ * A fake cluster map whose replicas converge on it when the test calls {@link #step}. Thread-safe.
  */
 public final class MemoryCluster {
   public static final int REPLICAS = 3;
   static final long COMMITTED = 100;
 
-  /** Entries that a learner has not applied yet. */
+  /** The lag of a learner, in log entries. */
   static final long BEHIND = 42;
 
   private final SortedMap<String, String> addressById = new TreeMap<>();

@@ -27,7 +27,7 @@ public final class MemoryStore {
     private long lastMessageId;
     private int checksum;
 
-    /** Whether the subject was created, or published on, and not deleted since. */
+    /** Whether the subject exists: it was created or published to, and not deleted since. */
     boolean known;
 
     SubjectSettings settings = MemorySubjects.NO_SETTINGS;
@@ -36,7 +36,6 @@ public final class MemoryStore {
     long archivedId;
   }
 
-  /** Returns the admin operations. */
   public MemorySubjects subjects() {
     return subjects;
   }
@@ -167,7 +166,7 @@ public final class MemoryStore {
     return logs.computeIfAbsent(subject, name -> new Log());
   }
 
-  /** Returns the names after {@code name}, in order, that any request has used so far. */
+  /** Returns the subject names seen in any request that sort after {@code name}, in order. */
   List<String> namesAfter(String name) {
     return List.copyOf(logs.tailMap(name, false).keySet());
   }

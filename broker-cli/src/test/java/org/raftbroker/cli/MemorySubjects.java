@@ -51,7 +51,7 @@ public final class MemorySubjects {
   }
 
   /**
-   * Returns a page. The page size limits the names that are checked, so a page with a prefix may be
+   * Returns a page of subjects. The page size applies before the prefix filter, so a page may be
    * short or empty.
    */
   ListSubjectsResponse list(ListSubjectsRequest request) {

@@ -60,7 +60,7 @@ class BenchCommandTest {
     JsonObject json = json(bench("publish", "--mode", "unary", "--rate", "200"));
     double seconds = (System.nanoTime() - begun) / 1e9;
 
-    // Count all calls, because messages that waited on a busy machine may be sent at any time.
+    // Count the calls of the whole run, because a busy machine can delay any message.
     assertThat((double) (broker.calls() + other.calls()))
         .isBetween(150 * json.get("seconds").getAsDouble(), 200 * seconds + 10);
   }

@@ -56,7 +56,7 @@ class ClusterCommandTest {
   }
 
   @Test
-  void departedMemberIsNeitherAProblemNorAwaited() {
+  void departedMemberIsNotReportedOrWaitedFor() {
     nodes.get(2).close();
     for (int i = 0; i < 2; i++) {
       NodeDescription.Builder seen = description(i, true);
@@ -72,7 +72,7 @@ class ClusterCommandTest {
   }
 
   @Test
-  void showsTheSameAsJson() {
+  void printsClusterStatusAsJson() {
     JsonObject json =
         JsonParser.parseString(ctl("cluster", "--output", "json").out()).getAsJsonObject();
 

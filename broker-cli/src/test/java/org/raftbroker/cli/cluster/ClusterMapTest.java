@@ -42,7 +42,7 @@ class ClusterMapTest {
   }
 
   @Test
-  void memberWithoutReplicasIsOnlyANote() {
+  void memberWithoutReplicasIsNotAProblem() {
     Ctl run = ctl("cluster", "--check");
     JsonArray members = json().getAsJsonArray("members");
 
@@ -94,7 +94,7 @@ class ClusterMapTest {
   }
 
   @Test
-  void showsTheSameAsJson() {
+  void printsClusterMapAsJson() {
     ctl("cluster", "drain", "n1", "--no-wait");
     nodes.cluster().steps(2);
 

@@ -44,7 +44,7 @@ class SplitPlanTest {
   }
 
   @Test
-  void aSecondRunContinuesInsteadOfDoublingAgain() {
+  void rerunResumesTheSplitInsteadOfDoublingAgain() {
     map.setTargetShards(2);
     n2.clearReplicas();
     SplitPlan plan = SplitPlan.of(view(), null);

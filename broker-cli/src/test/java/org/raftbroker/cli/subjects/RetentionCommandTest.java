@@ -49,7 +49,7 @@ class RetentionCommandTest {
 
   @ParameterizedTest
   @MethodSource("losses")
-  void aPolicyThatMayRemoveSomethingNeedsAConfirmation(SetRetentionResponse loss) {
+  void destructivePolicyRequiresConfirmation(SetRetentionResponse loss) {
     broker.dryRun = loss;
     String[] set = words("set jobs.> --max-age 7d");
 
@@ -78,7 +78,7 @@ class RetentionCommandTest {
   }
 
   @Test
-  void aPolicyNeedsARule() {
+  void rejectsPolicyWithoutRules() {
     assertThat(Ctl.run(words("set jobs.>")).err()).contains("at least one rule");
     assertThat(Ctl.run(words("set jobs.> --max-age 0")).exitCode()).isZero();
   }

@@ -367,7 +367,7 @@ class SubjectsCommandTest {
   }
 
   @Test
-  void purgeRemovesAll() {
+  void purgeRemovesAllMessages() {
     publish("orders", 3);
 
     Ctl run = ctl("subjects", "purge", "orders", "--yes");
