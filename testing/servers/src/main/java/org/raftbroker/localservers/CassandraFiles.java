@@ -9,8 +9,8 @@ import java.util.List;
 import java.util.stream.Collectors;
 
 /**
- * The configuration files for Cassandra, whose jar contains none. Memory is limited, because the
- * machine has other work; durability and timeouts are Cassandra's defaults.
+ * Generates Cassandra's configuration files, which its jar does not include. Memory is limited
+ * because the machine is shared; durability and timeouts keep their defaults.
  */
 final class CassandraFiles {
   private static final int HEAP_MEBIBYTES = 512;
@@ -58,7 +58,7 @@ final class CassandraFiles {
   private final List<Integer> ring;
 
   /**
-   * Describes one node.
+   * Creates the configuration of one node.
    *
    * @param ring the storage ports of all nodes of its cluster, including its own
    */
@@ -116,7 +116,7 @@ final class CassandraFiles {
     return all.stream().map(CassandraFiles::quoted).toList();
   }
 
-  /** Quotes an argument for Java's argument files, where a backslash escapes. */
+  /** Quotes an argument for a Java argument file, in which backslash is the escape character. */
   private static String quoted(String argument) {
     return '"' + argument.replace("\\", "\\\\").replace("\"", "\\\"") + '"';
   }

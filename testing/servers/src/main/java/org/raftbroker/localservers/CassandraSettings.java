@@ -5,8 +5,8 @@ import java.nio.file.Path;
 /**
  * The settings of a {@link LocalCassandra}. All its ports are on 127.0.0.1.
  *
- * @param directory for its configuration, data and log; created if it does not exist. A restarted
- *     server keeps the data in it. If it has a {@code tls.pem} with a key and its certificate,
+ * @param directory holds the configuration, data and log; created if it does not exist. A restarted
+ *     server keeps its data. If the directory has a {@code tls.pem} with a key and its certificate,
  *     clients may use mutual TLS with the same certificate
  * @param cqlPort port for clients
  * @param storagePort port for the other nodes of a {@link CassandraRing}

@@ -176,7 +176,7 @@ public final class LocalCassandra implements AutoCloseable {
       new DataInputStream(socket.getInputStream()).readFully(header);
       return header[4] == SUPPORTED_RESPONSE;
     } catch (IOException e) {
-      return false; // not yet
+      return false; // not listening yet
     }
   }
 
@@ -221,7 +221,7 @@ public final class LocalCassandra implements AutoCloseable {
     } catch (URISyntaxException e) {
       throw new IllegalStateException("cannot locate this module's classes", e);
     }
-    // From target/classes or target/test-servers.jar, in the module's directory.
+    // Resolve relative to this module's target/classes or target/test-servers.jar.
     Path libraries = classes.resolve("../../cassandra/target/lib").normalize();
     if (!Files.isDirectory(libraries)) {
       throw new IllegalStateException(

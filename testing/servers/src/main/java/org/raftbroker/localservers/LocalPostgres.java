@@ -57,7 +57,7 @@ public final class LocalPostgres implements AutoCloseable {
   }
 
   /**
-   * The user and the database for the caller. The superuser {@code postgres} has the same password.
+   * The application's user and database. The superuser {@code postgres} has the same password.
    *
    * @param user consists of a-z, 0-9 and _, like {@code database}
    * @param password without line breaks
@@ -148,7 +148,7 @@ public final class LocalPostgres implements AutoCloseable {
         return;
       }
     } catch (OverlappingFileLockException e) {
-      // this JVM holds the lock: rejected in the same way
+      // this JVM already holds the lock; fail below
     }
     throw new IOException("another process is starting a server in " + home + "; try later");
   }
@@ -249,7 +249,7 @@ public final class LocalPostgres implements AutoCloseable {
 
   /**
    * Creates the user and the database in single-user mode, in which every input line is a
-   * statement. This needs no connection, so the server never accepts one without a password.
+   * statement. This needs no connection, so the server never accepts unauthenticated clients.
    */
   private static void createAccount(
       Path data, Account account, PostgresBinaries binaries, OrdinaryUser user) throws IOException {

@@ -36,10 +36,7 @@ record PostgresBinaries(Path directory, int majorVersion) {
   private static final Duration LIMIT = Duration.ofSeconds(30);
   private static final Pattern VERSION = Pattern.compile("\\(PostgreSQL\\) (\\d+)");
 
-  /**
-   * Where operating systems install servers that are not on the PATH, each in a directory {@code
-   * bin}.
-   */
+  /** Install locations outside the PATH. Each has a {@code bin} subdirectory. */
   private static final List<Place> SYSTEM_PLACES =
       List.of(
           new Place("/usr/lib/postgresql", "*"), // Debian
@@ -79,7 +76,7 @@ record PostgresBinaries(Path directory, int majorVersion) {
       }
       digest = digest(bundle);
     }
-    // Each bundle has its own directory, which is complete as soon as it has its final name.
+    // Each bundle has its own directory, which gets this name only when fully unpacked.
     Path home = unpackTo.resolve("postgresql-" + digest);
     if (!Files.isDirectory(home)) {
       Path part = unpackTo.resolve("postgresql.part");

@@ -24,7 +24,7 @@ final class ServerContainer implements TestServer {
   private static final int CQL_PORT = 9042;
   private static final int POSTGRES_PORT = 5432;
 
-  /** The image's own variables would create a superuser. */
+  /** Creates an ordinary user; the image's environment variables would create a superuser. */
   private static final String OUR_DATABASE =
       """
       CREATE ROLE raftbroker LOGIN PASSWORD 'raftbroker';
@@ -79,7 +79,7 @@ final class ServerContainer implements TestServer {
         container ->
             configure.apply(
                 container
-                    // The image's start script needs both or neither.
+                    // The image's start script requires both heap variables to be set together.
                     .withEnv("MAX_HEAP_SIZE", "512M")
                     .withEnv("HEAP_NEWSIZE", "128M")
                     // A single node does not have to wait for others.

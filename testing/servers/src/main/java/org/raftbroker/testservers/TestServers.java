@@ -64,7 +64,7 @@ public final class TestServers {
   private static boolean haveDocker(ExtensionContext test) {
     boolean there = DockerClientFactory.instance().isDockerAvailable();
     if (!there) {
-      // Print it, because few people read the test report of a successful build.
+      // Print the reason, because few people read the test report of a successful build.
       System.err.printf(
           "!!! skipped: %s needs Docker, because %s is containers%n",
           test.getDisplayName(), VARIABLE);

@@ -21,7 +21,7 @@ final class TestServersTest {
             "RAFTBROKER_TEST_SERVERS is \"docker\"; must be local (the default) or containers");
   }
 
-  /** The compose file's versions are also compared with those of the local servers. */
+  /** A separate check compares the Compose file's versions with the local server versions. */
   @Test
   void containerImagesMatchTheComposeFile() throws IOException {
     assertThat(Files.readAllLines(Path.of("../../docker/compose.yaml")))
