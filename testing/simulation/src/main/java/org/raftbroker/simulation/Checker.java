@@ -64,7 +64,7 @@ final class Checker {
   private final Map<List<String>, Set<Long>> deadLetters = new HashMap<>();
   // The active pauses, by group and shard.
   private final Map<List<Object>, Pause> pauses = new HashMap<>();
-  // Keyed by process and subject.
+  // The assigned IDs by publish call number, per process and subject.
   private final Map<List<Object>, NavigableMap<Long, Long>> idsByCall = new HashMap<>();
   private long latestMillis;
   private boolean clocksWereWrong;
@@ -79,7 +79,7 @@ final class Checker {
   private static final class History {
     int starts;
 
-    /** How often a handler has failed, or has started as its worker's only running handler. */
+    /** The number of times that a handler failed on this job, or ran it alone in its worker. */
     int evidence;
 
     /** Whether a handler has finished the job, or the job is a dead letter. */
@@ -103,7 +103,7 @@ final class Checker {
     final boolean isDurable;
     long untilNanos;
 
-    /** A deposed leader may grant anything, as long as no worker still listens to it. */
+    /** Deferred, because a deposed leader's invalid grant matters only if a worker receives it. */
     @Nullable Violation violation;
 
     Grant(long leaseMillis, boolean isDurable, long nowNanos) {
@@ -267,7 +267,7 @@ final class Checker {
           first.getAttempt(),
           "to",
           attach.getWorker().getName());
-      // A pause may have separated the grant from its frame, but it extends the lease as well.
+      // Start the lease now: a pause between the grant and its frame also extends the lease.
       Grant grant = new Grant(batch.getLeaseMillis(), attach.getDurable(), world.nanos());
       grants.put(first.getToken(), grant);
       if (batch.getAlone() && !attach.getWorker().getReportsStart()) {
@@ -395,7 +395,7 @@ final class Checker {
         id);
   }
 
-  /** Records that messages may be missing from now on. */
+  /** Records a purge request, after which messages up to the given ID may be missing. */
   void purging(String subject, long upToId) {
     purgedIds.merge(subject, upToId, Math::max);
   }
@@ -420,7 +420,7 @@ final class Checker {
         other == null ? "" : other.worker);
   }
 
-  /** The log records a durable lease only in cluster time, and only while its message exists. */
+  /** Returns whether a grant still holds. Clock skew or message removal voids a durable lease. */
   private boolean isValid(Grant grant, Lease lease) {
     return grant.untilNanos > world.nanos()
         && !(grant.isDurable && (clocksWereWrong || isGone(lease.getSubject(), lease.getId())));

@@ -30,7 +30,7 @@ import org.raftbroker.storage.Outcome;
 
 /** The simulated clients: a publisher, an operator, workers under a supervisor, and subscribers. */
 final class Clients {
-  /** The subjects of the retention policy, if the seed has one. */
+  /** The subject prefix covered by the retention policy, if this simulation has a policy. */
   static final String CLEANED = "a.";
 
   private final Cluster cluster;
@@ -277,7 +277,7 @@ final class Clients {
                 engine.groups.update(group, GroupSettings.newBuilder().setPaused(paused).build()));
   }
 
-  /** Removes dead letters, to unblock the subjects that they have stopped. */
+  /** Removes dead letters to unblock their subjects. */
   private void removeDeadLetters(String name) {
     var unused =
         cluster.call(

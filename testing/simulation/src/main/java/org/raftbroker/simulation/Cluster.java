@@ -33,7 +33,7 @@ final class Cluster implements AutoCloseable {
   /** Runs when a split is first applied. */
   Runnable onSplit = () -> {};
 
-  /** Whether readers can lose their position in the journal. */
+  /** Whether the journal is so short that a reader's position can be truncated. */
   final boolean hasShortJournal;
 
   private final Queue<SimulatedRaft> unborn = new ArrayDeque<>();

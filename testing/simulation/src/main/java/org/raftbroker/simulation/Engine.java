@@ -51,7 +51,7 @@ import org.raftbroker.time.Scheduler;
 /** The real components of one node process, wired as in {@code BrokerNode}. */
 final class Engine
     implements Peers, RemoteDispatchers, PatternDelivery.RemoteReplicas, CommitObserver {
-  /** Small enough that every group gets the smallest limits, which a thousand subjects exceed. */
+  /** Small enough to give each group its minimum limits, which 1,000 subjects exceed. */
   private static final long GROUP_HEAP_BYTES = 64 * 1024;
 
   private static final long LEADERLESS_MILLIS = 5_000;
@@ -99,7 +99,7 @@ final class Engine
               SimulatedRaft.Replica replica = node.replicas.get(number);
               return new ReplicatedShard(number, replica, replica.reader(), replica, shared);
             });
-    // A missing local replica is about to be created, and will then feed the subject.
+    // No remote feed is needed: a missing local replica is about to be created.
     Feeds feeds = (shard, subject, fromId, receiver) -> () -> {};
     delivery =
         new CursorDelivery(
@@ -158,7 +158,7 @@ final class Engine
     return List.of(shards, delivery, matches, patterns, dispatchers, groups, sweepers);
   }
 
-  /** Returns leaders whose links all pass through {@link #attach}, where the checker sees them. */
+  /** Returns a router that opens all links through {@link #attach}, so the checker sees them. */
   LeaderRouter observedLeaders() {
     return new LeaderRouter("a worker at " + node.id, shards, dispatchers, this, process.main);
   }

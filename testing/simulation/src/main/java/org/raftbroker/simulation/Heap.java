@@ -58,7 +58,7 @@ final class Heap {
         found.addAll(map.keySet());
         found.addAll(map.values());
       } else if (next instanceof Collection<?> collection) {
-        // Sets of members are bounded by the cluster.
+        // Do not count node IDs, whose number is bounded by the cluster size.
         counts.merge(
             ENTRIES,
             (int)

@@ -80,7 +80,7 @@ final class Network {
     reset(process.host);
   }
 
-  /** Runs a task in another process, after those that were sent before. */
+  /** Runs a task in another process, preserving the send order. */
   void send(SimulatedProcess from, SimulatedProcess to, Runnable task) {
     direction(from.host, to.host).send(() -> to.main.execute(task));
   }

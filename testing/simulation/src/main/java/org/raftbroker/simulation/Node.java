@@ -51,7 +51,7 @@ final class Node implements InstantSource {
     engine.start();
   }
 
-  /** Makes the clock differ from the true time by this much. */
+  /** Sets the offset of this node's clock from the true time. */
   void setClock(Duration skew) {
     skewMillis = skew.toMillis();
   }

@@ -13,8 +13,8 @@ import org.raftbroker.message.Subject;
  */
 record Scenarios(Cluster cluster, Clients clients) {
   /**
-   * For a message that kills its worker, each attempt and each redelivery as a suspect waits for
-   * the worker's session to expire.
+   * The timeout for a message that kills its worker. Each attempt, and each redelivery as a
+   * suspect, waits for the worker's session to expire.
    */
   private static final Duration KILLER = ofSeconds(200);
 

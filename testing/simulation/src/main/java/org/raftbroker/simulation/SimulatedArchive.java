@@ -58,7 +58,7 @@ final class SimulatedArchive implements Archive {
     this.fsyncNanos = world.between(0, 1_000).toNanos();
   }
 
-  /** Cuts the power. */
+  /** Simulates a power failure of the given duration. */
   void fail(Duration duration) {
     world.trace("the archive fails for", duration);
     outages++;
@@ -68,7 +68,7 @@ final class SimulatedArchive implements Archive {
             byId -> byId.values().removeIf(row -> world.nanos() - row.writtenNanos < fsyncNanos));
   }
 
-  /** Loses some rows. Those that the cluster does not rewrite return with a later repair. */
+  /** Drops some rows. A later repair restores the rows that the cluster has not rewritten. */
   void loseRows(Duration untilRepair) {
     world.trace("the archive loses rows for", untilRepair);
     double share = world.random.nextDouble();

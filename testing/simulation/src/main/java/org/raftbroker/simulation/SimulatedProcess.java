@@ -42,7 +42,7 @@ final class SimulatedProcess {
     alive = false;
   }
 
-  /** Stops all threads for a while, as a garbage collection does. */
+  /** Suspends all threads for the given duration, like a stop-the-world GC pause. */
   void pause(Duration duration) {
     pausedUntilNanos = Math.max(pausedUntilNanos, world.nanos() + duration.toNanos());
   }

@@ -75,7 +75,7 @@ final class SimulatedTier implements Catalog, Ownership, ArchiveObserver {
             this,
             this,
             config,
-            node::millis, // a backup is always recent, so removals are held
+            node::millis, // the last backup is always recent, so removals are deferred
             () -> budgetBytes,
             node::millis,
             new NestedWait(process),

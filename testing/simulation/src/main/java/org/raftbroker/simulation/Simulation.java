@@ -25,15 +25,15 @@ final class Simulation {
    */
   private static final Duration PROGRESS = ofSeconds(90);
 
-  /** A leader keeps a group without workers for a minute. */
+  /** Longer than the minute for which a leader keeps a group without workers in memory. */
   private static final Duration IDLE = ofSeconds(75);
 
   /** The time until leaders stop waiting for the workers that the operator has restarted. */
   private static final Duration SESSIONS = ofSeconds(11);
 
   /**
-   * The bound for two groups on a leader of two shards, each with about 150 idle subjects and as
-   * many busy subjects.
+   * The maximum number of subjects in memory. Allows for two groups on a leader of two shards, each
+   * with about 150 idle and 150 busy subjects.
    */
   private static final int MAX_SUBJECTS = 600;
 
@@ -63,7 +63,7 @@ final class Simulation {
     this.clients = new Clients(cluster);
   }
 
-  /** Runs a seed on the calling thread, and passes on each line of its trace. */
+  /** Runs a seed on the calling thread, and passes each trace line to {@code trace}. */
   static Result run(long seed, Consumer<String> trace) {
     World world = new World(seed, trace);
     try (ErrorLog log = new ErrorLog();

@@ -38,7 +38,7 @@ final class World {
   }
 
   World(long seed, Consumer<String> trace) {
-    // The first numbers of a Random are similar for neighbouring seeds.
+    // Scramble the seed, because Random's first outputs are similar for adjacent seeds.
     this.random = new Random(new java.util.SplittableRandom(seed).nextLong());
     this.trace = trace;
     try {
@@ -48,7 +48,7 @@ final class World {
     }
   }
 
-  /** Returns the nanoseconds since the start. */
+  /** Returns the simulated time since the start, in nanoseconds. */
   long nanos() {
     return nanos;
   }
@@ -70,7 +70,6 @@ final class World {
     at(nanos + delay.toNanos(), task);
   }
 
-  /** Advances the simulation by the given duration. */
   void run(Duration duration) {
     long endNanos = nanos + duration.toNanos();
     while (!events.isEmpty() && events.element().nanos <= endNanos) {
@@ -81,7 +80,7 @@ final class World {
     nanos = Math.max(nanos, endNanos); // an event may have waited beyond the end
   }
 
-  /** Runs events while a condition holds. An event may call it to wait for later ones. */
+  /** Runs events while a condition holds. Reentrant, so an event can wait for later events. */
   void runWhile(BooleanSupplier condition) {
     while (condition.getAsBoolean()) {
       Event next = events.remove();
@@ -106,7 +105,7 @@ final class World {
     return random.nextDouble() < probability;
   }
 
-  /** Returns a random duration between two numbers of milliseconds. */
+  /** Returns a random duration in the given range. */
   Duration between(double minMillis, double maxMillis) {
     return Duration.ofNanos(
         (long) (1e6 * (minMillis + random.nextDouble() * (maxMillis - minMillis))));
@@ -116,7 +115,7 @@ final class World {
     return choices.get(random.nextInt(choices.size()));
   }
 
-  /** Adds a line to the trace. The text of each word must depend on the seed alone. */
+  /** Adds a line to the trace. Each argument's string form must be deterministic for a seed. */
   void trace(Object... words) {
     StringBuilder line = new StringBuilder().append(TimeUnit.NANOSECONDS.toMicros(nanos) / 1e3);
     for (Object word : words) {

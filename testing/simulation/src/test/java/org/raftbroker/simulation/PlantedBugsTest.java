@@ -158,8 +158,8 @@ final class PlantedBugsTest {
   }
 
   /**
-   * Describes the first of a thousand seeds whose failure contains a pattern. A bug may break
-   * several rules, and any timing change can affect which violation occurs first.
+   * Searches 1,000 seeds for the first failure that matches a pattern. A bug may break several
+   * rules, and any timing change can affect which violation occurs first.
    */
   public record FirstFailure(String pattern) implements Supplier<String> {
     @Override

@@ -53,7 +53,7 @@ final class StorageTierTest {
 
   /** The archive used to count as in sync as soon as the known losses were resolved. */
   @Test
-  void findsALossThatOccurredDuringAnotherLoss() {
+  void detectsASecondLossWhileTheFirstIsUnresolved() {
     publishAndEvict(INVOICES);
     loseAnOrder();
 
@@ -64,9 +64,9 @@ final class StorageTierTest {
     assertThat(tier.lost()).containsExactly(new LostRange(INVOICES, 1, 1));
   }
 
-  /** A loss that is not listed cannot be skipped. */
+  /** Every lost range must be listed, because an operator can skip only listed ranges. */
   @Test
-  void listsALossThatAReadFindsDuringAnotherLoss() {
+  void listsASecondLossDetectedByARead() {
     publishAndEvict(INVOICES);
     loseAnOrder();
 
@@ -96,7 +96,7 @@ final class StorageTierTest {
     await(() -> tier.lost().contains(new LostRange(ORDERS, 2, 2)));
   }
 
-  /** Each step used to take the oldest subjects, and busy ones always have something to remove. */
+  /** Regression test: each removal pass picked the same busy subjects, as they were the oldest. */
   @Test
   @Tag("integration")
   void busySubjectsDoNotStarveOtherRemovals() {
