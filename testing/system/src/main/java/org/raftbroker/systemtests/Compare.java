@@ -73,8 +73,8 @@ public final class Compare implements Callable<Integer> {
   boolean help;
 
   /**
-   * Exits with code 0 if all available systems were measured, 1 if a turn failed, and 2 if an
-   * option is invalid.
+   * Exits with code 0 if all available systems were measured, 1 if a measurement failed, and 2 if
+   * an option is invalid.
    */
   public static void main(String[] args) {
     System.exit(commandLine().execute(args));

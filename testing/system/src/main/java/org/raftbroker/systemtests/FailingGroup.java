@@ -121,10 +121,7 @@ final class FailingGroup {
     clients.get(0).groups().create(group, settings.addSubjects(group + ".>").build()).join();
   }
 
-  /**
-   * Returns the other group's p99 in milliseconds, while a new group settles the given number of
-   * messages.
-   */
+  /** Returns the other group's p99 latency in ms while a new group settles {@code messages}. */
   private double beside(String group, int messages, MessageHandler handler)
       throws InterruptedException, TimeoutException {
     create(group, GroupSettings.newBuilder().setUnordered(true));

@@ -13,7 +13,7 @@ public final class PositiveNumber implements ITypeConverter<Integer> {
         return number;
       }
     } catch (NumberFormatException e) {
-      // rejected below, like 0
+      // fall through to the error below
     }
     throw new TypeConversionException(
         "'" + value + "' is not a whole number from 1 to " + Integer.MAX_VALUE);

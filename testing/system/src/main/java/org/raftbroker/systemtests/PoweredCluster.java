@@ -62,7 +62,7 @@ public final class PoweredCluster implements AutoCloseable {
     int n = disks.size() + 1;
     try {
       Files.createDirectories(logs);
-      Files.deleteIfExists(diskLog(n)); // from an earlier run; disks append to it
+      Files.deleteIfExists(diskLog(n)); // disks append, so remove the previous run's log
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }

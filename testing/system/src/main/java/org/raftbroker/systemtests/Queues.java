@@ -74,7 +74,7 @@ public final class Queues implements Callable<Integer> {
               IntStream.rangeClosed(1, 3)
                   .mapToObj(n -> "127.0.0.1:" + cluster.node(n).place().grpcPort())
                   .toList());
-      // Workers are spread over the nodes, as behind a load balancer. One more client publishes.
+      // Spread the workers over the nodes, like a load balancer. An extra client publishes.
       for (int i = 0; i <= WORKERS; i++) {
         clients.add(BrokerClient.connect(nodes.toArray(String[]::new)));
         Collections.rotate(nodes, 1);

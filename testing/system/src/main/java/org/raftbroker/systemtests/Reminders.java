@@ -53,7 +53,7 @@ record Reminders(LocalCluster cluster, BrokerClient client, PrintStream out) {
     }
   }
 
-  /** Checks that reminders are delivered on time while a thousand become due per second. */
+  /** Checks that reminders are delivered on time when 1,000 become due per second. */
   private boolean areOnTime() throws InterruptedException {
     BlockingQueue<Long> arrivals = new LinkedBlockingQueue<>();
     List<Long> lateMillis = new ArrayList<>();

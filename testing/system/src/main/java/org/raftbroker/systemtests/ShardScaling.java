@@ -119,7 +119,7 @@ public final class ShardScaling implements Callable<Integer> {
     }
   }
 
-  /** A cluster's activity during the throughput measurement; {@code work} starts with node 1. */
+  /** Cluster activity during the throughput measurement; {@code work} is in node order. */
   private record Interval(long messages, List<Work> work) {}
 
   /** One measurement of a cluster; {@code cpuMicros} is per message, summed over all nodes. */
@@ -146,7 +146,7 @@ public final class ShardScaling implements Callable<Integer> {
     return 0;
   }
 
-  /** Measures a new cluster. If that fails, its directory keeps the logs. */
+  /** Measures a new cluster. The logs are kept if the measurement fails. */
   private Result run(int shards) throws IOException, InterruptedException {
     Path directory = Files.createTempDirectory("raftbroker-shards");
     ClusterSpec spec =
@@ -160,8 +160,7 @@ public final class ShardScaling implements Callable<Integer> {
       try (GrowingCluster cluster = GrowingCluster.bootstrap(spec, directory, directory)) {
         cluster.grow();
         Balance.await(cluster);
-        // Otherwise the kernel might write back the startup files later, and they would count as
-        // load.
+        // Flush now, so that writeback of the startup files is not measured as load.
         disks.forEach(LoopDisk::flush);
         result = measure(cluster);
       }

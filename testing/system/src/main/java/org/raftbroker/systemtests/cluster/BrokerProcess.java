@@ -87,7 +87,7 @@ public final class BrokerProcess {
           new ProcessBuilder(command)
               .redirectErrorStream(true)
               .redirectOutput(ProcessBuilder.Redirect.appendTo(logFile.toFile()));
-      // Several nodes share this machine.
+      // Limit memory, because several nodes share this machine.
       builder.environment().putIfAbsent("BROKER_MEMORY", "768MiB");
       builder.environment().putAll(environment);
       process = builder.start();

@@ -196,7 +196,7 @@ public final class EnvoyProcess implements AutoCloseable {
     return Map.of(OWN_NODE, atNode(cluster, n), OTHER_NODES, nodesExcept(cluster, n));
   }
 
-  /** Lists one endpoint for each node, because here their ports differ and not their addresses. */
+  /** Lists one endpoint per node, because local nodes share an address and differ by port. */
   private static String nodesExcept(LocalCluster cluster, int own) {
     String nextEndpoint = "}}}\n              - endpoint: {address: {socket_address: {";
     return IntStream.rangeClosed(1, cluster.size())
@@ -221,10 +221,7 @@ public final class EnvoyProcess implements AutoCloseable {
     return ports.port(1);
   }
 
-  /**
-   * Returns a value of Envoy's Prometheus metrics; 0 if there is none with this name and these
-   * labels.
-   */
+  /** Returns the value of an Envoy Prometheus series, or 0 if the series does not exist. */
   public double metric(String series) {
     Pattern line = Pattern.compile("(?m)^" + Pattern.quote(series) + "(?:\\{\\})? (\\S+)$");
     var found = line.matcher(metrics());

@@ -20,7 +20,7 @@ public final class GrowingCluster implements AutoCloseable {
   /** How many nodes start at the same time; also the default number of initial members. */
   private static final int AT_A_TIME = 3;
 
-  /** The number of nodes whose ports fit into one block. */
+  /** The number of nodes that can share one {@code PortBlock}. */
   private static final int NODES_PER_BLOCK = 6;
 
   private static final String LOOPBACK = "127.0.0.1";

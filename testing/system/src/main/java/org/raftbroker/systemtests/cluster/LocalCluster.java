@@ -79,7 +79,7 @@ public final class LocalCluster implements AutoCloseable {
   private static Path emptyLog(Path logs, NodePlace place) {
     Path log = logs.resolve(place.id() + ".log");
     try {
-      Files.deleteIfExists(log); // from an earlier run; processes append to their log
+      Files.deleteIfExists(log); // nodes append, so remove the previous run's log
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -385,7 +385,7 @@ public final class LocalCluster implements AutoCloseable {
 
   /** Kills all nodes simultaneously, so that no node sees another node fail. */
   public void killAll() {
-    // Pause them first, so that no node sends a packet between the first and the last kill.
+    // Pause all nodes first, so that none sends a packet between the first and the last kill.
     processes.stream().filter(BrokerProcess::isRunning).forEach(BrokerProcess::pause);
     processes.forEach(BrokerProcess::kill);
   }

@@ -44,7 +44,7 @@ public final class NodeClient implements AutoCloseable {
   }
 
   /**
-   * Creates a client whose connection buffers little, so that a slow reader has an effect
+   * Creates a client with a small flow-control window, so that a slow reader causes backpressure
    * immediately.
    */
   static NodeClient withSmallWindow(NodePlace place, int windowBytes) {

@@ -186,8 +186,8 @@ final class KafkaServers implements Servers {
   }
 
   /**
-   * Returns a publisher: the client always sends to the partition's leader, whatever server it
-   * connects to first.
+   * Returns a publisher. The client always sends to the partition leader, regardless of its
+   * bootstrap server.
    */
   @Override
   public Publishing caller(int server) {

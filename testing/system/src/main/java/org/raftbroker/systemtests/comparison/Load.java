@@ -108,7 +108,7 @@ final class Load {
             mode.publish(SUBJECTS + n % workload.subjects(), body, key)
                 .whenComplete((response, failed) -> responded(free, dueNanos, failed));
       }
-      free.acquire(workload.outstanding()); // no message may be left for the next workload
+      free.acquire(workload.outstanding()); // drain before the next workload
     } catch (Exception e) {
       failed(e);
     }
@@ -121,8 +121,8 @@ final class Load {
   }
 
   /**
-   * Returns when a message was due. Its latency counts from then, because a load that pauses with
-   * the servers would hide their pauses ("coordinated omission"; Tene 2013).
+   * Waits until a message is due, and returns its scheduled time. Latency is measured from that
+   * time to avoid coordinated omission (Tene 2013).
    */
   private long awaitDue(long startNanos, long message) {
     if (workload.perSecond() == 0) {

@@ -168,7 +168,7 @@ final class NatsServers implements Servers {
       throws IOException, InterruptedException, JetStreamApiException {
     Connection connection = connect(url(server));
     Dispatcher dispatcher = connection.createDispatcher();
-    dispatcher.setPendingLimits(-1, -1); // by default it drops messages if it is slow
+    dispatcher.setPendingLimits(-1, -1); // by default, a slow consumer drops messages
     var unused =
         connection
             .jetStream()

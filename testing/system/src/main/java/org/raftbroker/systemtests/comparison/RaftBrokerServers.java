@@ -27,7 +27,7 @@ final class RaftBrokerServers implements Servers {
 
   private final LocalCluster cluster;
 
-  /** Each client starts at a different server. */
+  /** Each client initially connects to a different server. */
   private final List<BrokerClient> clients;
 
   RaftBrokerServers(Path directory) {

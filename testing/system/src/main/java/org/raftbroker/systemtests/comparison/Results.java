@@ -38,7 +38,7 @@ public record Results(List<Turn> turns) {
     return turns.stream().filter(turn -> turn.contender() == contender).toList();
   }
 
-  /** Returns the median of a system's turns; empty if they have no figure for the row. */
+  /** Returns the median of a system's measurements for a row, or empty if there are none. */
   OptionalDouble median(Contender contender, Row row) {
     double[] figures =
         of(contender).stream()
@@ -49,16 +49,15 @@ public record Results(List<Turn> turns) {
     return figures.length == 0 ? OptionalDouble.empty() : OptionalDouble.of(median(figures));
   }
 
-  /** Returns whether the results contain RaftBroker and the system with the same guarantees. */
+  /** Returns whether both RaftBroker and the baseline, NATS with fsync, were measured. */
   public boolean canCompare() {
     return contenders().containsAll(List.of(Contender.RAFTBROKER, Contender.NATS));
   }
 
   /**
-   * Returns RaftBroker's performance relative to the system with the same guarantees; a ratio below
-   * 1 is worse.
+   * Returns RaftBroker's performance relative to NATS with fsync; a ratio below 1 is worse.
    *
-   * @return empty if one of them was not measured
+   * @return empty if either system was not measured
    */
   OptionalDouble ratio(Row row) {
     OptionalDouble ours = median(Contender.RAFTBROKER, row);

@@ -17,7 +17,7 @@ record Sample(
     double cpuSeconds,
     long residentBytes) {
 
-  /** Returns the result of this measurement and another one together. */
+  /** Merges this sample with another sample. */
   Sample plus(Sample other) {
     Histogram both = micros.copy();
     both.add(other.micros);

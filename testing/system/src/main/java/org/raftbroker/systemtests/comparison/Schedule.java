@@ -14,7 +14,7 @@ import java.util.stream.IntStream;
 import org.raftbroker.systemtests.comparison.Servers.Publishing;
 
 /**
- * Runs a turn's workloads sequentially. All durations are multiples of one unit, which is the
+ * Runs one system's workloads sequentially. All durations are multiples of one unit, which is the
  * measurement time of a closed-loop workload.
  */
 final class Schedule {
@@ -53,7 +53,7 @@ final class Schedule {
     return Map.of(Row.P99_WHEN_COLD, first.millis(99));
   }
 
-  /** Warms the servers up and measures all other rows; their data is in {@code directory}. */
+  /** Warms up the servers, whose data is in {@code directory}, and measures the warm rows. */
   Map<Row, Double> measureWarm(Path directory) throws Exception {
     warmUp(List.of(Workload.STEADY_1000, Workload.STEADY_3000));
     List<Workload> closed =

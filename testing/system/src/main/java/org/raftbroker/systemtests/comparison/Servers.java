@@ -35,15 +35,12 @@ interface Servers extends AutoCloseable {
   /** Returns a publisher for a synchronous caller. Closed with the servers. */
   Publishing caller(int server) throws Exception;
 
-  /**
-   * Returns a caller that stays with its server, even if another server is the leader. Closed with
-   * the servers.
-   */
+  /** Returns a publisher pinned to one server, even a follower. Closed with the servers. */
   default Publishing callerOfOnly(int server) throws Exception {
     return caller(server);
   }
 
-  /** Returns whether messages can have idempotency keys that their publisher chooses. */
+  /** Returns whether the system supports client-supplied idempotency keys. */
   default boolean acceptsKeys() {
     return true;
   }

@@ -9,7 +9,7 @@ import java.time.Duration;
 import java.util.Optional;
 import org.raftbroker.systemtests.cluster.DirectoryTree;
 
-/** Runs a turn in its own JVM, so that the load always starts as cold as the servers. */
+/** Runs a {@link Turn} in its own JVM, so that the load generator always starts cold. */
 public final class TurnProcess {
   private TurnProcess() {}
 
@@ -57,7 +57,7 @@ public final class TurnProcess {
 
   /** Prints the turn as JSON. */
   public static void main(String[] args) throws Exception {
-    // A reader that fails would otherwise only look slow.
+    // Without this handler, a crashed reader thread would only appear to be slow.
     Thread.setDefaultUncaughtExceptionHandler(
         (thread, failure) -> {
           failure.printStackTrace();

@@ -1,7 +1,7 @@
 package org.raftbroker.systemtests.comparison;
 
 /**
- * What a load publishes and reads.
+ * The parameters of a benchmark workload.
  *
  * @param outstanding maximum number of in-flight messages per thread
  * @param perSecond messages that are due each second, however slow the responses are (an open

@@ -55,7 +55,7 @@ public final class BitFlips {
     try (Stream<Path> all = Files.walk(directory)) {
       List<Path> files =
           all.filter(path -> selected.matches(directory.relativize(path)))
-              .filter(BitFlips::hasContent) // a new table may contain only zeros
+              .filter(BitFlips::hasContent) // a new SST file may contain only zeros
               .sorted()
               .toList();
       if (files.isEmpty()) {

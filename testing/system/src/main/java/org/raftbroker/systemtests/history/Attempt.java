@@ -3,8 +3,8 @@ package org.raftbroker.systemtests.history;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One call that requested a publish or a reservation. The thread that made the call writes the
- * outcome once; the checker reads it later.
+ * A single publish or reservation RPC. The thread that made the call writes the outcome once; the
+ * checker reads it later.
  */
 public final class Attempt {
   private static final Outcome OPEN = new Outcome.Open();
@@ -16,7 +16,7 @@ public final class Attempt {
   private volatile long endedAtNanos = Long.MAX_VALUE;
 
   /**
-   * Creates an open attempt.
+   * Creates an in-flight attempt.
    *
    * @param stream name of the publish stream; null for a unary call
    */
@@ -78,7 +78,7 @@ public final class Attempt {
     return invokedAtNanos;
   }
 
-  /** Returns the end time of the call; {@link Long#MAX_VALUE} while it is open. */
+  /** Returns the end time of the call, or {@link Long#MAX_VALUE} while it is in flight. */
   long endedAtNanos() {
     return endedAtNanos;
   }

@@ -5,8 +5,8 @@ import java.nio.charset.StandardCharsets;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Keeps one copy of each body in a history. A message that comes back unchanged from three nodes
- * and ten subscribers therefore costs no more memory. Thread-safe.
+ * Interns message bodies, so that a history stores each body once, however many nodes and
+ * subscribers return it. Thread-safe.
  */
 final class Bodies {
   private static final int SHOWN_BYTES = 24;

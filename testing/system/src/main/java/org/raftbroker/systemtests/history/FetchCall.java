@@ -16,16 +16,16 @@ public record FetchCall(
   /** The response to a Fetch. */
   public sealed interface Response {}
 
-  /** The message. */
+  /** The fetch returned the message. */
   public record Found(Received message) implements Response {}
 
   /**
-   * NOT_FOUND.
+   * The fetch failed with NOT_FOUND.
    *
    * @param reason as in {@code google.rpc.ErrorInfo}
    */
   public record Absent(String reason) implements Response {}
 
-  /** A response that says nothing about the message. */
+  /** The fetch failed without revealing whether the message exists. */
   public record Failed(String status) implements Response {}
 }

@@ -84,8 +84,8 @@ final class FetchCheck {
   }
 
   /**
-   * Returns the highest ID that any client had seen, by time. IDs are assigned in order, so an ID
-   * is known as soon as a higher one is.
+   * Returns the highest ID that any client had seen at each point in time. IDs are assigned in
+   * order, so seeing an ID implies that all lower IDs were assigned.
    */
   private static NavigableMap<Long, Long> highestIdKnownAt(SubjectHistory history) {
     record Seen(long atNanos, long id) {}

@@ -28,7 +28,7 @@ public record Finding(Finding.Kind kind, String subject, String what) {
     STREAM_DUPLICATE,
     /** A subscription delivered a lower ID after a higher one. */
     STREAM_REORDERED,
-    /** A subscription delivered a message from before its start. */
+    /** A subscription delivered a message that precedes its start position. */
     STREAM_UNASKED,
     /**
      * A read did not see a message that was acknowledged, delivered or read before the read began.
@@ -36,7 +36,7 @@ public record Finding(Finding.Kind kind, String subject, String what) {
     STALE_READ,
     /** A call ended with a status that neither the client nor a fault explains. */
     WRONG_STATUS,
-    /** The history lacks data that the verdict needs. */
+    /** The history lacks data that the checker needs. */
     INCOMPLETE,
   }
 

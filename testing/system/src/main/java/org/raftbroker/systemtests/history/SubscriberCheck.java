@@ -6,7 +6,7 @@ import java.util.Set;
 import org.raftbroker.systemtests.history.SubscriberRecord.Begin;
 
 /**
- * Checks that each subscriber received all messages from its start on, in order and exactly once.
+ * Checks that each subscriber got every message from its start position, in order, exactly once.
  */
 final class SubscriberCheck {
   private final SubjectHistory history;

@@ -13,9 +13,7 @@ public final class SubscriberRecord {
     /** Starts with the first message after the subscription is established. */
     record New() implements Begin {}
 
-    /**
-     * Starts with the first message at or after an ID. 1 is the earliest, as nothing here expires.
-     */
+    /** Starts at or after an ID. Test messages never expire, so 1 selects the earliest message. */
     record FromId(long id) implements Begin {}
   }
 

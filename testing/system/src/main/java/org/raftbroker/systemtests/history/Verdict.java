@@ -8,7 +8,7 @@ import java.util.Map;
  * The result of checking a history.
  *
  * @param findings violated guarantees, at most {@value Findings#SHOWN_OF_A_KIND} per kind
- * @param countByKind how many there are of each kind, shown or not
+ * @param countByKind the total number of findings per kind, including omitted findings
  * @param acknowledged publishes with at least one acknowledgement
  * @param uncertain publishes that ended without a definite outcome
  * @param delivered messages delivered to subscribers

@@ -255,7 +255,7 @@ public final class Load implements AutoCloseable {
           subscriber.speedUp();
           if (subscriber.isAlive()) {
             subscriber.awaitId(lastId, bound);
-            // Do this even if the message did not arrive, so that the checker reports a gap.
+            // Expect all messages even after a timeout, so that the checker reports a gap.
             subscriber.record().owedAll();
           }
         }

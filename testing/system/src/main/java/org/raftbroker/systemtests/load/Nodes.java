@@ -14,9 +14,9 @@ record Nodes(List<NodeClient> clients) {
   }
 
   /**
-   * Returns the node for a turn.
+   * Selects a node round-robin.
    *
-   * @param turn any non-negative number; consecutive turns map to different nodes
+   * @param turn a non-negative counter; consecutive values map to different nodes
    */
   NodeClient at(int turn) {
     return clients.get(Math.floorMod(turn, clients.size()));

@@ -2,7 +2,7 @@ package org.raftbroker.systemtests.load;
 
 import java.util.concurrent.locks.LockSupport;
 
-/** Limits the rate of one thread. It does not catch up after a pause. */
+/** Limits the rate of one thread, without bursting to catch up after a pause. */
 public final class Pacer {
   private final long periodNanos;
   private long nextAtNanos = System.nanoTime();

@@ -11,7 +11,6 @@ import org.jspecify.annotations.Nullable;
 final class RecentIds {
   private static final int SIZE = 512;
 
-  /** A message that was acknowledged. */
   record Acknowledged(String subject, long id) {}
 
   private final AtomicReferenceArray<@Nullable Acknowledged> slots =

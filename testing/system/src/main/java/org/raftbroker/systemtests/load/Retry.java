@@ -7,7 +7,7 @@ import org.raftbroker.systemtests.history.Attempt;
 
 /** How publishers handle failed attempts, as the API contract recommends. */
 public final class Retry {
-  /** The deadline of one call. Longer than an election, so that most calls survive one. */
+  /** The deadline of one call. Long enough for most calls to outlast a leader election. */
   static final Duration CALL_DEADLINE = Duration.ofSeconds(4);
 
   /**
@@ -34,8 +34,7 @@ public final class Retry {
         return true;
       }
       default -> {
-        // The checker reports this: neither the requests of these clients nor the faults explain
-        // any other status.
+        // Any other status is unexpected for these requests and faults; the checker reports it.
         attempt.unknown(code + " " + status.getDescription(), atNanos);
         return false;
       }

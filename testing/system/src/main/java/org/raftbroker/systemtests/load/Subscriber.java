@@ -147,7 +147,7 @@ public final class Subscriber implements AutoCloseable {
     }
   }
 
-  /** Runs a step later. No step throws: a call reports its failure to its listener. */
+  /** Schedules a task. Tasks never throw, because a call reports failures to its listener. */
   private void after(Duration delay, Runnable step) {
     Future<?> unused = timer.schedule(step, delay.toNanos(), TimeUnit.NANOSECONDS);
   }

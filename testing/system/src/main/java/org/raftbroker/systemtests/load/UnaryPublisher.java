@@ -54,7 +54,7 @@ final class UnaryPublisher implements Runnable {
       String key = withKeys ? name + "/" + n : null;
       publish(history.publish(subject, payloads.next(), key));
       if (n % 50 == 0) {
-        turn = home; // return to the home node, which may be back
+        turn = home; // the home node may have recovered
       }
     }
   }

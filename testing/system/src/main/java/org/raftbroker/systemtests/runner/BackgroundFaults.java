@@ -48,7 +48,7 @@ final class BackgroundFaults {
     return true;
   }
 
-  /** Pauses all Cassandra nodes. Archiving is stuck, so the check must fail. */
+  /** Pauses all Cassandra nodes. Archiving stalls, so the health check must fail. */
   static boolean cassandraOutage(Testbed testbed, Random unused) throws IOException {
     Databases databases = testbed.databases();
     testbed.brokerctl().awaitHealthy();

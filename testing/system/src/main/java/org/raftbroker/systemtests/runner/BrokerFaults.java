@@ -43,7 +43,7 @@ final class BrokerFaults {
     return true;
   }
 
-  /** Pauses all but one replica of a shard. Its publishes are stuck, so the check must fail. */
+  /** Pauses all but one replica of a shard. Publishes stall, so the health check must fail. */
   static boolean loseQuorum(Testbed testbed, Random random)
       throws IOException, InterruptedException {
     testbed.brokerctl().awaitHealthy();

@@ -85,7 +85,7 @@ final class Brokers {
     return IntStream.rangeClosed(1, cluster.size()).boxed().toList();
   }
 
-  /** Returns a random node. A leak check spares node 1, because a restart would hide its leaks. */
+  /** Returns a random node. Excludes node 1 during a leak check, as a restart would hide leaks. */
   int pick(Random random) {
     return random.nextInt(testbed.plan.leakChart == null ? 1 : 2, cluster.size() + 1);
   }
@@ -97,7 +97,7 @@ final class Brokers {
     return all().stream().filter(n -> ids.contains(cluster.node(n).id())).toList();
   }
 
-  /** Adds a node of this build, and waits until it is ready. */
+  /** Adds a node that runs the current build, and waits until it is ready. */
   void add() {
     cluster.add(
         power == null ? this::onOrdinaryDisk : power::onNewDisk, settings.of(cluster.size() + 1));
@@ -122,7 +122,7 @@ final class Brokers {
     return runsPreviousRelease;
   }
 
-  /** Performs a rolling restart with this build. */
+  /** Upgrades all nodes to the current build with a rolling restart. */
   void upgrade() {
     for (int n : all()) {
       BrokerProcess node = cluster.node(n);
@@ -138,7 +138,7 @@ final class Brokers {
     runsPreviousRelease = false;
   }
 
-  /** Performs a rolling restart with this build and other storage settings. */
+  /** Applies new storage settings with a rolling restart on the current build. */
   void changeStorage(String yaml) {
     settings = new NodeSettings(settings.plan(), yaml, settings.certificates());
     upgrade();

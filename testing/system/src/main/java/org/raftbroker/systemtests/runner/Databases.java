@@ -101,7 +101,7 @@ final class Databases {
         () -> count(primary, query) == testbed.cluster().shardsNow());
   }
 
-  /** Publishes to a new subject, and returns it. No later publish can repair the subject's row. */
+  /** Publishes once to a new subject and returns its name. No later publish rewrites its row. */
   String publishMarker() {
     markers++;
     String subject = "marker." + markers;

@@ -4,9 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 
-/**
- * Deals every variant of a fault once, in a random order, before it repeats any. Not thread-safe.
- */
+/** Returns fault variants in random order, using each once before repeating. Not thread-safe. */
 final class Deck<T> {
   private final List<T> variants;
   private final List<T> remaining = new ArrayList<>();

@@ -3,9 +3,7 @@ package org.raftbroker.systemtests.runner;
 /** A loss that replication does not cover; see {@link DisasterRecovery}. */
 enum Disaster {
   QUORUM_LOST,
-  /**
-   * Embedded storage is restored from a backup; a cluster with databases, from the databases alone.
-   */
+  /** All disks are lost. Recovery uses a backup or, with the database tier, only the databases. */
   DISKS_LOST,
   MISTAKEN_PURGE;
 

@@ -187,11 +187,11 @@ final class DisasterRecovery {
     survivors.forEach(n -> cluster.node(n).awaitReady(Wait.BOUND));
     awaitRecovered();
     if (isUnaffected.contains(true)) {
-      testbed.brokerctl().run("groups", "describe", LATE_GROUP); // the other shard has kept it
+      testbed.brokerctl().run("groups", "describe", LATE_GROUP); // kept by the surviving shard
     }
   }
 
-  /** Recovers twice from the same source. */
+  /** Destroys all disks and recovers, twice from the same source. */
   private void loseDisks() throws IOException, InterruptedException {
     if (hasDatabases) {
       testbed.databases().awaitMetadataSnapshots();
@@ -325,7 +325,7 @@ final class DisasterRecovery {
     testbed.brokerctl().run("verify", EVENTS.get(0));
   }
 
-  /** Also publishes to a subject that the recovered state may not know. */
+  /** Publishes the events, including to a subject that may be missing from the recovered state. */
   private List<FetchRequest> publishEvents(String body) {
     return Stream.concat(EVENTS.stream(), Stream.of("recovered.late"))
         .map(subject -> publish(subject, body))

@@ -9,8 +9,8 @@ import org.raftbroker.proto.admin.Replica;
 import org.raftbroker.proto.admin.RetentionPolicy;
 
 /**
- * Compares the cost of jobs with one subject each, from the publish until the subject is forgotten.
- * Not thread-safe.
+ * Compares the cost of jobs with embedded storage and with the database tier. Each job has its own
+ * subject, and is measured until that subject is removed. Not thread-safe.
  */
 final class JobCost {
   /** Also the idempotency window, so it must exceed the time until a publish is retried. */
@@ -36,7 +36,7 @@ final class JobCost {
     Report report = testbed.report;
     Keyspace keyspace = Keyspace.connect(testbed);
     Group group = publish(testbed);
-    // A job that is settled before it is archived would cost Cassandra nothing.
+    // Wait for archiving first, or settled jobs would never reach Cassandra.
     requireRows(testbed, keyspace, jobs.messages());
     finish(testbed, group);
     requireRows(testbed, keyspace, 0);

@@ -27,7 +27,7 @@ final class LeakCheck {
     this.report = report;
   }
 
-  /** Fails at the start of a run, not after an hour. */
+  /** Checks up front that the chart file is writable, so a long run does not fail at the end. */
   void requireWritableChart() throws IOException {
     Files.writeString(chart, "", StandardOpenOption.CREATE, StandardOpenOption.APPEND);
   }

@@ -18,7 +18,7 @@ import org.snakeyaml.engine.v2.common.FlowStyle;
  * @param certificates the directory of {@code brokerctl certs}, if the cluster is secured
  */
 record NodeSettings(Plan plan, String storage, Optional<Path> certificates) {
-  /** Nodes take snapshots all the time, and need one after their disk is replaced. */
+  /** Forces frequent snapshots, so a node with a new disk must catch up from a snapshot. */
   private static final String SMALL_LOG = "raft: {logMemoryBytes: 16MiB, snapshotEveryBytes: 1MiB}";
 
   private static final String SECURITY =

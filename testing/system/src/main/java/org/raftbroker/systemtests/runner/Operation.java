@@ -10,7 +10,7 @@ enum Operation implements Step {
   DRAIN,
   REPLACE_DISK,
   SPLIT,
-  /** With this operation, the cluster starts with the previous release. */
+  /** A rolling upgrade. The cluster initially runs the previous release. */
   UPGRADE,
   BACKUP;
 
@@ -48,7 +48,7 @@ enum Operation implements Step {
 
   private static boolean drain(Testbed testbed, Random random)
       throws IOException, InterruptedException {
-    grow(testbed); // the replicas need somewhere to go
+    grow(testbed); // add a node to take over the replicas
     LocalCluster cluster = testbed.cluster();
     int n = testbed.brokers().pick(random);
     String id = cluster.node(n).id();

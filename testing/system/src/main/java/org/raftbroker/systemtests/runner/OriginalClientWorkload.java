@@ -41,7 +41,7 @@ final class OriginalClientWorkload implements Workload {
   private volatile boolean stopped;
   private volatile boolean subscribed;
 
-  // Accessed only by the `calls` thread, and by verify() after that thread has exited.
+  // Confined to the {@code calls} thread; {@link #verify} reads it after that thread exits.
   private int sent;
   private int turn;
 

@@ -228,9 +228,7 @@ final class Plan {
     return constant.name().toLowerCase(Locale.ROOT).replace('_', '-');
   }
 
-  /**
-   * Returns the preset's value for an option. A limit on the command line replaces the preset's.
-   */
+  /** Returns an option's preset value. Any command-line limit overrides all preset limits. */
   @Nullable String presetValue(OptionSpec option, CommandSpec command) {
     boolean hasLimit =
         LIMITS.stream()

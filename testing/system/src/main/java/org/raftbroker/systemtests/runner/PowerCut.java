@@ -23,7 +23,7 @@ record PowerCut(PowerCut.Moment moment, boolean duringFsync, boolean everywhere)
     final int fsyncs;
 
     /**
-     * Describes a moment.
+     * Defines the fsyncs during which the power can fail.
      *
      * @param fsyncedPaths a regular expression; the power can fail during an fsync of such a path
      * @param fsyncs how many of those fsyncs to choose from, beginning with the next one

@@ -13,13 +13,13 @@ import org.raftbroker.systemtests.cluster.NodeClient;
 
 /** Doubles the shard count, and cuts the power during the split of each shard. */
 final class PowerFailureDuringSplit implements Step.Action {
-  /** A phase may be over before the power failure is armed. */
+  /** Bounds the wait for a split phase, which may end before the power failure is armed. */
   private static final Duration PHASE_BOUND = Duration.ofSeconds(20);
 
   /** Includes the restart of the nodes that failed during the previous split. */
   private static final Duration RESTART_AND_PHASE_BOUND = Duration.ofMinutes(1);
 
-  /** The phases of a split, by the files that a node fsyncs; %s is the new shard. */
+  /** The phases of a split, identified by the files that are fsynced; %s is the new shard. */
   private enum Phase {
     COPY("staging/%s.work", 12),
     RECORD("bootstrap", 2),
@@ -70,7 +70,7 @@ final class PowerFailureDuringSplit implements Step.Action {
     return true;
   }
 
-  /** Lets the split that creates {@code child} begin, and leaves the failed nodes down. */
+  /** Cuts the power during the split that creates {@code child}. Failed nodes stay down. */
   private void interrupt(Testbed testbed, int shards, int child, int victim, Random random) {
     LocalCluster cluster = testbed.cluster();
     PoweredCluster power = testbed.brokers().power();

@@ -15,9 +15,7 @@ enum Preset {
    */
   POWER("--faults=power --interval=0 --rounds=16", ""),
 
-  /**
-   * Splits clusters from 1 to 4 shards, with each kind of power failure at each step of a split.
-   */
+  /** Splits from 1 to 4 shards, with each kind of power failure in each phase of a split. */
   SPLIT(
       """
       --workloads=publish,subscribe,wildcards,exactly-once --faults=power-during-split
@@ -41,7 +39,7 @@ enum Preset {
       """,
       ""),
 
-  /** One disaster on three or six secured nodes; add {@code --storage databases} for the tier. */
+  /** One disaster on three or six secured nodes. Also works with {@code --storage databases}. */
   DISASTER(
       """
       --disaster=quorum-lost,disks-lost,mistaken-purge --disaster-nodes=3,6 --security=tls

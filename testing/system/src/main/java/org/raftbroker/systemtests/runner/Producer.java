@@ -71,7 +71,7 @@ final class Producer implements AutoCloseable {
     stopped = true;
   }
 
-  /** Waits until every message is acknowledged after {@link #stop}, and returns their number. */
+  /** Waits for all acknowledgements after {@link #stop}, and returns the message count. */
   long awaitAcknowledged() throws InterruptedException, ExecutionException, TimeoutException {
     return publishing.get(Wait.BOUND.toSeconds(), TimeUnit.SECONDS);
   }

@@ -7,7 +7,7 @@ import org.raftbroker.systemtests.load.LoadPlan;
 
 /** The clients of a {@link Load}, whose history the history checker verifies. */
 final class PublishWorkload implements Workload {
-  /** Several pages, so that a power failure can lose the middle of a log entry. */
+  /** Spans several disk pages, so that a power failure can lose the middle of a log entry. */
   private static final int POWER_BODY_BYTES = 10_000;
 
   private final Load load;

@@ -124,7 +124,7 @@ final class RetentionWorkload implements Workload.WithWorkers {
 
   @Override
   public void verify(Report report) throws InterruptedException, ExecutionException {
-    int published = work.get().published(); // Jobs has its own timeouts
+    int published = work.get().published(); // Jobs.run enforces its own timeouts
     GroupDescription counts = group.awaitDrained(Wait.BOUND);
     // The settled count can be higher if a publish was retried after its idempotency key had
     // expired.

@@ -8,7 +8,7 @@ import java.util.Random;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 
-/** The lifecycle of one cluster: start, rounds of steps under load, and verification. */
+/** The lifecycle of one cluster: startup, faults and operations under load, and verification. */
 final class Run {
   private final Plan plan;
   private final Schedule schedule;
@@ -20,7 +20,7 @@ final class Run {
     this.report = report;
   }
 
-  /** Records all failures in the report, and stops every process that it has started. */
+  /** Executes the run, records all failures in the report, and stops all started processes. */
   void execute(Path directory, Random random) {
     try (Testbed testbed = new Testbed(plan, report, directory)) {
       testbed.start(random);

@@ -15,7 +15,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
-/** Executes rounds of steps. The seed determines the order and the choices within each lane. */
+/** Executes rounds of faults and operations. The seed determines their order and targets. */
 final class Schedule {
   private final Plan plan;
   private final Map<Step, Step.Action> actions = new HashMap<>();

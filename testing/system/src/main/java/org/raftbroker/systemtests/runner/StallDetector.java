@@ -3,11 +3,11 @@ package org.raftbroker.systemtests.runner;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
-/** Decides whether health reports contradict the progress of one workload. Time is passed in. */
+/** Detects a cluster that reports healthy while a workload is stalled. Callers supply the time. */
 final class StallDetector {
   static final Duration STUCK_AFTER = Duration.ofSeconds(10);
 
-  /** After the cluster has recovered, leases must expire and clients must reconnect. */
+  /** The time allowed after a recovery for leases to expire and clients to reconnect. */
   static final Duration GRACE = Duration.ofSeconds(30);
 
   private long progress = -1;

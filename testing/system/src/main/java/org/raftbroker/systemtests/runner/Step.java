@@ -4,13 +4,13 @@ import java.util.Random;
 
 /** A {@link Fault} or an {@link Operation}. */
 interface Step {
-  /** Steps of different lanes may overlap; the steps of one lane run in sequence. */
+  /** A sequence of steps that run one at a time. Different lanes may run concurrently. */
   enum Lane {
     /** Only this lane and {@link #EXCLUSIVE} may use the testbed's {@code LocalCluster}. */
     BROKERS,
-    /** Databases and workers. */
+    /** Database and worker faults. */
     BACKGROUND,
-    /** Overlaps with nothing, so that only this step can cause the health reports it expects. */
+    /** Runs alone, so that no other fault can cause the health reports that the step expects. */
     EXCLUSIVE
   }
 

@@ -21,7 +21,7 @@ import picocli.CommandLine.ScopeType;
 public final class TierCommand {
   private static final String EVICT_AT_ONCE = "archive: {localRetention: 0s}";
 
-  /** A subject is not forgotten within the idempotency window. */
+  /** Shortens the idempotency window, during which an empty subject cannot be removed. */
   private static final String FORGET_SOON =
       "limits: {idempotencyWindow: %ss}".formatted(JobCost.FORGET_AFTER_SECONDS);
 

@@ -16,7 +16,8 @@ import org.raftbroker.systemtests.workers.WorkCheck;
 
 /**
  * A wildcard subscriber, which must receive every message once and in order. At the end, a second
- * subscriber replays everything from a position that predates all steps, including splits.
+ * subscriber replays everything from a position that predates all faults and operations, including
+ * splits.
  */
 final class WildcardWorkload implements Workload {
   private static final String PATTERN = "events.>";

@@ -3,7 +3,7 @@ package org.raftbroker.systemtests.runner;
 import java.io.IOException;
 import java.util.Optional;
 
-/** Clients that run during all steps, and afterwards verify what they have seen. */
+/** Clients that run throughout all faults and operations, and then verify their observations. */
 interface Workload extends AutoCloseable {
   enum Kind {
     /** Unary and streaming publishers, fetchers and ID reservations. */

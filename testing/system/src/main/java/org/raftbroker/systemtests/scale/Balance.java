@@ -14,10 +14,10 @@ import org.raftbroker.proto.admin.Replica.Role;
 import org.raftbroker.systemtests.cluster.GrowingCluster;
 
 /**
- * The number of replicas of each node, as the nodes report it. The lists start with node 1.
+ * The number of replicas of each node, as the nodes report it. The lists are in node order.
  *
  * @param replicas how many replicas each node has
- * @param leads how many of them lead
+ * @param leads how many shards each node leads
  */
 public record Balance(List<Integer> replicas, List<Integer> leads) {
   private static final Duration DEADLINE = Duration.ofSeconds(5);
@@ -54,7 +54,7 @@ public record Balance(List<Integer> replicas, List<Integer> leads) {
         .describeCluster(DescribeClusterRequest.newBuilder().build());
   }
 
-  /** Returns what the nodes report now. */
+  /** Returns the current replica and leader counts. */
   public static Balance now(GrowingCluster cluster) {
     List<Integer> replicas = new ArrayList<>();
     List<Integer> leads = new ArrayList<>();

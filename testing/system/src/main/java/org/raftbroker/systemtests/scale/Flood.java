@@ -25,7 +25,7 @@ public final class Flood implements AutoCloseable {
   /** A slow disk may need longer than the default timeout to write one store file. */
   private static final Duration ATTEMPT_TIMEOUT = Duration.ofSeconds(30);
 
-  /** Long enough for a full node to free what it can, such as its old log. */
+  /** Long enough for a node with a full disk to reclaim space, such as old log segments. */
   private static final Duration RETRY_FOR = Duration.ofSeconds(5);
 
   private final List<BrokerClient> clients = new ArrayList<>();

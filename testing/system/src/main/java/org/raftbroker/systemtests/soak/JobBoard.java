@@ -10,8 +10,8 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 
 /**
- * A bit for each job that is done, and a switch that makes all handlers fail. All processes map the
- * same file, so a bit outlives the worker that set it. Thread-safe.
+ * A bitmap of completed jobs, and a flag that makes all handlers fail. All processes memory-map the
+ * same file, so the state survives worker crashes. Thread-safe.
  */
 public final class JobBoard {
   private static final VarHandle INTS =

@@ -81,7 +81,7 @@ public final class Jobs {
             "%s jobs are still not done after %s s; the first is jobs.%s"
                 .formatted(open.size(), MAX_STANDSTILL.toSeconds(), open.get(0)));
       }
-      Thread.sleep(POLL.toMillis()); // other processes mark jobs in a file, without a signal
+      Thread.sleep(POLL.toMillis()); // poll: workers mark jobs in a shared file
       open.removeIf(board::isDone);
     }
     if (rejected.isDone()) {

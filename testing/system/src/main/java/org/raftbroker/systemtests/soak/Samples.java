@@ -10,7 +10,7 @@ import java.util.TreeMap;
 
 /** The resources of each node, sampled at about equal intervals. Not thread-safe. */
 public final class Samples {
-  /** Compactions and snapshots make single samples vary, so each quarter needs ten. */
+  /** Ten samples per quarter of the run, to average out compactions and snapshots. */
   private static final int ENOUGH = 40;
 
   private static final double MAX_GROWTH = 1.1;
@@ -29,8 +29,8 @@ public final class Samples {
 
   /**
    * Prints the means of the second and the last quarter, and returns whether any resource's usage
-   * has grown by more than a tenth. The first quarter fills caches. Returns false if there are too
-   * few samples.
+   * has grown by more than a tenth. The first quarter of the run is warm-up. Returns false if there
+   * are too few samples.
    */
   public boolean showGrowth(PrintStream out) {
     boolean grown = false;

@@ -47,7 +47,7 @@ public record ExactlyOnce(String jdbcUrl, Queue<Connection> idle) implements Mes
     }
   }
 
-  /** Creates a handler that opens connections as it needs them. */
+  /** Creates a handler that opens connections on demand. */
   public ExactlyOnce(String jdbcUrl) {
     this(jdbcUrl, new ConcurrentLinkedQueue<>());
   }

@@ -90,7 +90,7 @@ public final class WorkerProcess implements AutoCloseable {
         .toList();
   }
 
-  /** Takes the arguments that the constructor passes. */
+  /** Runs the worker with the arguments passed by the constructor. */
   public static void main(String[] args) throws IOException, InterruptedException {
     MessageHandler effect = args[3].isEmpty() ? delivery -> {} : new ExactlyOnce(args[3]);
     try (FileOutputStream file = new FileOutputStream(args[1], true);

@@ -101,7 +101,7 @@ class BrowserClientTest {
   }
 
   @Test
-  void publishesAndWatchesWhileTheNodeThatServesItIsKilled(LocalCluster cluster) {
+  void publishAndWatchSurviveANodeKill(LocalCluster cluster) {
     // No server listens on the first address.
     String servers = "https://127.0.0.1:" + nobody.port(1) + "," + envoy.uri("");
     open(ALLOWED, servers, "web.live");
@@ -213,7 +213,7 @@ class BrowserClientTest {
   @Test
   void honoursTheRateLimitRetryDelay(LocalCluster cluster) {
     envoy.changeLimits(Map.of(Envoy.PUBLISH_LIMIT, Envoy.publishLimit(1)));
-    // Uses another client's limit, so that the page's own limit is not used up.
+    // Probe from another client, so that the page's own rate limit is not used up.
     try (NodeClient another = envoy.clientAt("127.0.0.2")) {
       await("the limit holds", () -> isLimited(another));
     }

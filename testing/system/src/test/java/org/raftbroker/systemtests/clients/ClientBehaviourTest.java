@@ -100,7 +100,7 @@ class ClientBehaviourTest {
   }
 
   @Test
-  void publishesOncePerKeyAndFetches() {
+  void publishWithAKeyIsIdempotent() {
     assertThat(client.publish(subject, "a")).isEqualTo("1");
     assertThat(client.ask("publish", subject, "b", "key", 0)).isEqualTo("2");
     assertThat(client.ask("publish", subject, "b", "key", 0)).isEqualTo("2");
@@ -122,7 +122,7 @@ class ClientBehaviourTest {
   }
 
   @Test
-  void streamsResumesAndKeepsLeasesWhileItsNodeTheLeaderIsKilled() throws InterruptedException {
+  void streamsAndLeasesSurviveLeaderFailure() throws InterruptedException {
     int count = 15_000; // more than any publisher's window
     int leader = cluster.leaderOf(0);
     String[] leaderFirst = {
@@ -158,7 +158,7 @@ class ClientBehaviourTest {
   }
 
   @Test
-  void processesSubjectsConcurrentlyAndEachInOrder() {
+  void processesSubjectsConcurrentlyInPerSubjectOrder() {
     List<String> names = List.of("a", "b", "c");
     createGroup(LONG_LEASE);
     for (String name : names) {
@@ -194,7 +194,7 @@ class ClientBehaviourTest {
   }
 
   @Test
-  void keepsAMessageBeyondItsLeaseUntilTheHandlersTimeout() {
+  void renewsLeaseUntilTheHandlerTimeout() {
     createGroup(Duration.ofSeconds(1));
     enqueue("a", "hang", "next");
 
@@ -211,7 +211,7 @@ class ClientBehaviourTest {
   }
 
   @Test
-  void receivesNowAndSettlesLater() {
+  void settlesMessagesAfterReceiveReturns() {
     createGroup(LONG_LEASE);
     assertThat(client.ask("receive", group, 5, 0)).isEmpty();
     enqueue("a", "first", "second", "third");
@@ -232,7 +232,7 @@ class ClientBehaviourTest {
   }
 
   @Test
-  void repairsAGroup() {
+  void supportsGroupRepairOperations() {
     createGroup(LONG_LEASE);
     enqueue("a", "first", "second");
     for (int id = 1; id <= 2; id++) {
@@ -314,7 +314,7 @@ class ClientBehaviourTest {
   }
 
   @Test
-  void givesUpDrainingAfterItsOwnTimeout() {
+  void drainFailsAfterTheDrainTimeout() {
     createGroup(LONG_LEASE);
     enqueue("a", "close");
     client.connect(address(1), TIMEOUT.multipliedBy(2), "");
@@ -345,7 +345,7 @@ class ClientBehaviourTest {
    * unpaired surrogates.
    */
   @Test
-  void storesExactlyWhatItWasGivenOrRejects() {
+  void neverSilentlyAltersPublishedData() {
     assertThat(client.ask("awkward", subject)).isEqualTo("ok");
 
     MessageResponse stored = admin.fetch(subject, 1).join();
@@ -358,7 +358,7 @@ class ClientBehaviourTest {
    */
   @Test
   @EnabledIf(value = "isBlockingPython", disabledReason = "only Python forks")
-  void worksInAForkedChildOrSaysWhyNot() throws InterruptedException {
+  void forkedChildWorksOrFailsWithAClearError() throws InterruptedException {
     try (ClientDriver parent = ClientDriver.start(language)) {
       assertThat(parent.ask("fork", subject, address(1)))
           .startsWith("1 2 3 4 SUBJECT_INVALID 5 this process was forked");
@@ -380,7 +380,7 @@ class ClientBehaviourTest {
 
   @Test
   @EnabledIf(value = "isPython", disabledReason = "only Python has a loop")
-  void acknowledgesInALoopButNeverAfterAnException() {
+  void consumeLoopAcknowledgesUnlessItsBodyThrows() {
     createGroup(LONG_LEASE);
     enqueue("a", "first", "second", "third");
 
@@ -391,7 +391,7 @@ class ClientBehaviourTest {
   }
 
   @Test
-  void startsAPatternFromAPosition() {
+  void resumesPatternSubscriptionFromAPosition() {
     enqueue("a", "first");
     enqueue("b", "second");
 
@@ -419,7 +419,7 @@ class ClientBehaviourTest {
   }
 
   @Test
-  void broadcastsAndReservesAtTheFirstNodeThatItReaches() {
+  void broadcastAndReserveUseTheFirstReachableNode() {
     client.connect(NOBODY, address(1));
     assertThat(client.ask("reserve", subject, 10)).isEqualTo("10");
     client.subscribe(subject, 0);
@@ -443,7 +443,7 @@ class ClientBehaviourTest {
   }
 
   @Test
-  void listsMoreSubjectsThanAPageHas() {
+  void listsSubjectsAcrossPages() {
     List<String> names = numbered(subject + ".%03d", 150);
     PublishBatchRequest.Builder batch = PublishBatchRequest.newBuilder();
     names.forEach(name -> batch.addMessagesBuilder().setSubject(name));
@@ -491,7 +491,7 @@ class ClientBehaviourTest {
   }
 
   @Test
-  void timesOutAndCancelsAtASilentNode() throws IOException {
+  void callsToAnUnresponsiveNodeCanTimeOutOrBeCancelled() throws IOException {
     try (ServerSocket silent = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
       String address = "127.0.0.1:" + silent.getLocalPort();
       client.connect(address, SHORT_TIMEOUT.multipliedBy(3), "");
@@ -508,7 +508,7 @@ class ClientBehaviourTest {
   }
 
   @Test
-  void endsAQuietSubscription() {
+  void closesAnIdleSubscriptionImmediately() {
     client.subscribe(subject, 0);
 
     assertThat(atOnce(() -> client.ask("unsubscribe", "-"))).isEqualTo("ok");
@@ -567,7 +567,7 @@ class ClientBehaviourTest {
   }
 
   @Test
-  void reportsMistakesAtOnceWithTheAddress() {
+  void usageErrorsFailFastAndIncludeTheAddress() {
     assertThat(client.publish(subject, "a")).isEqualTo("1");
     assertEverythingFails("a..b", "SUBJECT_INVALID", address(1));
     var place = cluster.node(1).place();
@@ -575,7 +575,7 @@ class ClientBehaviourTest {
       client.connect("127.0.0.1:" + port);
       assertEverythingFails(subject, "error", "127.0.0.1:" + port);
     }
-    // Drivers pass this as one string instead of a list.
+    // Drivers pass this as a single address, which the client must reject.
     assertThat(client.ask("connect", "a:1;b:2", 1000, ""))
         .contains("error", "a:1;b:2", "HOST:PORT");
   }
@@ -633,7 +633,7 @@ class ClientBehaviourTest {
     assertThat(client.response()).startsWith("error GROUP_NOT_FOUND");
   }
 
-  /** Returns ID, attempt and last failure of each delivery of a subject of the group. */
+  /** Returns the ID, attempt and last failure of each delivery on the given subject. */
   private List<String> handled(ClientDriver worker, String name) {
     return worker.printed("handling " + group + "." + name).stream().map(String::strip).toList();
   }

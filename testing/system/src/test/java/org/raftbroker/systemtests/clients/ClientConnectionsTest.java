@@ -43,8 +43,8 @@ import org.raftbroker.systemtests.support.SharedCluster;
 import org.raftbroker.systemtests.support.TestLogs;
 
 /**
- * Tests clients with a single address, behind which the node or the link fails. The tests wait for
- * timers, so all languages run at the same time.
+ * Tests node and link failures for clients that know only one address. All languages run
+ * concurrently, because the tests mostly wait for timers.
  */
 @Tag("system")
 @SharedCluster.Shape(nodes = 3, shards = 1)

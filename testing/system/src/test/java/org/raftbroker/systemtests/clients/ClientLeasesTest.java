@@ -130,7 +130,7 @@ class ClientLeasesTest {
   }
 
   @Test
-  void stopsAtItsDeadlineWithoutCostingAnAttempt() throws InterruptedException {
+  void releasesMessageWhenItsLeaseIsNotConfirmed() throws InterruptedException {
     Call first = consume(3);
     first.send(frame().addBatches(batch(1, "hang")).addBatches(batch(2, "stuck")));
     client.await("handling", 2);
@@ -168,7 +168,7 @@ class ClientLeasesTest {
   }
 
   @Test
-  void startsASuspectOnlyAfterTheResultOfStart() throws InterruptedException {
+  void handlesASuspectOnlyAfterStartIsConfirmed() throws InterruptedException {
     Call first = consume(1);
     assertThat(first.first().getWorker().getReportsStart()).isTrue();
     first.send(frame().addBatches(batch(1, "").setAlone(true)));

@@ -71,7 +71,7 @@ class ClientRollbackTest {
     ctl(address, "cluster", "split");
     List.of("handled.lost.a", "logged", "handled.stored")
         .forEach(subject -> cluster.client(1).publish(subject, "lost"));
-    // No subscriber receives these. Their count identifies the subject's progress frames.
+    // No subscriber receives these messages. Their count identifies this subject's progress.
     IntStream.range(0, 3).forEach(i -> cluster.client(1).publish("handled.idle", "lost"));
     for (ClientDriver client : clients) {
       client.await("received 1", SUBSCRIPTIONS.size());

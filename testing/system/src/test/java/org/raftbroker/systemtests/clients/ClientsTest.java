@@ -63,7 +63,7 @@ class ClientsTest {
   }
 
   @Test
-  void theTestInThePythonReadmeGetsItsOwnNode() throws Exception {
+  void pythonReadmeTestStartsItsOwnNode() throws Exception {
     ClientProgram.build("python");
     String pytest = "clients/target/python/.venv/bin/python -m pytest -p no:cacheprovider";
 
@@ -73,7 +73,7 @@ class ClientsTest {
         .contains("1 passed");
   }
 
-  /** The oldest runtime is the one that the client declares, so all other tests use it. */
+  /** Tests newer protobuf runtimes. All other tests use the oldest supported runtime. */
   @ParameterizedTest
   @Tag("slow")
   @ValueSource(strings = {"4.28.3", "4.37.1"})

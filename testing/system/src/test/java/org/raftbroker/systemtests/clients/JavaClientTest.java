@@ -72,7 +72,7 @@ class JavaClientTest {
           ids.add(publisher.publish("java.many", body("message " + i)));
           if (i == MESSAGES / 3) {
             publisher.flush();
-            cluster.node(1).kill(); // the node that both are connected to
+            cluster.node(1).kill(); // serves both the publisher and the subscription
           }
           if (i == MESSAGES * 2 / 3) {
             cluster.restart(1);
@@ -144,7 +144,7 @@ class JavaClientTest {
   }
 
   @Test
-  void aHandlerKeepsItsMessageBeyondTheLeaseAndThroughAnElection(LocalCluster cluster)
+  void leaseRenewalSurvivesALeaderElection(LocalCluster cluster)
       throws Exception {
     cluster.client(1).publish("java.lease", "slow");
     var subject = DescribeSubjectRequest.newBuilder().setSubject("java.lease").build();

@@ -61,7 +61,7 @@ final class ScriptedNode extends BrokerGrpc.BrokerImplBase implements AutoClosea
     server.shutdownNow();
   }
 
-  /** One stream. It ends when the worker leaves. */
+  /** A worker's stream, which ends when the worker leaves. */
   static final class Call implements StreamObserver<ConsumeRequest> {
     final List<ConsumeRequest> frames = new CopyOnWriteArrayList<>();
     private final StreamObserver<ConsumeResponse> responses;
@@ -82,7 +82,7 @@ final class ScriptedNode extends BrokerGrpc.BrokerImplBase implements AutoClosea
       return await(frame -> true);
     }
 
-    /** Returns the first frame that matches, and waits for it if necessary. */
+    /** Waits for the first matching frame and returns it. */
     ConsumeRequest await(Predicate<ConsumeRequest> wanted) {
       return Awaitility.await()
           .atMost(TIMEOUT)

@@ -30,7 +30,7 @@ class ResultsTest {
   }
 
   @Test
-  void aRatioIsBelowOneWhereRaftBrokerLoses() {
+  void ratioIsBelowOneWhenRaftBrokerIsWorse() {
     assertThat(TWO_SYSTEMS.ratio(Row.OUTSTANDING_4096)).hasValue(0.5);
     assertThat(TWO_SYSTEMS.ratio(Row.P50_AT_100)).hasValue(2);
   }

@@ -50,7 +50,7 @@ class QuickstartTest {
   }
 
   @Test
-  void threeNodesKeepTheirMessagesThroughAKillAndTwoStops() throws Exception {
+  void messagesSurviveANodeKillAndClusterRestarts() throws Exception {
     Shell.run("./quickstart --detach");
     assertThat(ctl(2, "publish orders hello")).isEqualTo("1");
     assertThat(ctl(3, "fetch orders 1")).isEqualTo("hello");

@@ -10,7 +10,7 @@ import org.raftbroker.systemtests.support.Shell;
 class ChaosTest {
   @Test
   void nodeKillsCauseNoLossDuplicationOrReordering() throws Exception {
-    // How long publishing pauses depends on the machine's other load, so the limit is loose here.
+    // Publish stalls depend on other load on the machine, so use a generous limit.
     Shell.run("testing/run --preset chaos --seconds 20 --interval 2 --max-stall 20");
   }
 

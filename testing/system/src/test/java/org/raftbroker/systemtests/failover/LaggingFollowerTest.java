@@ -18,7 +18,7 @@ import org.raftbroker.systemtests.load.LoadPlan;
 import org.raftbroker.systemtests.support.FinalChecks;
 import org.raftbroker.systemtests.support.OwnCluster;
 
-/** A node was down for so long that the others have deleted the part of the log that it needs. */
+/** Tests a follower that was down for so long that the log entries it needs were compacted. */
 @Tag("system")
 @Tag("slow")
 class LaggingFollowerTest {

@@ -38,8 +38,9 @@ class MajorityLostTest {
     cluster.node(2).kill();
     cluster.node(3).kill();
 
-    // The survivor gets the first calls before it has noticed the failure, and the last ones after
-    // that. There are more subjects than shards, so the survivor led some of them, but not all.
+    // The survivor gets the first calls before it has noticed the failure, and the last calls
+    // afterwards. There are more subjects than shards, so the survivor led some of them, but not
+    // all.
     for (int i = 0; i < 6; i++) {
       String subject = "majority-lost." + i;
       assertThat(Rejection.of(() -> survivor(cluster).publish(publish(subject, "lost?"))))

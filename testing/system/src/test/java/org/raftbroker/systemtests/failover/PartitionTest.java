@@ -55,7 +55,7 @@ class PartitionTest {
   }
 
   @Test
-  void isolatedLeaderRejectsCallsWhileTheMajorityServesAndAllConverge(TestReporter reporter)
+  void onlyTheMajorityServesUntilThePartitionHeals(TestReporter reporter)
       throws InterruptedException {
     PrivateNetwork net = PrivateNetwork.create(3);
     network = net;

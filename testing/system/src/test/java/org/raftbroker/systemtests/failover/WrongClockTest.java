@@ -56,7 +56,7 @@ class WrongClockTest {
   }
 
   @Test
-  void aLeaderTenYearsAheadDeletesNothing(LocalCluster cluster) throws IOException {
+  void leaderClockTenYearsAheadDeletesNoMessages(LocalCluster cluster) throws IOException {
     assertThat(publish(cluster, "clock.before", "first", "key")).isEqualTo(1);
     cluster.awaitSpreadOver(cluster.size()); // so that the same node leads after a restart
     int wrong = cluster.leaderOf(describe(cluster, "clock.before").getShard());
@@ -75,7 +75,7 @@ class WrongClockTest {
         .contains("clock is")
         .contains("ahead of the clocks of other nodes");
     assertThat(node.httpBody("/metrics")).containsPattern("broker_clock_skew_seconds 3\\.15\\d+E8");
-    // A wrong timestamp would also affect all later entries.
+    // An entry with a wrong timestamp would also skew the timestamps of all later entries.
     for (int i = 0; i < 50; i++) {
       assertThat(publish(cluster, "clock.during." + i, "x", "")).isEqualTo(1);
     }

@@ -29,7 +29,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void acknowledgedMessageThatOneNodeLacksIsLost() {
+  void detectsAcknowledgedMessageMissingOnOneNode() {
     acknowledged("a", "key-a", 1, 0, 10);
     acknowledged("b", "key-b", 2, 20, 30);
     onNode("n1", messages("a", "b"));
@@ -40,7 +40,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void acknowledgedMessageThatAllNodesLackIsLost() {
+  void detectsAcknowledgedMessageMissingOnAllNodes() {
     acknowledged("a", "key-a", 1, 0, 10);
     acknowledged("b", "key-b", 2, 20, 30);
     everywhere(messages("a"));
@@ -124,7 +124,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void storedMessageThatWasRejectedIsInvented() {
+  void detectsStoredMessageThatWasRejected() {
     publish("a", null).attempt(0).rejected("RESOURCE_EXHAUSTED", 10);
     everywhere(messages("a"));
 
@@ -132,7 +132,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void messageThatNobodyPublishedIsInvented() {
+  void detectsStoredMessageThatWasNeverPublished() {
     everywhere(messages("x"));
 
     assertThat(kinds()).containsExactly(Kind.INVENTED);
@@ -202,7 +202,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void idWithoutMessageOrReservationIsSkipped() {
+  void detectsIdWithoutMessageOrReservation() {
     acknowledged("a", "key-a", 1, 0, 10);
     acknowledged("b", "key-b", 4, 20, 30);
     Received a = message("a", 1, 0, 0);
@@ -348,9 +348,9 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void fetchThatDoesNotSeeWhatAnotherFetchSawIsStale() {
+  void fetchMissingAPreviouslyFetchedMessageIsStale() {
     threeEverywhere();
-    // Acknowledged at 30, but another fetch saw it at 25.
+    // The publish is acknowledged at time 30, but another fetch saw the message at time 25.
     Received b = messages("a", "b").get(1);
     Received seenEarly =
         new Received(b.id(), b.body(), b.publishedAtMillis(), b.previousId(), b.checksum(), 25);
@@ -395,7 +395,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void longestStretchIsTheLongestPauseBetweenAcknowledgements() {
+  void measuresTheLongestPauseBetweenAcknowledgements() {
     acknowledged("a", "key-a", 1, 0, 100);
     acknowledged("b", "key-b", 2, 0, 400);
     acknowledged("c", "key-c", 3, 0, 450);
@@ -449,7 +449,7 @@ class HistoryCheckerTest {
     history.finalRead(node, ORDERS, messages);
   }
 
-  /** Returns messages with IDs from 1 on, each linked to the one before. */
+  /** Returns a valid chain of messages with IDs starting at 1. */
   private static List<Received> messages(String... bodies) {
     List<Received> messages = new ArrayList<>();
     int checksum = 0;

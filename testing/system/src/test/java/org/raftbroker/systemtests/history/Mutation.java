@@ -168,8 +168,8 @@ enum Mutation {
       if (stream == null) {
         return false;
       }
-      // Not the first message, which a new subscriber may miss, and not the last, which is the next
-      // case.
+      // Drop a middle message. A new subscriber may legitimately miss the first message, and the
+      // next mutation covers the last message.
       stream.deliveries().remove(1 + random.nextInt(stream.deliveries().size() - 2));
       return true;
     }

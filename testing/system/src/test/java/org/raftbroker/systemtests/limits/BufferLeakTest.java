@@ -18,7 +18,7 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.scale.Usage;
 import org.raftbroker.systemtests.support.OwnCluster;
 
-/** Netty's leak detector tracks every buffer of a node, and must report none. */
+/** Runs a node with Netty's leak detector tracking every buffer, and expects no leaks. */
 @Tag("system")
 @Tag("slow")
 class BufferLeakTest {
@@ -30,7 +30,7 @@ class BufferLeakTest {
   @RegisterExtension final OwnCluster own = new OwnCluster();
 
   @Test
-  void aConsolePageThatClosesWhileMessagesArriveLeaksNoBuffer(@TempDir Path directory)
+  void closingTheConsoleMidStreamLeaksNoBuffers(@TempDir Path directory)
       throws IOException {
     LocalCluster cluster = own.start(new ClusterSpec(1, 1, ""), directory);
     for (int i = 0; i < MESSAGES; i++) {
@@ -51,7 +51,7 @@ class BufferLeakTest {
         .until(() -> !node.httpBody("/api/subscriptions").contains("orders"));
     for (int i = 0; i < COLLECTIONS; i++) {
       Usage.of(node); // collects garbage
-      node.httpBody("/healthz"); // the detector reports when it tracks the next buffer
+      node.httpBody("/healthz"); // leaks are reported on the next buffer allocation
     }
 
     assertThat(node.log()).doesNotContain("LEAK");

@@ -76,11 +76,11 @@ import org.raftbroker.systemtests.support.TestLogs;
 class EnvoyTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
-  /** System property: how many seconds to measure a limit. */
+  /** How long to measure a rate limit. Configurable with a system property. */
   private static final Duration MEASURED =
       Duration.ofSeconds(Integer.getInteger("envoy.seconds", 6));
 
-  /** System property: how many seconds to check a subscription under load. */
+  /** How long to watch a subscription under load. Configurable with a system property. */
   private static final Duration WATCHED =
       Duration.ofSeconds(Integer.getInteger("envoy.subscriptionSeconds", 8));
 
@@ -109,7 +109,7 @@ class EnvoyTest {
   @Test
   void enforcesPerClientRateLimitWithoutAffectingSubscriptions(
       LocalCluster cluster, TestReporter reporter) throws InterruptedException {
-    // An idle timeout that is much shorter than a quiet subscription lasts.
+    // Make the idle timeout much shorter than the lifetime of the idle subscription.
     Map<String, String> changes =
         Map.of(
             Envoy.PUBLISH_LIMIT,
@@ -199,7 +199,6 @@ class EnvoyTest {
     return call.status().equals("RESOURCE_EXHAUSTED");
   }
 
-  /** Waits until the given time has elapsed. */
   private static void awaitPassed(Duration time, long sinceNanos) {
     Awaitility.await("time passes")
         .atMost(time.plus(TIMEOUT))
@@ -262,7 +261,7 @@ class EnvoyTest {
                     "address: 127.0.0.1, port_value: " + wire.port()));
         NodeClient client = envoy.clientAt("127.0.0.1");
         Inbox<MessageResponse> stored = subscribe(cluster.client(1), "envoy.lost")) {
-      // Envoy's threads may need a second longer than its metrics to know that a node is healthy.
+      // Envoy's threads may see a node as healthy a second later than its metrics do.
       double before = publishedAt(cluster.node(2));
       Awaitility.await("node 2 gets calls, too")
           .atMost(TIMEOUT)
@@ -333,7 +332,7 @@ class EnvoyTest {
     }
   }
 
-  /** Regression test: clients kept their connection forever, so a new node got none of them. */
+  /** Regression test: clients never reconnected, so a new node received no connections. */
   @Test
   void anOldConnectionIsReplacedWhileItsSubscriptionContinues(LocalCluster cluster)
       throws Exception {
@@ -530,7 +529,7 @@ class EnvoyTest {
             .method("OPTIONS", BodyPublishers.noBody()));
   }
 
-  /** Returns an HTTP client like an old browser, with HTTP/1.1. */
+  /** Returns an HTTP/1.1 client that simulates an old browser. */
   private static HttpClient browser(Envoy envoy) {
     return HttpClient.newBuilder()
         .version(HttpClient.Version.HTTP_1_1)

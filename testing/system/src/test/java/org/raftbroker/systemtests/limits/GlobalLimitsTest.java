@@ -55,8 +55,7 @@ class GlobalLimitsTest {
               Files.readString(NONE),
               Files.readString(COMPONENT.resolve("global-limits.yaml"))
                   .replace("ratelimit:8081", service.address())
-                  // A busy machine responds late, and after the normal timeout Envoy lets the call
-                  // through.
+                  // Raise the timeout: on a busy machine, Envoy would time out and fail open.
                   .replace("timeout: 0.1s", "timeout: 10s"));
       try (Envoy one = start(program, cluster, changes, "one");
           Envoy two = start(program, cluster, changes, "two");
@@ -109,7 +108,7 @@ class GlobalLimitsTest {
         TestLogs.directory("GlobalLimitsTest").resolve(name + ".log"));
   }
 
-  /** Waits until each publisher has sent its messages for this time. */
+  /** Waits until each publisher has sent the given number of seconds' worth of messages. */
   private static void awaitSeconds(int seconds, SteadyPublisher... publishers) {
     for (SteadyPublisher publisher : publishers) {
       Awaitility.await("publishes are offered")

@@ -24,7 +24,7 @@ final class RateLimitService implements AutoCloseable {
   private final PortBlock ports = PortBlock.reserve();
   private final Path directory;
 
-  /** The last started program comes first, because it needs the others. */
+  /** In reverse start order, because later programs depend on earlier programs. */
   private final Deque<Program> started = new ArrayDeque<>();
 
   private RateLimitService(Path directory) {
@@ -107,7 +107,7 @@ final class RateLimitService implements AutoCloseable {
     return program;
   }
 
-  /** Returns the address for Envoys. */
+  /** Returns the address to which Envoy connects. */
   String address() {
     return address(2);
   }

@@ -82,7 +82,7 @@ class UnfinishedCallsTest {
     }
   }
 
-  /** Each of the many connections retains less memory than the other client's one publish. */
+  /** Each offending connection holds less memory than the well-behaved client's single publish. */
   @Test
   void callsWithoutARequestAffectOnlyTheirOwnClient() throws IOException {
     cluster.client(1).publish("watched", "before");
@@ -107,7 +107,7 @@ class UnfinishedCallsTest {
     Connection connection = connect(BrokerGrpc.getPublishMethod(), 100);
 
     for (int i = 0; i < 15_000; i++) {
-      // The bytes 1, 0, 1, 1, 1 announce a message of 65,793 bytes.
+      // The gRPC prefix 1, 0, 1, 1, 1 declares a message of 65,793 bytes.
       connection.send(i % 100, new byte[] {(byte) (i / 100 == 1 ? 0 : 1)});
       for (int padding = 0; padding < 4; padding++) {
         connection.write(UNKNOWN, 0, 0, new byte[16_000]);

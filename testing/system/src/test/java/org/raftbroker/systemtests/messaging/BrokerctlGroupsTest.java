@@ -46,7 +46,7 @@ class BrokerctlGroupsTest {
   }
 
   @Test
-  void consumeAcknowledgesExactlyWhatItHasWritten() throws Exception {
+  void consumeAcknowledgesOnlyPrintedMessages() throws Exception {
     for (int i = 1; i <= 5; i++) {
       node.publish("ctl.jobs.a", "job" + i);
     }
@@ -91,7 +91,7 @@ class BrokerctlGroupsTest {
   }
 
   @Test
-  void allDeadLettersAreResentOnceAlthoughTheyFailAgain() throws Exception {
+  void resendsEachDeadLetterOnceEvenIfItFailsAgain() throws Exception {
     ctl("groups create ctl-poison --subjects ctl.poison");
     node.publish("ctl.poison", "first");
     node.publish("ctl.poison", "second");
@@ -150,7 +150,7 @@ class BrokerctlGroupsTest {
   }
 
   @Test
-  void workersRetriesAndPositionsShowWhatAQueueWaitsFor() throws Exception {
+  void showsWorkersRetriesAndPositionsOfAGroup() throws Exception {
     ctl("groups create ctl-seen --subjects ctl.seen.>");
     ctl("retention set ctl.seen.> --remove-settled");
     node.publish("ctl.seen.a", "fails");

@@ -89,7 +89,7 @@ class ChangedLimitTest {
   }
 
   private static BrokerBlockingStub broker(LocalCluster cluster, int n) {
-    return cluster.client(n).broker(DEADLINE).withWaitForReady(); // it was just restarted
+    return cluster.client(n).broker(DEADLINE).withWaitForReady(); // the node has just restarted
   }
 
   private static void assertEveryReplicaServes(LocalCluster cluster) {

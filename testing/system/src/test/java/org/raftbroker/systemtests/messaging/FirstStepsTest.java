@@ -124,7 +124,7 @@ class FirstStepsTest {
   }
 
   @Test
-  void subscriberThatAsksForProgressLearnsTheHead(LocalCluster cluster)
+  void progressFramesReportTheHead(LocalCluster cluster)
       throws InterruptedException {
     cluster.client(1).publish("first-steps.progress", "one");
     SubscribeRequest request =
@@ -206,7 +206,7 @@ class FirstStepsTest {
   }
 
   @Test
-  void repeatWithTheSameKeyResponsesTheFirstId(LocalCluster cluster) {
+  void retryWithTheSameKeyReturnsTheOriginalId(LocalCluster cluster) {
     PublishRequest request =
         message("first-steps.keys", "once").setIdempotencyKey("order-1").build();
 

@@ -61,7 +61,7 @@ class GroupsTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
   @Test
-  void oneSlotServesAllShardsAndSettlesAtAnyNode(LocalCluster cluster) throws InterruptedException {
+  void singleSlotWorkerConsumesFromAllShards(LocalCluster cluster) throws InterruptedException {
     Receiver.create(cluster.client(1), "slot", subjects("slot.>"));
     for (int i = 0; i < 24; i++) {
       cluster.client(1).publish("slot." + i % 12, "m");
@@ -249,7 +249,7 @@ class GroupsTest {
   }
 
   @Test
-  void aPatternResumesAtAnotherNodeAndGetsNewSubjectsAndBroadcasts(LocalCluster cluster)
+  void patternSubscriptionResumesOnAnotherNode(LocalCluster cluster)
       throws InterruptedException {
     SubscribeRequest.Builder request =
         SubscribeRequest.newBuilder().setSubject("wild.*").setProgress(true);

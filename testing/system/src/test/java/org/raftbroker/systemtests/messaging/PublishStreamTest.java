@@ -9,7 +9,7 @@ import org.raftbroker.systemtests.support.SharedCluster;
 @Tag("system")
 @SharedCluster.Usual
 class PublishStreamTest {
-  /** Set by a system property; a million in the long version of the test. */
+  /** Configurable with a system property; the long version of the test uses a million. */
   private static final int MESSAGES =
       Integer.getInteger("raftbroker.publishStreamMessages", 200_000);
 

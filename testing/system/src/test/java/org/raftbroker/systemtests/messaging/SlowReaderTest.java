@@ -44,7 +44,7 @@ class SlowReaderTest {
   @Test
   void slowReaderReceivesAllMessagesWithoutGrowingNodeMemory(
       LocalCluster cluster, TestReporter reporter) throws InterruptedException {
-    // First fill the heap, caches and write buffers that messages themselves need.
+    // Warm up the heap, caches and write buffers, which grow even without a slow reader.
     for (int i = 1; i <= WARM_UPS; i++) {
       PublishBurst.publish(cluster.client(2), "slow-reader.before" + i, MESSAGES, BODY_BYTES);
     }

@@ -97,9 +97,12 @@ class SubjectsTest {
     assertThat(publish(cluster, 3, subject, "m6")).isEqualTo(6);
   }
 
-  /** The maximum age used to become each message's expiration, so raising it saved nothing. */
+  /**
+   * Regression test: the maximum age was stored as each message's expiration time, so raising it
+   * did not extend the life of existing messages.
+   */
   @Test
-  void maximumAgeRemovesMessagesOfManySubjectsWithoutGivingThemAnExpiration(LocalCluster cluster) {
+  void maximumAgeRemovesMessagesWithoutSettingAnExpiration(LocalCluster cluster) {
     setMaxAge(cluster, "subjects.swept.>", 3_600);
     List<String> subjects = IntStream.range(0, 50).mapToObj(i -> "subjects.swept." + i).toList();
     subjects.forEach(subject -> publish(cluster, 1, subject, "old"));

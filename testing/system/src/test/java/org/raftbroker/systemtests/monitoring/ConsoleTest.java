@@ -256,7 +256,7 @@ class ConsoleTest {
   }
 
   @Test
-  void aSubjectOpensWithItsLastFiftyMessages() {
+  void subjectPageShowsTheLastFiftyMessages() {
     for (int i = 1; i <= 60; i++) {
       assertThat(cluster.client(1).publish("console.last", "message " + i)).isEqualTo(i);
     }
@@ -324,7 +324,7 @@ class ConsoleTest {
   }
 
   @Test
-  void aGroupIsPausedAndItsDeadLettersAreReadResentAndDropped() throws Exception {
+  void managesAGroupAndItsDeadLetters() throws Exception {
     cluster.client(1).publish("console.invoices", "<b>first</b>");
     cluster.client(1).publish("console.invoices", "second");
     try (BrokerClient client =
@@ -493,8 +493,8 @@ class ConsoleTest {
     browser.press("w");
     await("it is watched", () -> browser.text(".watch .hint").contains("Watching from id 1"));
     browser.press(Browser.TAB + Browser.TAB + "typed");
-    // The first two tabs skip "all subjects" and reach the body. The next four skip the type, the
-    // expiry and the headers, and reach the button.
+    // Tab past the type, expiry and header fields to the button. The two tabs above moved past "all
+    // subjects" to the body field.
     browser.press(Browser.TAB.repeat(4) + Browser.ENTER);
     await("it is published and seen", () -> watched(1).contains("typed"));
     browser.press("3");

@@ -75,7 +75,7 @@ public record Dashboard(String file, String uid, List<Yaml> variables, List<Pane
         panels);
   }
 
-  /** Returns, for each variable, an expression that has the labels from which users can choose. */
+  /** Returns an expression per dashboard variable that uses the variable's selectable labels. */
   public List<String> variableExpressions() {
     List<String> expressions = new ArrayList<>();
     for (Yaml variable : variables) {

@@ -54,7 +54,7 @@ class MonitoringFilesTest {
 
   @ParameterizedTest
   @MethodSource("alerts")
-  void theTableExplainsEachAlert(Rule alert) throws IOException {
+  void everyAlertIsDocumented(Rule alert) throws IOException {
     assertThat(Files.readAllLines(ROOT.resolve("docs/operations/monitoring.md")))
         .filteredOn(line -> line.startsWith("| `" + alert.name() + "` |"))
         .singleElement()
@@ -64,7 +64,7 @@ class MonitoringFilesTest {
   }
 
   @Test
-  void theTableHasNoOtherAlerts() throws IOException {
+  void everyDocumentedAlertExists() throws IOException {
     Matcher matcher =
         Pattern.compile("`(RaftBroker[A-Za-z0-9]+)`")
             .matcher(Files.readString(ROOT.resolve("docs/operations/monitoring.md")));

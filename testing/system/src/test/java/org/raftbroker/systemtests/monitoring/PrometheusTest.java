@@ -145,11 +145,11 @@ class PrometheusTest {
         .collect(Collectors.toSet());
   }
 
-  /** Returns expressions without a value; fails if Prometheus does not accept one. */
+  /** Returns the expressions with an empty result. Fails if Prometheus rejects an expression. */
   private static List<String> withoutValues(Prometheus prometheus) {
     List<String> empty = new ArrayList<>();
     for (Rule rule : Rule.all()) {
-      // An alert only has a value if something is wrong.
+      // Alert expressions are expected to be empty in a healthy cluster.
       if (prometheus.valuesOf(hurried(rule.expression())) == 0 && !rule.isAlert()) {
         empty.add(rule.name());
       }

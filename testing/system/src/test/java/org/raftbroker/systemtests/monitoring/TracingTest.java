@@ -27,7 +27,7 @@ import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.support.OwnCluster;
 
-/** Messages with a trace context, and a collector that receives the nodes' spans. */
+/** Tests trace context propagation, using a collector that receives the nodes' spans. */
 @Tag("system")
 @Tag("slow")
 class TracingTest {
@@ -40,7 +40,7 @@ class TracingTest {
 
   @TempDir Path directory;
 
-  /** The requests to the collector as bytes, which contain IDs and names unchanged. */
+  /** The raw collector requests, in which trace IDs and span names appear verbatim. */
   private final List<String> received = new CopyOnWriteArrayList<>();
 
   @Test
@@ -71,7 +71,7 @@ class TracingTest {
       await(FOLLOWED, "commit traced", "n1");
       await(FOLLOWED, "deliver traced", "n2");
       await(IN_A_BATCH, "publish batched", "n1");
-      // This message was published before those whose spans have arrived.
+      // The unsampled message was published earlier, so its spans would have arrived by now.
       assertThat(received).noneMatch(request -> request.contains(bytes(NOT_SAMPLED)));
 
       collector.stop(0);

@@ -30,7 +30,7 @@ import org.raftbroker.systemtests.support.OwnCluster;
 class GrowAndShrinkTest {
   private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
-  /** How many nodes get a new disk in between; five in the long version of the test. */
+  /** The number of nodes whose disk is replaced; five in the long version of the test. */
   private static final int REPLACED = Integer.getInteger("replacedNodes", 1);
 
   /**

@@ -45,7 +45,7 @@ import org.raftbroker.systemtests.support.Receiver;
 import org.raftbroker.systemtests.support.Rejection;
 import org.raftbroker.systemtests.support.SharedCluster;
 
-/** Four nodes, and one shard with replicas on the first three. The fourth node serves it, too. */
+/** Tests that node 4 serves a shard whose replicas are all on nodes 1 to 3. */
 @Tag("system")
 @SharedCluster.Shape(nodes = 4, shards = 1)
 @Tag("slow")
@@ -142,7 +142,7 @@ class NodeWithoutReplicaTest {
     Rejection outside =
         Rejection.of(() -> cluster.client(OUTSIDE).admin(TIMEOUT).transferLeadership(request));
     assertThat(outside.reason()).isEqualTo("TRANSFER_FAILED");
-    // The node names the last leader that it knows. That node knows the current one.
+    // The error names the last known leader, which in turn knows the current leader.
     assertThat(outside.message())
         .matches("this node has no replica of shard 0; send the request to n[123]");
   }
@@ -236,7 +236,7 @@ class NodeWithoutReplicaTest {
     try (Load load = Load.start(LoadPlan.mixed("outside"), cluster.clients(), 3)) {
       load.awaitAcknowledged(100, BOUND);
 
-      // First the leader, then the others. The node without a replica follows one of them.
+      // Kill the leader first, then the other replicas. Node 4 reads from one of these replicas.
       for (int round = 0; round < KILLED; round++) {
         int killed = round == 0 ? cluster.killLeader(0) : killReplica(cluster, round);
         load.awaitAcknowledged(100, BOUND);

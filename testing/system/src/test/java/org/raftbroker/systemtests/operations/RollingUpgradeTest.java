@@ -119,7 +119,7 @@ class RollingUpgradeTest {
       stop(cluster.node(3));
       assertThat(brokerctl("cluster finalize --yes"))
           .isEqualTo("the cluster has feature level " + nextLevel);
-      assertEnds(cluster.node(3), "cannot continue"); // its disk does not know the level yet
+      assertEnds(cluster.node(3), "cannot continue"); // the new level is not on its disk yet
       start(3, next);
       await().atMost(TIMEOUT).until(() -> cluster.describeCluster(3).getLevel() == nextLevel);
 
@@ -137,7 +137,10 @@ class RollingUpgradeTest {
     }
   }
 
-  /** Replaces a node's version so late that a node of the other version must send a snapshot. */
+  /**
+   * Restarts a node with another version after the log has been compacted, which forces a snapshot
+   * transfer between versions.
+   */
   private void replaceAfterTheLogIsGone(int n, Path version, BrokerClient client) {
     stop(cluster.node(n));
     int leader = cluster.leaderOf(0);

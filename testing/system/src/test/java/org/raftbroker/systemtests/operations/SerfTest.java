@@ -17,11 +17,11 @@ import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.support.OwnCluster;
 
-/** Brokers with Serf agents. Both must see the same members. */
+/** Tests that brokers and their Serf agents report the same members. */
 @Tag("system")
 @Tag("slow")
 class SerfTest {
-  /** With few agents to confirm a failure, Serf waits longer before it reports one. */
+  /** Generous, because Serf reports a failure later if few agents can confirm it. */
   private static final Duration TIMEOUT = Duration.ofSeconds(90);
 
   @RegisterExtension final OwnCluster own = new OwnCluster();
@@ -74,7 +74,7 @@ class SerfTest {
               () ->
                   assertThat(states(cluster, 1))
                       .isEqualTo(Map.of("n1", "UP", "n2", "LEFT", "n3", "DOWN failed")));
-      // The brokers of these agents are still running, and have no other information.
+      // The brokers of the stopped agents are still running, and keep their last member list.
       assertThat(states(cluster, 2)).containsEntry("n2", "UP").containsEntry("n1", "UP");
     }
   }

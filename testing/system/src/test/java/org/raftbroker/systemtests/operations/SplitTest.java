@@ -10,7 +10,7 @@ import org.raftbroker.systemtests.support.Program;
 import org.raftbroker.systemtests.support.Shell;
 import org.raftbroker.testservers.NeedsPostgres;
 
-/** One cluster of {@code testing/run --preset split}. */
+/** Runs {@code testing/run --preset split} on a single cluster. */
 @Tag("system")
 @Tag("slow")
 @NeedsPostgres

@@ -13,10 +13,7 @@ import org.raftbroker.systemtests.cluster.BrokerProcess;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.support.SharedCluster;
 
-/**
- * A node that cannot start explains why and what to do. A node that is asked to stop does so in
- * time.
- */
+/** Tests that startup errors give a cause and a remedy, and that shutdown finishes in time. */
 @Tag("system")
 @SharedCluster.Usual
 @Tag("slow")

@@ -50,7 +50,7 @@ class BackupTest {
   private List<String> commandPrefix = List.of();
 
   @Test
-  void aBackupUnderLoadIsRestoredOnOtherNodesAfterAllDisksAreLost() {
+  void restoresOnlineBackupOnNewNodesAfterAllDisksAreLost() {
     LocalCluster old = clusters.start(ClusterSpec.DEFAULT, directory.resolve("old"));
     String backups = directory.resolve("backups").toString();
     ctl(old, "groups create jobs --subjects jobs.>");
@@ -94,7 +94,7 @@ class BackupTest {
 
     assertThat(ctl(restored, "backup create " + backups)).contains("were sent");
 
-    // A restored cluster restarts like any other, and replaces a disk without its backup.
+    // A restored cluster no longer needs the backup to restart or to replace a disk.
     DirectoryTree.delete(Path.of(backups));
     restored.killAll();
     restored.restoreAllNodes();
@@ -123,7 +123,7 @@ class BackupTest {
         Awaitility.await()
             .atMost(TIMEOUT)
             .until(() -> Files.readString(output).contains("were sent"));
-        old.node(2).kill(); // the log continues at another replica
+        old.node(2).kill(); // the log backup fails over to another replica
         ctl(old, "publish jobs second");
         assertThat(ctl(old, "consume jobs --count 1 -q")).contains("first");
         beforePurge = Instant.now();
@@ -283,7 +283,7 @@ class BackupTest {
     ctl(cluster, "cluster split");
     for (String subject : SUBJECTS) {
       cluster.client(1).publish(subject, "kept");
-      assertThat(fetch(cluster, subject, 1)).isEqualTo("kept"); // so node 1 has it
+      assertThat(fetch(cluster, subject, 1)).isEqualTo("kept"); // ensures node 1 has applied it
     }
     cluster.node(1).kill();
     long lostId = Long.parseLong(ctl(cluster, "publish load.a lost").strip());
@@ -310,7 +310,7 @@ class BackupTest {
     assertThat(ctl(cluster, "fetch load.a " + newId)).isEqualTo("new\n");
   }
 
-  /** Starts a cluster whose members have other names and addresses. */
+  /** Restores into a new cluster with different member names and addresses. */
   private LocalCluster restore(String settings) {
     return clusters.start(
         ClusterSpec.DEFAULT.withSettings(settings),

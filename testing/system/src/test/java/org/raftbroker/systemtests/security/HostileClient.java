@@ -96,7 +96,7 @@ final class HostileClient implements AutoCloseable {
     send(port, "h2", out.toByteArray());
   }
 
-  /** Sends an HTTP/1.1 request, whose body lacks {@code missingBytes}. */
+  /** Sends an HTTP/1.1 request whose body is {@code missingBytes} shorter than declared. */
   void http(int port, String methodAndPath, String body, int missingBytes) throws IOException {
     String request =
         String.join(

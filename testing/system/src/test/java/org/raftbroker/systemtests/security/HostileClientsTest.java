@@ -67,9 +67,7 @@ class HostileClientsTest {
       Duration.ofSeconds(Long.parseLong(System.getenv().getOrDefault("HOSTILE_SECONDS", "30")));
   private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
-  /**
-   * All processes share one machine, so the attack leaves CPU time to the JIT compilers at first.
-   */
+  /** The attack ramps up slowly, to leave CPU time for JIT compilation on the shared machine. */
   private static final Duration RAMP_UP = Duration.ofMinutes(4);
 
   private static final int MAX_ERRORS = 30;
@@ -129,7 +127,7 @@ class HostileClientsTest {
   }
 
   @Test
-  void anotherTenantAndTheProbesSeeNoError(@TempDir Path directory) throws Exception {
+  void attacksDoNotAffectOtherTenantsOrProbes(@TempDir Path directory) throws Exception {
     try (SecuredCluster cluster =
             new SecuredCluster(directory, "HostileClientsTest", NodePlace::withOwnCpuShare);
         Envoy envoy =
@@ -351,7 +349,7 @@ class HostileClientsTest {
     return Math.pow(0.003, Math.max(0, 1 - progress));
   }
 
-  /** Skips rounds during the ramp-up. */
+  /** Wraps an attack so that it randomly skips rounds during the ramp-up. */
   private Strike ramped(Strike strike) {
     return (client, round) -> {
       if (ThreadLocalRandom.current().nextDouble() < 0.2 + intensity()) {

@@ -88,7 +88,7 @@ final class HostileRequests {
   private static Message plausible(
       Descriptor type, int elements, int bodyBytes, int headers, String subject) {
     DynamicMessage.Builder request = DynamicMessage.newBuilder(type);
-    // The other attacks need the large messages and the group.
+    // Do not destroy the large messages and the group, which the other attacks need.
     boolean destroys = type.getName().matches("(Delete|Purge).*");
     for (FieldDescriptor field : type.getFields()) {
       Object value =
@@ -139,7 +139,7 @@ final class HostileRequests {
     Stream<ByteString> contents =
         switch (field.getType()) {
           case MESSAGE -> floods(field.getMessageType(), size);
-          case STRING, BYTES -> Stream.of(emptyFields(1, size)); // positions are messages too
+          case STRING, BYTES -> Stream.of(emptyFields(1, size)); // positions are protobuf too
           default -> Stream.empty();
         };
     return Stream.concat(

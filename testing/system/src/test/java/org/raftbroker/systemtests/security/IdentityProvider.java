@@ -41,7 +41,7 @@ final class IdentityProvider implements AutoCloseable {
     return "http://127.0.0.1:" + server.getAddress().getPort();
   }
 
-  /** Returns a token of a user, who is in one group of the same name. */
+  /** Returns a token for a user, whose only group has the same name as the user. */
   String token(String user, Duration lifetime) {
     SignedJWT token =
         new SignedJWT(

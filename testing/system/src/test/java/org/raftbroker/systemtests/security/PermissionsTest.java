@@ -146,7 +146,7 @@ class PermissionsTest {
             "authentication failed method=PurgeSubject outcome=CREDENTIAL_INVALID address=127.0.0.1");
   }
 
-  /** The console once parsed a request before the gRPC port checked its token. */
+  /** Regression test: the console parsed a request before the gRPC port checked its token. */
   @Test
   void consoleAuthenticatesBeforeParsingARequest() throws Exception {
     assertThat(cluster.get(cluster.https(1) + "/api/message?id=x", "forged").statusCode())
@@ -203,7 +203,7 @@ class PermissionsTest {
     request.getDescriptorForType().getFields().stream()
         .filter(field -> field.getName().matches("subject|principal|group|name"))
         .forEach(field -> request.setField(field, "payroll"));
-    // These are checked before the permission.
+    // Fill in the fields that are validated before the permission check.
     if (request instanceof ConsumeRequest.Builder consume) {
       consume.getWorkerBuilder().setGroup("payroll");
     } else if (request instanceof SettleRequest.Builder settle) {
@@ -248,7 +248,7 @@ class PermissionsTest {
   }
 
   @Test
-  void neitherAListNorItsPageTokensRevealOtherSubjects() throws Exception {
+  void listAndPageTokensDoNotRevealForbiddenSubjects() throws Exception {
     NodeClient lister = cluster.client(cluster.key("lister", Action.FETCH));
     cluster.grant("key:lister", "mixed.*.open", Action.FETCH);
     List<String> visible = List.of("lister.a", "mixed.1.open", "mixed.999.open");
@@ -464,7 +464,7 @@ class PermissionsTest {
   }
 
   private static void awaitText(Browser browser, String selector, String text) {
-    // A script fails while the page reloads.
+    // Ignore script errors, which occur while the page reloads.
     Awaitility.await()
         .atMost(TIMEOUT)
         .ignoreExceptionsInstanceOf(WebDriverException.class)

@@ -218,7 +218,7 @@ final class SecuredCluster implements AutoCloseable {
     return (own == null ? tls : tls.keyManager(own.toKeyManagerFactory().getKeyManagers())).build();
   }
 
-  /** Returns a client of node 2, which is not where the policy is changed. */
+  /** Returns a client of node 2. Policy changes are made through a different node. */
   NodeClient client(String token) throws Exception {
     return client(address(2), null, Map.of("authorization", "Bearer " + token));
   }

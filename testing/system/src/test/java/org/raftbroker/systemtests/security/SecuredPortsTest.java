@@ -84,7 +84,7 @@ class SecuredPortsTest {
   }
 
   @Test
-  void nodeAdmitsItsOwnWarmUpWhichStoresNothing() {
+  void warmUpIsAuthorizedAndStoresNothing() {
     BrokerProcess node = cluster.nodes.node(2);
     node.kill();
     node.environment().put("BROKER_NODE_WARMUP", "1m");
@@ -277,7 +277,7 @@ class SecuredPortsTest {
   }
 
   @Test
-  void aPodNeedsOnlyItsServiceAccount() throws Exception {
+  void podAuthenticatesWithItsServiceAccount() throws Exception {
     cluster.kubernetes.start();
     cluster.grant(
         "kubernetes:system:serviceaccount:default:billing", "pods.billing", Action.PUBLISH);

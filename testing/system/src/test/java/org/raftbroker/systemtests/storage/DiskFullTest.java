@@ -68,7 +68,7 @@ class DiskFullTest {
     }
     purge(cluster.client(2));
 
-    // Exclude the ballast, which may have been incomplete at first.
+    // Allow for the ballast file, which may have been incomplete when emptyBytes was measured.
     await()
         .atMost(TIMEOUT)
         .until(() -> NODES.stream().allMatch(n -> disks.freeBytes(n) > emptyBytes - 50 * MIB));
@@ -78,7 +78,7 @@ class DiskFullTest {
     NODES.forEach(n -> disks.fill(n, 0));
     await()
         .atMost(TIMEOUT)
-        .ignoreException(StatusRuntimeException.class) // until the ballast is gone
+        .ignoreException(StatusRuntimeException.class) // until the ballast file is deleted
         .untilAsserted(() -> purge(cluster.client(3)));
     awaitPublishes(cluster);
   }

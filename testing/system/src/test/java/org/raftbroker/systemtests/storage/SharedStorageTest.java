@@ -332,7 +332,7 @@ class SharedStorageTest {
         .describeSubject(DescribeSubjectRequest.newBuilder().setSubject(subject).build());
   }
 
-  /** Returns the values by column. */
+  /** Returns the subject's catalog row, keyed by column name. */
   private static Map<String, Object> catalogRow(String subject) throws SQLException {
     try (Connection connection =
             DriverManager.getConnection(

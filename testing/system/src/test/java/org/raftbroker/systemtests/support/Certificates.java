@@ -50,7 +50,7 @@ public final class Certificates {
     write(directory, server);
   }
 
-  /** Writes the same files for a client with this name. */
+  /** Writes the certificate, key and CA files for the named client. */
   public void writeClients(Path directory, String name) {
     write(directory, signed(new CertificateBuilder().subject("CN=" + name)));
   }

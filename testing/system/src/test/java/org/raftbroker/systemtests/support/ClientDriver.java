@@ -17,42 +17,42 @@ import org.awaitility.Awaitility;
  * connect ADDRESSES TIMEOUT_MS SECRETS  ok; SECRETS has ca.crt, tls.crt, tls.key and token
  * close -                               ok
  * trace TRACEPARENT                     ok; sets the caller's trace context
- * publish SUBJECT BODY KEY EXPIRES_MS   the id
+ * publish SUBJECT BODY KEY EXPIRES_MS   the ID
  * cancel SUBJECT                        whether a publish ended because it was cancelled
- * stream SUBJECT COUNT                  the ids of the bodies 1 to COUNT
- * pipe SUBJECT BODY                     the id, from a publisher
- * awkward SUBJECT                       ok, if the client refuses what it cannot store exactly;
+ * stream SUBJECT COUNT                  the IDs of the bodies 1 to COUNT
+ * pipe SUBJECT BODY                     the ID, from a publisher
+ * awkward SUBJECT                       ok, if the client rejects what it cannot store exactly;
  *                                       publishes abcd with the header h=v, then reuses buffers
- * fetch SUBJECT ID                      id, body and traceparent
+ * fetch SUBJECT ID                      ID, body and traceparent
  * subscribe SUBJECT FROM_ID             ok; 0 is now. Later: received, progress, ended
  *                                       and, for subjects under "handled.", rollback
  * unsubscribe -                         ok, when the subscription has ended
  * broadcast SUBJECT BODY                how many subscriptions got it
- * reserve SUBJECT COUNT                 the last id
- * create, update SUBJECT MAX_MESSAGES   the last id and MAX_MESSAGES; so does describe SUBJECT
+ * reserve SUBJECT COUNT                 the last ID
+ * create, update SUBJECT MAX_MESSAGES   the last ID and MAX_MESSAGES; so does describe SUBJECT
  * list PREFIX                           the names
- * purge SUBJECT ID, delete SUBJECT      the first id, the next id
+ * purge SUBJECT ID, delete SUBJECT      the first ID, the next ID
  * append SUBJECT LAST_ID DELAY_MS       the message's delay, and the head with which a
- *                                       publisher's copy of it was refused
+ *                                       publisher's copy of it was rejected
  * resume PATTERN                        the first subject, and the one after its position
  * group NAME PATTERN, backlog NAME      the name, the backlog
  * ungroup NAME                          ok
  * consume GROUP CONCURRENCY DRAIN_MS HANDLER_MS
  *                                       ok, after draining. Until then: handling, idle
- * receive GROUP MAX WAIT_MS             id, body, attempt and last failure of each message
+ * receive GROUP MAX WAIT_MS             ID, body, attempt and last failure of each message
  * settle INDEX ACTION                   ok; ack, retry, release, extend or dead-letter for a
  *                                       message of the last receive
  * inspect GROUP SUBJECT                 whether it is listed, what its workers hold, the last
- *                                       failures of its retries, its next id in the subject
+ *                                       failures of its retries, its next ID in the subject
  * repair GROUP SUBJECT                  pauses, sets 7 attempts, lists the dead letters, reads and
- *                                       resends id 1, drops id 2, seeks to now, then the subject
- *                                       to id 2, and resumes; prints what the calls return
+ *                                       resends ID 1, drops ID 2, seeks to now, then the subject
+ *                                       to ID 2, and resumes; prints what the calls return
  * retain PATTERN                        what a limit of 1 message would remove, and the added
  *                                       policies after setting and after deleting it
  * lazy GROUP                            Python and Node: consumes with a generator
  * trap -                                Python and Node: ok; prints "trapped" for a SIGTERM
  * fork SUBJECT ADDRESS                  Python only: the results of a parent and its children
- * leave GROUP raise|break               Python only: ID/ATTEMPT of the two turns of a loop
+ * leave GROUP raise|break               Python only: ID/ATTEMPT of the two loop iterations
  * </pre>
  *
  * <p>A handler prints {@code handling SUBJECT ID ATTEMPT LAST_FAILURE} and acts on the body: {@code

@@ -98,7 +98,6 @@ public final class ClientProgram implements AutoCloseable {
     return thread;
   }
 
-  /** Sends a line of input. */
   public void input(String line) {
     try {
       input.write(line + "\n");

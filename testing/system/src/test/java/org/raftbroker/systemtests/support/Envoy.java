@@ -39,7 +39,7 @@ public final class Envoy implements AutoCloseable {
   private final Path log;
   private final EnvoyProcess envoy;
 
-  /** The position of Envoy in front of the nodes. */
+  /** How Envoy is deployed relative to the nodes. */
   public enum Place {
     BESIDE_NODE_1("sidecar.yaml"),
     IN_FRONT_OF_ALL("front.yaml");

@@ -15,7 +15,7 @@ import java.util.stream.IntStream;
 
 /** The three nodes that the quickstart and Docker Compose start on the same, documented ports. */
 public final class FixedPorts {
-  /** The name of the lock that tests of these nodes hold. */
+  /** The name of the resource lock held by tests that use these ports. */
   public static final String LOCK = "the documented ports";
 
   private FixedPorts() {}

@@ -26,7 +26,7 @@ public final class LossyProxy implements AutoCloseable {
   private volatile int nodePort;
   private volatile boolean losesResponses;
   private volatile long bytesPerSecond = Long.MAX_VALUE;
-  // Connections up to this number drop all traffic.
+  // Connections are numbered in accept order; those up to this number drop all traffic.
   private volatile int lastSilent;
   private volatile int accepted;
 

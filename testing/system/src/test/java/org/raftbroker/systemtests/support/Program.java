@@ -24,7 +24,7 @@ public final class Program implements AutoCloseable {
   /**
    * Skips the test, with a message, if one of these programs is not on the path.
    *
-   * @param how how to install them
+   * @param how installation instructions
    */
   public static void requireOrSkip(String how, String... names) {
     skipUnless(

@@ -41,7 +41,6 @@ public final class Receiver implements AutoCloseable {
                 .build());
   }
 
-  /** Creates a group. */
   public static GroupDescription create(
       NodeClient node, String group, GroupSettings.Builder settings) {
     return node.admin(TIMEOUT)

@@ -23,9 +23,9 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeLogs;
 
 /**
- * Provides a cluster that many tests share, because starting one takes longer than most tests. It
- * is the {@link Usual} one, or one with a special {@link Shape}. All its nodes are running when a
- * test begins, and each test uses its own subjects. If a test fails, its exception contains the
+ * Provides a cluster that many tests share, because startup takes longer than most tests. A test
+ * class selects the {@link Usual} cluster or a custom {@link Shape}. All its nodes are running when
+ * a test begins, and each test uses its own subjects. If a test fails, its exception contains the
  * tails of the nodes' logs, and the next test gets a new cluster.
  */
 public final class SharedCluster

@@ -37,7 +37,7 @@ public final class Shell implements AutoCloseable {
 
   /** Starts one command, which replaces the shell and so receives its signals. */
   public static Shell start(String line) throws IOException {
-    // Not a pipe, because servers that the command leaves running could keep it open.
+    // Use a file, because servers that outlive the command could keep a pipe open.
     Path output = Files.createTempFile("raftbroker-shell", ".log");
     ProcessBuilder builder =
         new ProcessBuilder("bash", "-c", "exec " + line)

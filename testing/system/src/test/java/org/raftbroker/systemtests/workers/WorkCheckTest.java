@@ -36,7 +36,7 @@ final class WorkCheckTest {
         "RETURNED: 1 BEGAN 1, 1 SUCCEEDED 1, 1 SETTLED 1, 1 KILLED 0, 2 BEGAN 1",
         "TAKEN_FROM_THE_LIVING: 1 BEGAN 1, 1 SUCCEEDED 1, 2 BEGAN 1, 1 KILLED 0"
       })
-  void finds(Violation violation, String history) {
+  void detectsViolation(Violation violation, String history) {
     assertThat(check(history).findings()).containsKey(violation);
   }
 
