@@ -185,7 +185,7 @@ func (w *worker) run(self *contract.Worker) error {
 			pause = longestPause
 		}
 		refused := slices.Contains(fatalForWorkers, failure.Code)
-		if refused || w.life.Err() != nil || retries.isHopeless() || (!accepted && pause >= retries.left()) {
+		if refused || w.life.Err() != nil || retries.shouldFailFast() || (!accepted && pause >= retries.left()) {
 			return failure
 		}
 		if urgent {

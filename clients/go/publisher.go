@@ -156,8 +156,8 @@ func (p *Publisher) run() {
 			p.retries = newRetries(p.client.nodes)
 		}
 		pause := p.retries.pauseAfter(failure)
-		hopeless := p.retries.isHopeless()
-		p.takeBack(failure, hopeless)
+		hopeless := p.retries.shouldFailFast()
+		p.requeue(failure, hopeless)
 		if hopeless {
 			p.retries = newRetries(p.client.nodes)
 		}
@@ -321,8 +321,8 @@ func (p *Publisher) settle(results []*contract.PublishResult, node *node) error 
 	return outage
 }
 
-// takeBack requeues all in-flight messages, except those that have failed.
-func (p *Publisher) takeBack(failure *Error, hopeless bool) {
+// requeue returns all in-flight messages to the queue, except those that have failed.
+func (p *Publisher) requeue(failure *Error, hopeless bool) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	p.sent = 0

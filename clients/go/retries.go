@@ -44,15 +44,15 @@ func (r *retries) allowance(requestBytes int64) time.Duration {
 	return (attemptTimeout + time.Duration(requestBytes)*time.Second/slowBytesPerSecond) << min(r.timeouts, maxDoublings)
 }
 
-// isHopeless returns whether the client is closed, or its addresses are probably wrong.
-func (r *retries) isHopeless() bool {
+// shouldFailFast returns whether the client is closed, or its addresses are probably wrong.
+func (r *retries) shouldFailFast() bool {
 	return r.nodes.closed.Load() || (!r.nodes.answered.Load() && r.absences == r.failures && r.absences >= r.nodes.count())
 }
 
 // wait returns nil when it is time for the next attempt, or the final error if no attempts remain.
 func (r *retries) wait(ctx context.Context, failure *Error) error {
 	pause := r.pauseAfter(failure)
-	if ctx.Err() != nil || !failure.isTransient() || r.isHopeless() || pause >= r.left() {
+	if ctx.Err() != nil || !failure.isTransient() || r.shouldFailFast() || pause >= r.left() {
 		return failure
 	}
 	select {

@@ -64,7 +64,7 @@ class Watch {
         this.stop.abort();
       }
     });
-    subject.addEventListener("input", () => this.offerToGoOn(false));
+    subject.addEventListener("input", () => this.offerResume(false));
   }
 
   private async run(): Promise<void> {
@@ -92,7 +92,7 @@ class Watch {
       this.stop = undefined;
       this.button.textContent = "Watch";
       subject.readOnly = false;
-      this.offerToGoOn(this.nextId > 1);
+      this.offerResume(this.nextId > 1);
     }
   }
 
@@ -101,7 +101,7 @@ class Watch {
   }
 
   /** Offers to resume after the last message received, so that no message is missed. */
-  private offerToGoOn(offered: boolean): void {
+  private offerResume(offered: boolean): void {
     // Some browsers show hidden options, so disable it too.
     this.next.hidden = this.next.disabled = !offered;
     this.next.textContent = `message ${this.nextId}, the next one`;

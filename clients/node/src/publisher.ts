@@ -157,8 +157,8 @@ export class Publisher {
         this.retries = new Retries(this.nodes);
       }
       const millis = this.retries.pauseAfter(failure);
-      this.takeBack(failure, this.retries.isHopeless);
-      if (this.retries.isHopeless) {
+      this.requeue(failure, this.retries.shouldFailFast);
+      if (this.retries.shouldFailFast) {
         this.retries = new Retries(this.nodes);
       }
       await pause(millis);
@@ -286,7 +286,7 @@ export class Publisher {
   }
 
   /** Requeues all in-flight messages, except those that have failed. */
-  private takeBack(failure: BrokerError, hopeless: boolean): void {
+  private requeue(failure: BrokerError, hopeless: boolean): void {
     this.sent = 0;
     // A node rejects a whole frame only after responding to the earlier frames, so the first in-flight message is in
     // the rejected frame.

@@ -31,7 +31,7 @@ export class Retries {
   }
 
   /** Whether the client is closed, or its addresses are probably wrong. */
-  get isHopeless(): boolean {
+  get shouldFailFast(): boolean {
     const { closed, answered, count } = this.nodes;
     return closed || (!answered && this.absences === this.failures && this.absences >= count);
   }
@@ -48,7 +48,7 @@ export class Retries {
   async wait(failure: BrokerError, signal?: AbortSignal): Promise<void> {
     signal?.throwIfAborted();
     const millis = this.pauseAfter(failure);
-    if (!failure.isTransient || this.isHopeless || millis >= this.leftMillis) {
+    if (!failure.isTransient || this.shouldFailFast || millis >= this.leftMillis) {
       throw failure;
     }
     await pause(millis, signal);

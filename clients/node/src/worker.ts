@@ -165,7 +165,7 @@ export abstract class Worker {
         millis = LONGEST_PAUSE_MILLIS;
       }
       const late = !accepted && millis >= retries.leftMillis;
-      if (FATAL.includes(failure.code) || retries.isHopeless || late) {
+      if (FATAL.includes(failure.code) || retries.shouldFailFast || late) {
         throw failure;
       }
       if (this.batches.isUrgent(performance.now())) {

@@ -129,8 +129,8 @@ class Publisher:
                     # The stream outlasted the maximum backoff, so the next attempt can start immediately.
                     self._retries = Retries(self._nodes)
                 pause = self._retries.pause_after(failure)
-                self._take_back(failure, self._retries.is_hopeless)
-                if self._retries.is_hopeless:
+                self._requeue(failure, self._retries.should_fail_fast)
+                if self._retries.should_fail_fast:
                     self._retries = Retries(self._nodes)
                 await asyncio.sleep(pause)
 
@@ -222,7 +222,7 @@ class Publisher:
         self._watch()
         return outage
 
-    def _take_back(self, failure: BrokerError, hopeless: bool) -> None:
+    def _requeue(self, failure: BrokerError, hopeless: bool) -> None:
         """Requeues all in-flight messages, except those that have failed."""
         self._sent = 0
         if failure.is_transient:

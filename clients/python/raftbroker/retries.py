@@ -41,7 +41,7 @@ class Retries:
         return self._give_up_at - time.monotonic()
 
     @property
-    def is_hopeless(self) -> bool:
+    def should_fail_fast(self) -> bool:
         """Whether the client is closed, or its addresses are probably wrong."""
         return self._nodes.closed or (not self._nodes.answered and self._failures == self._absences >= len(self._nodes))
 
@@ -53,7 +53,7 @@ class Retries:
     async def wait(self, failure: BrokerError) -> None:
         """Returns when it is time for the next attempt; raises the failure if no attempts remain."""
         pause = self.pause_after(failure)
-        if not failure.is_transient or self.is_hopeless or pause >= self.left:
+        if not failure.is_transient or self.should_fail_fast or pause >= self.left:
             raise failure
         await asyncio.sleep(pause)
 

@@ -169,7 +169,7 @@ class Worker:
                 if not failure.is_transient:
                     self._nodes.leave(node)
                     pause = LONGEST_PAUSE
-                if failure.code in _FATAL or retries.is_hopeless or (not self._accepted and pause >= retries.left):
+                if failure.code in _FATAL or retries.should_fail_fast or (not self._accepted and pause >= retries.left):
                     raise
                 await asyncio.sleep(min(pause, _URGENT_PAUSE) if self._batches.is_urgent(self.loop.time()) else pause)
 

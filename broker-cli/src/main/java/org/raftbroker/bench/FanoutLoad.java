@@ -21,7 +21,7 @@ final class FanoutLoad implements Load {
   private final Subjects subjects = new Subjects("fanout", 1);
   private final Meter meter;
   private final Duration timeout;
-  private final byte[] noise;
+  private final byte[] randomBytes;
 
   /**
    * The delivery count per ID. Large enough that IDs sharing a slot are never in flight together.
@@ -45,7 +45,7 @@ final class FanoutLoad implements Load {
     }
     this.meter = meter;
     this.timeout = settings.timeout();
-    this.noise = PublishLoad.noise(settings.bodyBytes());
+    this.randomBytes = PublishLoad.randomBytes(settings.bodyBytes());
     this.deliveriesById = new AtomicIntegerArray(Integer.highestOneBit(outstanding) * 4);
     for (int i = 0; i < subscriberCount; i++) {
       subscribers.add(
@@ -119,7 +119,7 @@ final class FanoutLoad implements Load {
   }
 
   private ByteString stamped(long nanos, int publisher) {
-    byte[] body = noise.clone();
+    byte[] body = randomBytes.clone();
     ByteBuffer.wrap(body).putLong(nanos).putInt(publisher);
     return UnsafeByteOperations.unsafeWrap(body);
   }

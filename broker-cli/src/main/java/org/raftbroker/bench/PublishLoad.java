@@ -23,7 +23,7 @@ final class PublishLoad implements Load {
   private final Meter meter;
   private final Duration timeout;
   private final int bodyBytes;
-  private final ByteString noise;
+  private final ByteString randomBytes;
 
   /** A publish method of the client. */
   interface Mode {
@@ -48,12 +48,12 @@ final class PublishLoad implements Load {
     this.meter = meter;
     this.timeout = settings.timeout();
     this.bodyBytes = settings.bodyBytes();
-    this.noise = ByteString.copyFrom(noise(NOISE_BYTES + bodyBytes));
+    this.randomBytes = ByteString.copyFrom(randomBytes(NOISE_BYTES + bodyBytes));
     int used = Math.min(outstanding, clients.all().size());
     double ratePerSecond = limit == Long.MAX_VALUE ? settings.ratePerSecond() : 0;
     long startNanos = System.nanoTime();
     for (int i = 0; i < used; i++) {
-      Mode way = way(clients.all().get(i).broker(), mode);
+      Mode modeOf = modeOf(clients.all().get(i).broker(), mode);
       // Each client starts at a different subject; otherwise all clients would hit the same subject
       // at the same time.
       int first = i;
@@ -65,7 +65,7 @@ final class PublishLoad implements Load {
               (caller, number, intended) ->
                   publish(
                       caller,
-                      way,
+                      modeOf,
                       (int) ((first + number) % subjects.count()),
                       body(number * used + first),
                       intended)));
@@ -93,7 +93,7 @@ final class PublishLoad implements Load {
         callers.stream().map(Caller::finished).toList(), atMost, "messages to be published");
   }
 
-  private static Mode way(BrokerClient client, PublishMode mode) {
+  private static Mode modeOf(BrokerClient client, PublishMode mode) {
     if (mode == PublishMode.UNARY) {
       return client::publish;
     }
@@ -103,13 +103,14 @@ final class PublishLoad implements Load {
 
   private ByteString body(long number) {
     int from = (int) (number * bodyBytes % NOISE_BYTES);
-    return noise.substring(from, from + bodyBytes);
+    return randomBytes.substring(from, from + bodyBytes);
   }
 
-  private void publish(Caller caller, Mode way, int subject, ByteString body, long intendedNanos)
+  private void publish(Caller caller, Mode modeOf, int subject, ByteString body, long intendedNanos)
       throws InterruptedException {
     var unused =
-        way.publish(subjects.name(subject), body)
+        modeOf
+            .publish(subjects.name(subject), body)
             .whenComplete((id, failure) -> responded(caller, subject, intendedNanos, id, failure));
   }
 
@@ -132,9 +133,9 @@ final class PublishLoad implements Load {
     return total / parts + (part < total % parts ? 1 : 0);
   }
 
-  static byte[] noise(int bytes) {
-    byte[] noise = new byte[bytes];
-    new Random(BODY_SEED).nextBytes(noise);
-    return noise;
+  static byte[] randomBytes(int bytes) {
+    byte[] randomBytes = new byte[bytes];
+    new Random(BODY_SEED).nextBytes(randomBytes);
+    return randomBytes;
   }
 }

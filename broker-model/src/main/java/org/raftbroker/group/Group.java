@@ -133,7 +133,7 @@ public record Group(
   }
 
   /** Returns a copy of the group that discards its cursors and restarts at the given time. */
-  public Group soughtTo(long millis, long newRevision) {
+  public Group withSeek(long millis, long newRevision) {
     return new Group(
         name, settings, id, newRevision, newRevision, createdAtMillis, millis, progress);
   }

@@ -126,7 +126,7 @@ public record Step(
    * Returns an upper bound on the step's size in the log, including any dead letter that it
    * resends.
    */
-  public int weight() {
+  public int estimatedBytes() {
     int letter = deadLetter == null ? 0 : deadLetter.getSerializedSize();
     return 56
         + NewMessage.UTF8_BYTES_PER_CHAR * (subject.name().length() + reason.length())

@@ -60,7 +60,7 @@ public record NewMessage(
    * Returns an upper bound on the message's size in the log, which is also accurate enough for
    * memory accounting.
    */
-  public int weight() {
+  public int estimatedBytes() {
     int chars = subject.name().length();
     for (Map.Entry<String, String> header : headers.entrySet()) {
       chars += header.getKey().length() + header.getValue().length();

@@ -35,7 +35,7 @@ public record NodeCredentials(
   }
 
   /** Returns the error message for rejecting a node whose cluster ID {@link #isForeign}. */
-  public String whyForeign(String otherNodeId, String otherClusterId) {
+  public String foreignNodeMessage(String otherNodeId, String otherClusterId) {
     return String.format(
         "%s belongs to cluster %s, but %s belongs to cluster %s; stop the node of the"
             + " wrong cluster, or start it with an empty directory (node.dataDir)",
@@ -46,7 +46,7 @@ public record NodeCredentials(
   public List<String> foreignNodes() {
     return sightings.recent().entrySet().stream()
         .filter(seen -> isForeign(seen.getValue()))
-        .map(seen -> whyForeign(seen.getKey(), seen.getValue()))
+        .map(seen -> foreignNodeMessage(seen.getKey(), seen.getValue()))
         .toList();
   }
 

@@ -79,14 +79,14 @@ final class EntryQueue {
           new IllegalStateException("this node is not the leader of shard " + shard));
     }
     Waiting added =
-        new Waiting(submission, submission.command().weight(), new CompletableFuture<>());
+        new Waiting(submission, submission.command().estimatedBytes(), new CompletableFuture<>());
     List<Proposed> proposed;
     synchronized (this) {
       waiting.add(added);
       waitingBytes += added.bytes;
       proposed = proposeReady();
     }
-    proposed.forEach(this::followElsewhere);
+    proposed.forEach(this::followRemoteReplica);
     return added.outcome;
   }
 
@@ -94,7 +94,7 @@ final class EntryQueue {
    * Registers an entry's completion handler. If the entry completes before this method returns, the
    * handler runs on another thread.
    */
-  private void followElsewhere(Proposed proposed) {
+  private void followRemoteReplica(Proposed proposed) {
     AtomicBoolean hasReturned = new AtomicBoolean();
     var unused =
         proposed.outcomes.whenComplete(

@@ -121,22 +121,22 @@ final class GroupCommit {
     int from = 0;
     int bytes = 0;
     for (int i = 0; i < messages.size(); i++) {
-      int weight = messages.get(i).weight();
+      int estimatedBytes = messages.get(i).estimatedBytes();
       boolean full =
-          bytes + weight > config.maxBatchBytes() || i - from == config.maxBatchMessages();
+          bytes + estimatedBytes > config.maxBatchBytes() || i - from == config.maxBatchMessages();
       if (i > from && full) {
         parts.add(new Request(messages.subList(from, i), null, bytes, deadline()));
         from = i;
         bytes = 0;
       }
-      bytes += weight;
+      bytes += estimatedBytes;
     }
     parts.add(new Request(messages.subList(from, messages.size()), null, bytes, deadline()));
     return add(parts);
   }
 
   CompletableFuture<Outcome> submit(SingleCommand command) {
-    return add(List.of(new Request(List.of(), command, command.weight(), deadline())));
+    return add(List.of(new Request(List.of(), command, command.estimatedBytes(), deadline())));
   }
 
   private long deadline() {
@@ -156,7 +156,7 @@ final class GroupCommit {
       if (rejection != null) {
         return CompletableFuture.failedFuture(rejection);
       }
-      enqueue(passOn(parts, false), false);
+      enqueue(handOffToChildren(parts, false), false);
       attempts = sendReady();
     }
     attempts.forEach(this::follow);
@@ -222,9 +222,9 @@ final class GroupCommit {
   // -- splits: a parent takes its child's lock, but never the other way round
 
   /** Implements {@link ReplicatedShard#begin}. */
-  synchronized void begin(HashRange first, IntConsumer told) {
+  synchronized void begin(HashRange first, IntConsumer reported) {
     range = first;
-    onMoved = told;
+    onMoved = reported;
   }
 
   /** Records a split. Must be called before the child gets its first request. */
@@ -249,7 +249,7 @@ final class GroupCommit {
       return false;
     }
     if (releasedChildren < children.size()) {
-      enqueue(passOn(queue.removeWhile(request -> true), true), false);
+      enqueue(handOffToChildren(queue.removeWhile(request -> true), true), false);
       children.subList(releasedChildren, children.size()).forEach(child -> child.commit.release());
       releasedChildren = children.size();
     }
@@ -257,7 +257,7 @@ final class GroupCommit {
   }
 
   /** Hands each child shard the requests for its subjects, and returns the remaining requests. */
-  private List<Request> passOn(List<Request> requests, boolean inFront) {
+  private List<Request> handOffToChildren(List<Request> requests, boolean inFront) {
     List<Request> rest = requests;
     for (Child child : children) {
       List<Request> kept = new ArrayList<>(rest.size());
@@ -274,7 +274,7 @@ final class GroupCommit {
   /** Takes over requests that the parent has accepted, bypassing this shard's limits. */
   private synchronized void inherit(List<Request> requests, boolean inFront) {
     // Older requests are divided with the rest of the queue, once this shard is released.
-    enqueue(inFront ? requests : passOn(requests, false), inFront);
+    enqueue(inFront ? requests : handOffToChildren(requests, false), inFront);
     timer.execute(this::sendWaiting);
   }
 
@@ -288,7 +288,7 @@ final class GroupCommit {
    * preserve order. Returns the implied shard count, or 0 if this node already knows about the
    * split.
    */
-  private int takeBack(InFlightBatch denied) {
+  private int requeueRejected(InFlightBatch denied) {
     requeue(denied);
     awaitsChild = releasedChildren == children.size();
     return awaitsChild ? range.child().number() + 1 : 0;
@@ -431,7 +431,7 @@ final class GroupCommit {
       } else if (outcome != null && outcome.equals(Outcome.MOVED)) {
         if (releasedChildren < children.size()
             || inFlight.batch.submission.command().isWithin(range)) {
-          shards = takeBack(inFlight);
+          shards = requeueRejected(inFlight);
         } else { // a caller bug, which must not be mistaken for another split
           lost =
               new BrokerException(

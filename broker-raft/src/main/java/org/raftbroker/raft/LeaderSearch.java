@@ -78,7 +78,7 @@ final class LeaderSearch {
 
   /** Returns the member to ask next: the leader, or else a member that may know it. */
   @Nullable String leaderId() {
-    return relies() ? own.leaderId() : nextCandidate(others());
+    return usesLocalReplicaOnly() ? own.leaderId() : nextCandidate(others());
   }
 
   /**
@@ -86,7 +86,7 @@ final class LeaderSearch {
    */
   @Nullable String knownLeader() {
     String hint = leaderHint();
-    if (hint == null && !relies()) {
+    if (hint == null && !usesLocalReplicaOnly()) {
       askAll();
     }
     return hint;
@@ -97,7 +97,7 @@ final class LeaderSearch {
    * peers.
    */
   @Nullable String leaderHint() {
-    if (relies()) {
+    if (usesLocalReplicaOnly()) {
       return own.leaderId();
     }
     synchronized (this) {
@@ -109,7 +109,7 @@ final class LeaderSearch {
    * Returns whether to rely only on the local replica, because it is serving or is the only
    * replica.
    */
-  private boolean relies() {
+  private boolean usesLocalReplicaOnly() {
     return serves.getAsBoolean() || others().isEmpty();
   }
 
@@ -143,7 +143,7 @@ final class LeaderSearch {
       return;
     }
     String member = leaderId();
-    if (relies() && adopt(member)) {
+    if (usesLocalReplicaOnly() && adopt(member)) {
       contact.reset(); // do not blame a new leader for the old leader's timeouts
     }
     if (member == null || member.equals(shared.selfId())) {
@@ -166,10 +166,10 @@ final class LeaderSearch {
    * tell.
    */
   long silentMillis() {
-    boolean relies = relies();
+    boolean usesLocalReplicaOnly = usesLocalReplicaOnly();
     String ownLeader = own.leaderId();
     synchronized (this) {
-      if (relies && !Objects.equals(ownLeader, adopted)) {
+      if (usesLocalReplicaOnly && !Objects.equals(ownLeader, adopted)) {
         return 0;
       }
     }
@@ -219,7 +219,7 @@ final class LeaderSearch {
 
   /** Returns how long no leader has been known, in milliseconds, or 0 if a leader is known. */
   long leaderlessMillis() {
-    if (relies()) {
+    if (usesLocalReplicaOnly()) {
       return own.leaderlessMillis();
     }
     long since;

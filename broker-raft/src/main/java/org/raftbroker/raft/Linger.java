@@ -61,11 +61,11 @@ final class Linger {
   void responded(int messages, int waitingMessages, long sentNanos) {
     long now = timer.nanoTime();
     expectedMessages =
-        mayBeWaitingCallers(messages, waitingMessages) ? messages + waitingMessages : 0;
+        mayBeSynchronousPublishers(messages, waitingMessages) ? messages + waitingMessages : 0;
     endNanos = now + Math.min(now - sentNanos, MAX_NANOS);
   }
 
-  private boolean mayBeWaitingCallers(int messages, int arrivals) {
+  private boolean mayBeSynchronousPublishers(int messages, int arrivals) {
     if (messages < MIN_MESSAGES) {
       return false;
     }

@@ -132,7 +132,7 @@ final class LocalReplica implements ShardQueries {
     if (id >= reader.firstId(subject) && id <= reader.evictedId(subject)) {
       return archived(subject, id);
     }
-    throw whyNot(subject, id);
+    throw notFoundError(subject, id);
   }
 
   /**
@@ -159,12 +159,12 @@ final class LocalReplica implements ShardQueries {
                     ? onDisk(
                         subject,
                         () -> {
-                          throw whyNot(subject, id);
+                          throw notFoundError(subject, id);
                         })
                     : CompletableFuture.completedFuture(found));
   }
 
-  private BrokerException whyNot(Subject subject, long id) {
+  private BrokerException notFoundError(Subject subject, long id) {
     long firstId = reader.firstId(subject);
     if (id < firstId) {
       return new BrokerException(
@@ -371,10 +371,10 @@ final class LocalReplica implements ShardQueries {
   @Override
   public CompletableFuture<Void> readBarrier() {
     long timeoutNanos = TimeUnit.MILLISECONDS.toNanos(shared.leaderlessTimeoutMillis());
-    return barrierBy(shared.timer().nanoTime() + timeoutNanos);
+    return barrierWithDeadline(shared.timer().nanoTime() + timeoutNanos);
   }
 
-  private CompletableFuture<Void> barrierBy(long deadlineNanos) {
+  private CompletableFuture<Void> barrierWithDeadline(long deadlineNanos) {
     return barriers
         .await()
         .exceptionallyCompose(
@@ -384,7 +384,7 @@ final class LocalReplica implements ShardQueries {
                     : shared
                         .timer()
                         .after(OtherReplicas.PAUSE)
-                        .thenCompose(paused -> barrierBy(deadlineNanos)));
+                        .thenCompose(paused -> barrierWithDeadline(deadlineNanos)));
   }
 
   private BrokerException barrierError(Throwable failure) {

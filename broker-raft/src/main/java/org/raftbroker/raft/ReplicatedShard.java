@@ -366,7 +366,7 @@ public final class ReplicatedShard implements Shard {
   }
 
   /** Returns whether the local replica is rejecting writes until its archive is initialized. */
-  public boolean awaitsOpening() {
+  public boolean awaitsArchiveInitialization() {
     return archive != null && !state().open() && !isPastOpening();
   }
 
@@ -407,7 +407,7 @@ public final class ReplicatedShard implements Shard {
     if (error != null) {
       return CompletableFuture.failedFuture(error);
     }
-    if (awaitsOpening() && !areClusterMapChanges(submissions)) {
+    if (awaitsArchiveInitialization() && !areClusterMapChanges(submissions)) {
       return CompletableFuture.failedFuture(
           new IllegalStateException("shard " + number + " is not assigning IDs yet"));
     }

@@ -126,6 +126,7 @@ record Request(
   }
 
   private Request part(List<NewMessage> some) {
-    return new Request(some, null, some.stream().mapToInt(NewMessage::weight).sum(), deadlineNanos);
+    return new Request(
+        some, null, some.stream().mapToInt(NewMessage::estimatedBytes).sum(), deadlineNanos);
   }
 }

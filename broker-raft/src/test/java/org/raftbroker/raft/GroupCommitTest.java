@@ -390,7 +390,7 @@ class GroupCommitTest {
     private final RocksShardStore store;
     private final Random random;
     private long lastIndex = -1;
-    private boolean deaf;
+    private boolean unacknowledged;
     private final List<CompletableFuture<List<Outcome>>> unheard = new ArrayList<>();
     final List<Integer> entrySizes = new ArrayList<>();
     int failures;
@@ -405,19 +405,19 @@ class GroupCommitTest {
     public synchronized CompletableFuture<List<Outcome>> append(List<Submission> submissions) {
       CompletableFuture<List<Outcome>> response = new CompletableFuture<>();
       entrySizes.add(submissions.size());
-      if (deaf) {
+      if (unacknowledged) {
         unheard.add(response);
         return response;
       }
       int fate = random.nextInt(10);
       List<Outcome> outcomes = fate == 0 ? List.of() : apply(submissions);
-      boolean told = fate > 2;
-      if (!told) {
+      boolean observer = fate > 2;
+      if (!observer) {
         failures++;
       }
       Runnable tell =
           () -> {
-            if (told) {
+            if (observer) {
               response.complete(outcomes);
             } else {
               response.completeExceptionally(new CompletionException("leader lost", null));
@@ -433,7 +433,7 @@ class GroupCommitTest {
 
     /** Behaves like a leader without followers: no entry is committed. */
     synchronized void dropResponses() {
-      deaf = true;
+      unacknowledged = true;
     }
 
     synchronized int inFlight() {
@@ -444,7 +444,7 @@ class GroupCommitTest {
     void restoreResponses() {
       List<CompletableFuture<List<Outcome>>> lost;
       synchronized (this) {
-        deaf = false;
+        unacknowledged = false;
         lost = List.copyOf(unheard);
       }
       lost.forEach(

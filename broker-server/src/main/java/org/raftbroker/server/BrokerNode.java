@@ -460,7 +460,7 @@ public final class BrokerNode {
    * steps without their usual delays, which add up to a second. For single-node clusters only,
    * because it would flood peers with calls.
    */
-  Readiness hurry(Duration patience) throws InterruptedException {
+  Readiness expedite(Duration waitTime) throws InterruptedException {
     controlPlane.discovery().skipListening();
     clock.skipConfirmation();
     CountDownLatch ready = new CountDownLatch(1);
@@ -477,7 +477,7 @@ public final class BrokerNode {
                 ready.countDown();
               }
             });
-    var unused = ready.await(patience.toNanos(), TimeUnit.NANOSECONDS);
+    var unused = ready.await(waitTime.toNanos(), TimeUnit.NANOSECONDS);
     steps.cancel();
     return readiness();
   }
@@ -584,7 +584,7 @@ public final class BrokerNode {
       // simultaneously.
       return wasReady && shard.toleratesElection() ? null : "has no leader";
     }
-    return !status.isAbsent() && shard.awaitsOpening()
+    return !status.isAbsent() && shard.awaitsArchiveInitialization()
         ? "is not open yet: its leader is still reading the catalog"
         : null;
   }

@@ -151,7 +151,7 @@ final class ControlPlane {
    */
   private boolean isOpening() {
     return ratis.shards().all().stream()
-        .anyMatch(shard -> shard.servesLocally() && shard.awaitsOpening());
+        .anyMatch(shard -> shard.servesLocally() && shard.awaitsArchiveInitialization());
   }
 
   /** Returns the map that a new cluster starts with. */
@@ -316,8 +316,7 @@ final class ControlPlane {
     splits.start(maintenance);
   }
 
-  /**  Immediately runs the next iteration of the tasks scheduled by {@link #start}. May block.
- */
+  /** Immediately runs the next iteration of the tasks scheduled by {@link #start}. May block. */
   void step() throws InterruptedException, ExecutionException, TimeoutException, IOException {
     placement.reconcile();
     join.step();

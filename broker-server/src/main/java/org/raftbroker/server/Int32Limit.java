@@ -15,8 +15,7 @@ import org.slf4j.LoggerFactory;
 final class Int32Limit implements ApplyListener {
   private static final Logger log = LoggerFactory.getLogger(Int32Limit.class);
 
-  /**  The warning threshold. It leaves room for the IDs that five disaster recoveries would skip.
- */
+  /** The warning threshold. It leaves room for the IDs that five disaster recoveries would skip. */
   private static final long WARNING_ID = 3L << 29;
 
   private static final long LOG_PAUSE_MILLIS = Duration.ofMinutes(10).toMillis();

@@ -229,7 +229,9 @@ public final class Main implements Callable<Integer> {
   }
 
   private void awaitReady(BrokerNode node) throws InterruptedException {
-    for (Readiness now = node.hurry(READY_TIMEOUT); !now.ready(); now = node.hurry(READY_TIMEOUT)) {
+    for (Readiness now = node.expedite(READY_TIMEOUT);
+        !now.ready();
+        now = node.expedite(READY_TIMEOUT)) {
       // Do not allow shutdown before this point, because Ratis logs errors if it is closed while
       // adding a group.
       started.complete(node);

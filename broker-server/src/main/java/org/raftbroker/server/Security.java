@@ -33,8 +33,7 @@ final class Security {
    */
   private static final int COUNT_PAUSE_FACTOR = 20;
 
-  /**  The timeout for counting the tenants' subjects once, including the delay that follows.
- */
+  /** The timeout for counting the tenants' subjects once, including the delay that follows. */
   private static final Duration COUNT_TIMEOUT = Duration.ofMinutes(30);
 
   final CurrentPolicy policy;

@@ -28,12 +28,12 @@ record TemporaryDirectory(Path path, FileChannel lock) implements AutoCloseable 
     Path draft = Files.createFile(path.resolve(LOCK + ".new"));
     FileChannel lock = FileChannel.open(draft, StandardOpenOption.WRITE);
     var unused = lock.lock();
-    deleteAbandonedBeside(path);
+    deleteAbandonedSiblings(path);
     Files.move(draft, path.resolve(LOCK));
     return new TemporaryDirectory(path, lock);
   }
 
-  private static void deleteAbandonedBeside(Path own) throws IOException {
+  private static void deleteAbandonedSiblings(Path own) throws IOException {
     try (DirectoryStream<Path> all = Files.newDirectoryStream(own.resolve(".."), PREFIX + "*")) {
       for (Path other : all) {
         try (FileChannel lock = FileChannel.open(other.resolve(LOCK), StandardOpenOption.WRITE)) {

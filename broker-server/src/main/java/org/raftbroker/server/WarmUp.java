@@ -37,7 +37,7 @@ final class WarmUp {
   private final Duration limit;
   private final Shards shards;
   private final Supplier<ManagedChannel> ownPort;
-  private final AtomicBoolean hasBegun = new AtomicBoolean();
+  private final AtomicBoolean hasStarted = new AtomicBoolean();
   private volatile boolean isOver;
 
   /**
@@ -55,7 +55,7 @@ final class WarmUp {
    * Starts the warm-up unless it has already started. The warm-up occupies one scheduler thread.
    */
   void begin(Scheduler scheduler) {
-    if (!isOver && hasBegun.compareAndSet(false, true)) {
+    if (!isOver && hasStarted.compareAndSet(false, true)) {
       scheduler.execute(() -> run(scheduler));
     }
   }

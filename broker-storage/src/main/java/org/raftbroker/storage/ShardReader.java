@@ -136,12 +136,12 @@ public interface ShardReader extends GroupView {
 
   /** Returns the reserved range that contains {@code id}, or null if the ID was not reserved. */
   default Changes.@Nullable ReservedRange reservedRange(Subject subject, long id) {
-    Changes.ReservedRange next = nextReservedRun(subject, id);
+    Changes.ReservedRange next = nextReservedRange(subject, id);
     return next != null && next.fromId() <= id ? next : null;
   }
 
   /** Returns the first reserved range that ends at or after an ID, or null if there is none. */
-  Changes.@Nullable ReservedRange nextReservedRun(Subject subject, long fromId);
+  Changes.@Nullable ReservedRange nextReservedRange(Subject subject, long fromId);
 
   default boolean isReserved(Subject subject, long id) {
     return reservedRange(subject, id) != null;

@@ -80,7 +80,7 @@ public interface ShardView extends GroupView {
   /**
    * Returns a subject's first reserved range that ends at or after an ID, or null if there is none.
    */
-  Changes.@Nullable ReservedRange nextReservedRun(Subject subject, long fromId);
+  Changes.@Nullable ReservedRange nextReservedRange(Subject subject, long fromId);
 
   /** Returns how many of a subject's IDs in a range are reserved. */
   long reservedIds(Subject subject, long fromId, long toId);

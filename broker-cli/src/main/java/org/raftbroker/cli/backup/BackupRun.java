@@ -206,11 +206,11 @@ final class BackupRun {
       }
       byShard.add(parts);
     }
-    List<Missing> inTurns = new ArrayList<>();
+    List<Missing> runRoundRobin = new ArrayList<>();
     for (byShard.removeIf(Queue::isEmpty); !byShard.isEmpty(); byShard.removeIf(Queue::isEmpty)) {
-      byShard.forEach(parts -> inTurns.add(parts.remove()));
+      byShard.forEach(parts -> runRoundRobin.add(parts.remove()));
     }
-    return inTurns;
+    return runRoundRobin;
   }
 
   private long copy(List<Missing> parts) throws IOException, InterruptedException {

@@ -31,7 +31,7 @@ final class ClusterProblems {
     ofClusterIds(view, problems);
     ofMembers(view, problems);
     // Shards move one at a time, so a waiting shard is a problem only if no shard is moving.
-    boolean moving = view.shards().stream().anyMatch(ShardReplicas::hasBegunToMove);
+    boolean moving = view.shards().stream().anyMatch(ShardReplicas::hasStartedMoving);
     for (ShardReplicas shard : view.shards()) {
       ofMajority(shard, problems);
       ofReplicas(shard, problems);

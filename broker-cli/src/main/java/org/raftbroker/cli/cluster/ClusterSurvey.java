@@ -60,8 +60,8 @@ public final class ClusterSurvey {
     NodeDescription first = servers.ask(AdminGrpc.getDescribeNodeMethod(), ASK_NODE);
     map = firstMap();
     // A newer map may list members that the first server did not know.
-    for (List<Member> unasked = unasked(first); !unasked.isEmpty(); unasked = unasked(first)) {
-      List<Asked> asked = unasked.stream().map(this::ask).toList();
+    for (List<Member> untried = untried(first); !untried.isEmpty(); untried = untried(first)) {
+      List<Asked> asked = untried.stream().map(this::ask).toList();
       for (Asked one : asked) {
         viewById.put(one.member.getId(), view(one));
         takeIfNewer(map(one));
@@ -81,7 +81,7 @@ public final class ClusterSurvey {
     }
   }
 
-  private List<Member> unasked(NodeDescription first) {
+  private List<Member> untried(NodeDescription first) {
     Map<String, Member> memberById = new LinkedHashMap<>();
     first.getMembersList().forEach(member -> memberById.put(member.getId(), member));
     if (map != null) {
@@ -95,9 +95,9 @@ public final class ClusterSurvey {
                           .setGrpcAddress(member.getGrpcAddress())
                           .build()));
     }
-    List<Member> unasked = new ArrayList<>(memberById.values());
-    unasked.removeIf(member -> viewById.containsKey(member.getId()));
-    return unasked;
+    List<Member> untried = new ArrayList<>(memberById.values());
+    untried.removeIf(member -> viewById.containsKey(member.getId()));
+    return untried;
   }
 
   private Asked ask(Member member) {

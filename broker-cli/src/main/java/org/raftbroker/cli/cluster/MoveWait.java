@@ -37,7 +37,7 @@ final class MoveWait {
   MoveWait(CommandContext brokerctl, Duration timeout, ClusterDescription changed) {
     this.brokerctl = brokerctl;
     this.timeout = timeout;
-    askAlso(changed);
+    addNodesOf(changed);
   }
 
   /** Waits until the goal is reached. Fails if it takes too long or another change prevents it. */
@@ -77,13 +77,13 @@ final class MoveWait {
     if (map == null || map.getVersion() < version) {
       return "no reachable server has seen the change yet";
     }
-    askAlso(map);
+    addNodesOf(map);
     String left = goal.left(view);
     String rebalance = view.rebalance();
     return left.isEmpty() || rebalance.isEmpty() ? left : left + "; " + rebalance;
   }
 
-  private void askAlso(ClusterDescription map) {
+  private void addNodesOf(ClusterDescription map) {
     version = map.getVersion();
     List<String> addresses =
         map.getMembersList().stream().map(ClusterMember::getGrpcAddress).toList();

@@ -99,7 +99,7 @@ record ShardReplicas(
    * new replica starts as a learner, and the old replica is removed only after the new replica has
    * caught up.
    */
-  boolean hasBegunToMove() {
+  boolean hasStartedMoving() {
     return !leaving().isEmpty()
         || arriving().stream().anyMatch(arrival -> arrival.behind() != null);
   }

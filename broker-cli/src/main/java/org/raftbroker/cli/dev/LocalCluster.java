@@ -22,10 +22,10 @@ import org.raftbroker.cli.common.Failure;
 final class LocalCluster {
   // These timeouts allow for a slow machine; other machines need a tenth of the time.
   private static final Duration START_TIMEOUT = Duration.ofMinutes(2);
-  private static final Duration STOP_BOUND = Duration.ofSeconds(45);
+  private static final Duration STOP_TIMEOUT = Duration.ofSeconds(45);
 
   /** The ports of a killed node may stay in use for a moment. */
-  private static final Duration PORT_BOUND = Duration.ofSeconds(3);
+  private static final Duration PORT_TIMEOUT = Duration.ofSeconds(3);
 
   private static final Duration POLL = Duration.ofMillis(100);
 
@@ -133,7 +133,7 @@ final class LocalCluster {
   }
 
   private static void awaitPorts(LocalNode node) throws InterruptedException {
-    long deadlineNanos = System.nanoTime() + PORT_BOUND.toNanos();
+    long deadlineNanos = System.nanoTime() + PORT_TIMEOUT.toNanos();
     for (Optional<Integer> port = node.takenPort(); port.isPresent(); port = node.takenPort()) {
       if (isOver(deadlineNanos)) {
         throw failure(
@@ -171,7 +171,7 @@ final class LocalCluster {
         stopping.add(node);
       }
     }
-    long deadlineNanos = System.nanoTime() + STOP_BOUND.toNanos();
+    long deadlineNanos = System.nanoTime() + STOP_TIMEOUT.toNanos();
     for (LocalNode node : stopping) {
       boolean isKilled = false;
       for (var process = node.process(); process.isPresent(); process = node.process()) {

@@ -100,15 +100,15 @@ public final class Policy {
    * Returns whether this version recognizes all fields and values in a policy or policy fragment.
    * An unknown field may be a restriction, so ignoring it could grant too much access.
    */
-  public static boolean isUnderstood(Object part) {
+  public static boolean isRecognized(Object part) {
     if (part instanceof Message message) {
       return message.getUnknownFields().isEmpty()
-          && message.getAllFields().values().stream().allMatch(Policy::isUnderstood);
+          && message.getAllFields().values().stream().allMatch(Policy::isRecognized);
     }
     if (part instanceof EnumValueDescriptor value) {
       return value.getType().findValueByNumber(value.getNumber()) != null;
     }
-    return !(part instanceof List<?> list) || list.stream().allMatch(Policy::isUnderstood);
+    return !(part instanceof List<?> list) || list.stream().allMatch(Policy::isRecognized);
   }
 
   /** Returns a tenant's subject prefixes. */

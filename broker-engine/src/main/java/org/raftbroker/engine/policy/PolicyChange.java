@@ -69,7 +69,7 @@ public final class PolicyChange {
     }
     AccessPolicy after = policy.build();
     require(
-        Policy.isUnderstood(change) && Policy.isUnderstood(after),
+        Policy.isRecognized(change) && Policy.isRecognized(after),
         "the request or the policy has fields that this version of the node does not"
             + " recognize; upgrade the nodes first");
     require(

@@ -159,7 +159,7 @@ public record GroupService(
 
   public CompletableFuture<Void> seek(Group group, GroupStart start) {
     long startMillis = GroupDefinition.startMillis(start, clock.millis());
-    return change(group, before -> Optional.of(before.soughtTo(startMillis, newIdentity())));
+    return change(group, before -> Optional.of(before.withSeek(startMillis, newIdentity())));
   }
 
   public CompletableFuture<Void> delete(Group group) {

@@ -133,7 +133,7 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
       CompletableFuture<Subscription> inPlace) {
     // The subject's head is known now. Follow it before the subscription starts, or the
     // subscription could miss messages after the head.
-    subscribed.followElsewhere();
+    subscribed.followRemoteReplica();
     // The first ID alone is not sufficient if the start time is in the future.
     long fromMillis = start instanceof Start.FromTime from ? from.millis() : 0;
     var subscription = new Subscription(subscribed, resolved, fromMillis, whom, outbound, context);
@@ -273,8 +273,8 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
   }
 
   /** Returns the number of message batches that have been read from the store but not yet sent. */
-  int runsInMemory() {
-    return reads.runsInMemory();
+  int batchesInMemory() {
+    return reads.batchesInMemory();
   }
 
   private void checkSubscriptions() {

@@ -32,7 +32,7 @@ final class ReadThreads implements AutoCloseable {
     elsewhere = new Permits(threadCount * RUNS_PER_THREAD);
   }
 
-  int runsInMemory() {
+  int batchesInMemory() {
     return here.taken() + elsewhere.taken();
   }
 

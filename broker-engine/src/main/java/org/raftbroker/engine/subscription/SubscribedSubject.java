@@ -121,7 +121,7 @@ final class SubscribedSubject implements Feeds.Receiver {
    * Follows the subject on another node while this node has no serving replica. It starts after the
    * head, because older messages are in the tail or can be read. Never blocks.
    */
-  void followElsewhere() {
+  void followRemoteReplica() {
     synchronized (this) {
       Shard shard = shard();
       boolean isFollowing = feed != null && feedShard == shard.number();
@@ -143,7 +143,7 @@ final class SubscribedSubject implements Feeds.Receiver {
    */
   void feed() {
     if (!shard().servesLocally()) {
-      followElsewhere();
+      followRemoteReplica();
       return;
     }
     Feeds.Feed before;

@@ -134,13 +134,13 @@ public final class Subscription {
       run.flushes = true;
     }
     run.end();
-    noteWhetherBehind(run);
+    updateLagState(run);
     if (tailEnded && !caughtUp) {
       readStore();
     }
   }
 
-  private void noteWhetherBehind(Run run) {
+  private void updateLagState(Run run) {
     boolean behind = run.next <= subject.head();
     if (behind != (behindSinceMillis > 0)) {
       behindSinceMillis = behind ? run.nowMillis : 0;
@@ -242,14 +242,14 @@ public final class Subscription {
     reading = true;
     ReadThreads.Permits here = context.reads().here;
     try {
-      here.read(tenant(), () -> readWhereItIs(here, fromId, maxBytes));
+      here.read(tenant(), () -> readFromSource(here, fromId, maxBytes));
     } catch (RejectedExecutionException e) {
       end(subject.rejection(e));
     }
   }
 
   /** Runs on a read thread. Reads the local store, or waits for the archive or another node. */
-  private void readWhereItIs(ReadThreads.Permits here, long fromId, int maxBytes) {
+  private void readFromSource(ReadThreads.Permits here, long fromId, int maxBytes) {
     if (subject.shard().isStoredLocally(subject.subject, fromId)) {
       readRun(here, fromId, maxBytes);
       return;

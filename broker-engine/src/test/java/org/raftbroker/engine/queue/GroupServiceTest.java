@@ -31,7 +31,7 @@ final class GroupServiceTest {
       var shards = new ReplicatedShards(Layout.of(2), List.of(original.shard, copy.shard)::get);
       Dispatchers dispatchers = new Dispatchers(shards, original, original.timer, 1 << 20);
       Group changed = group("changed", 1);
-      List<Group> wanted = List.of(changed.soughtTo(0, 2), group("created", 3), group("kept", 4));
+      List<Group> wanted = List.of(changed.withSeek(0, 2), group("created", 3), group("kept", 4));
       store(original, wanted);
       store(copy, List.of(changed, group("deleted", 5), group("kept", 4)));
 

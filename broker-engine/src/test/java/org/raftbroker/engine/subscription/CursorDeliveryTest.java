@@ -270,7 +270,7 @@ final class CursorDeliveryTest {
     clients.forEach(client -> client.awaitReceived(21));
 
     // With messages of 1 KiB, each of 50 clients is 4 MB behind.
-    awaitUntil(() -> delivery.runsInMemory() == 0);
+    awaitUntil(() -> delivery.batchesInMemory() == 0);
     assertThat(delivery.tailBytes()).isLessThanOrEqualTo(128 * KIB);
     assertThat(delivery.lag()).isEqualTo(new Lag(4000 - 21, 50 * (4000 - 21)));
     assertThat(delivery.furthestBehind(10))
@@ -514,7 +514,7 @@ final class CursorDeliveryTest {
     BrokerException end = client.awaitEnd();
     assertThat(end.reason()).isEqualTo(Reason.REPLICA_UNAVAILABLE);
     assertThat(end).hasMessageContaining("shard 0").hasMessageContaining("Resume");
-    awaitUntil(() -> delivery.runsInMemory() == 0);
+    awaitUntil(() -> delivery.batchesInMemory() == 0);
   }
 
   @Test
@@ -575,7 +575,7 @@ final class CursorDeliveryTest {
     assertThat(delivery.subscriptions()).isZero();
     assertThat(delivery.subscribedSubjects()).isZero();
     assertThat(delivery.tailBytes()).isZero();
-    awaitUntil(() -> delivery.runsInMemory() == 0);
+    awaitUntil(() -> delivery.batchesInMemory() == 0);
   }
 
   @Test

@@ -96,7 +96,7 @@ final class DeliveryUnderLoadTest {
       publisher.check();
       readers.forEach(Reader::readAll);
       assertThat(readers).isNotEmpty().allSatisfy(Reader::check);
-      awaitUntil(() -> delivery.runsInMemory() == 0);
+      awaitUntil(() -> delivery.batchesInMemory() == 0);
       readers.forEach(Reader::cut);
       assertThat(delivery.subscribedSubjects()).isZero();
       assertThat(delivery.tailBytes()).isZero();

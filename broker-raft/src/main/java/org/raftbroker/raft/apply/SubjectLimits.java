@@ -92,7 +92,7 @@ final class SubjectLimits {
     long id = fromId;
     long left = messages;
     while (true) {
-      ReservedRange run = nextReservedRun(subject, id);
+      ReservedRange run = nextReservedRange(subject, id);
       long before = run == null ? left : Math.max(0, run.fromId() - id);
       if (run == null || before >= left) {
         return id + left;
@@ -113,9 +113,9 @@ final class SubjectLimits {
     return mark == null ? state : purged(subject, state, mark.id());
   }
 
-  /** Like {@link ShardView#nextReservedRun}, but includes this entry's reservations. */
-  private @Nullable ReservedRange nextReservedRun(Subject subject, long fromId) {
-    ReservedRange first = view.nextReservedRun(subject, fromId);
+  /** Like {@link ShardView#nextReservedRange}, but includes this entry's reservations. */
+  private @Nullable ReservedRange nextReservedRange(Subject subject, long fromId) {
+    ReservedRange first = view.nextReservedRange(subject, fromId);
     for (ReservedRange run : newRuns.apply(subject)) {
       boolean isNearer = first == null || run.fromId() <= first.fromId();
       if (run.toId() >= fromId && isNearer) {

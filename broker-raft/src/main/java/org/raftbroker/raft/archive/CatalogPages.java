@@ -43,7 +43,7 @@ final class CatalogPages implements Iterator<Catalog.Page> {
     while (hasNext() && rows.size() < MAX_SUBJECTS && reserved.size() < MAX_RESERVED_RUNS) {
       KnownSubject known = Objects.requireNonNull(subjects.current());
       long archivedId = known.state().archivedId();
-      ReservedRange run = reader.nextReservedRun(known.subject(), nextId);
+      ReservedRange run = reader.nextReservedRange(known.subject(), nextId);
       if (run != null && run.fromId() <= archivedId) {
         reserved.add(
             new ReservedRange(run.subject(), run.fromId(), Math.min(run.toId(), archivedId)));

@@ -170,7 +170,7 @@ final class ShardArchiver {
 
   private StepResult open() throws InterruptedException {
     ShardOpening opening = new ShardOpening(shard, context);
-    if (shard.awaitsOpening()) {
+    if (shard.awaitsArchiveInitialization()) {
       opening.open();
     } else if (context.ownership().isEnabledEverywhere()) {
       opening.enable();

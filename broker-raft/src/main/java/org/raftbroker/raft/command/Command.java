@@ -30,7 +30,7 @@ public sealed interface Command {
    * Returns an upper bound on the command's size in the log, which is also accurate enough for
    * memory accounting.
    */
-  default int weight() {
+  default int estimatedBytes() {
     return OVERHEAD_BYTES;
   }
 
@@ -59,12 +59,12 @@ public sealed interface Command {
     }
 
     @Override
-    public int weight() {
-      int weight = OVERHEAD_BYTES;
+    public int estimatedBytes() {
+      int estimatedBytes = OVERHEAD_BYTES;
       for (NewMessage message : messages) {
-        weight += message.weight();
+        estimatedBytes += message.estimatedBytes();
       }
-      return weight;
+      return estimatedBytes;
     }
 
     @Override
@@ -86,8 +86,8 @@ public sealed interface Command {
     }
 
     @Override
-    public int weight() {
-      return OVERHEAD_BYTES + commands.stream().mapToInt(Command::weight).sum();
+    public int estimatedBytes() {
+      return OVERHEAD_BYTES + commands.stream().mapToInt(Command::estimatedBytes).sum();
     }
 
     @Override
@@ -105,7 +105,7 @@ public sealed interface Command {
    */
   record ReplaceClusterMap(long basedOnVersion, ByteString map) implements SingleCommand {
     @Override
-    public int weight() {
+    public int estimatedBytes() {
       return OVERHEAD_BYTES + map.size();
     }
   }
@@ -134,7 +134,7 @@ public sealed interface Command {
     }
 
     @Override
-    public int weight() {
+    public int estimatedBytes() {
       return OVERHEAD_BYTES + 8 * OVERHEAD_BYTES * voters.size();
     }
 
@@ -160,7 +160,7 @@ public sealed interface Command {
     Subject subject();
 
     @Override
-    default int weight() {
+    default int estimatedBytes() {
       return NewMessage.UTF8_BYTES_PER_CHAR * subject().name().length() + 2 * OVERHEAD_BYTES;
     }
 
@@ -207,7 +207,7 @@ public sealed interface Command {
    */
   record ReplaceGroup(String name, long basedOnRevision, @Nullable Group group) implements Command {
     @Override
-    public int weight() {
+    public int estimatedBytes() {
       return 4 * OVERHEAD_BYTES + (group == null ? 0 : group.settings().getSerializedSize());
     }
   }
@@ -222,8 +222,8 @@ public sealed interface Command {
     }
 
     @Override
-    public int weight() {
-      return 2 * OVERHEAD_BYTES + steps.stream().mapToInt(Step::weight).sum();
+    public int estimatedBytes() {
+      return 2 * OVERHEAD_BYTES + steps.stream().mapToInt(Step::estimatedBytes).sum();
     }
   }
 
@@ -238,7 +238,7 @@ public sealed interface Command {
     public static final long LEFT = -1;
 
     @Override
-    public int weight() {
+    public int estimatedBytes() {
       return 3 * OVERHEAD_BYTES;
     }
   }
@@ -258,7 +258,7 @@ public sealed interface Command {
     }
 
     @Override
-    public int weight() {
+    public int estimatedBytes() {
       return OVERHEAD_BYTES
           + policies.stream().mapToInt(policy -> 4 + policy.toProto().getSerializedSize()).sum();
     }
@@ -285,7 +285,7 @@ public sealed interface Command {
     }
 
     @Override
-    public int weight() {
+    public int estimatedBytes() {
       return OVERHEAD_BYTES
           + Stream.concat(subjects.stream().map(Subject::name), tenantPrefixes.stream())
               .mapToInt(name -> 4 + NewMessage.UTF8_BYTES_PER_CHAR * name.length())
@@ -318,15 +318,15 @@ public sealed interface Command {
     }
 
     @Override
-    public int weight() {
-      int weight = OVERHEAD_BYTES;
+    public int estimatedBytes() {
+      int estimatedBytes = OVERHEAD_BYTES;
       for (AdoptedSubject adopted : subjects) {
-        weight +=
+        estimatedBytes +=
             3 * OVERHEAD_BYTES
                 + NewMessage.UTF8_BYTES_PER_CHAR * adopted.known.subject().name().length()
                 + ID_RUN_BYTES * adopted.reserved.size();
       }
-      return weight;
+      return estimatedBytes;
     }
   }
 
@@ -354,7 +354,7 @@ public sealed interface Command {
   /** Records that the unreadable messages up to this ID are removed from the archive as well. */
   record MarkRemoved(Subject subject, long upToId) implements Command {
     @Override
-    public int weight() {
+    public int estimatedBytes() {
       return NewMessage.UTF8_BYTES_PER_CHAR * subject.name().length() + OVERHEAD_BYTES;
     }
   }
@@ -377,7 +377,7 @@ public sealed interface Command {
     }
 
     @Override
-    public int weight() {
+    public int estimatedBytes() {
       return OVERHEAD_BYTES
           + NewMessage.UTF8_BYTES_PER_CHAR * subject.name().length()
           + 2 * ID_RUN_BYTES * ranges.size();

@@ -18,7 +18,7 @@ public final class ClusterChange {
 
   /** Moves all replicas off a member, which remains in the cluster. */
   public static ClusterMap drain(ClusterMap map, String memberId) {
-    return withoutUse(map, memberId, State.DRAINING, "drained");
+    return decommission(map, memberId, State.DRAINING, "drained");
   }
 
   /** Allows a member that was drained, or was leaving, to have replicas again. */
@@ -28,7 +28,7 @@ public final class ClusterChange {
 
   /** Moves all replicas away from a member, and then removes it from the cluster. */
   public static ClusterMap remove(ClusterMap map, String memberId) {
-    return withoutUse(map, memberId, State.LEAVING, "removed");
+    return decommission(map, memberId, State.LEAVING, "removed");
   }
 
   /** Moves a replica from one member to another. */
@@ -92,7 +92,7 @@ public final class ClusterChange {
     return map.withTargetShards(shards);
   }
 
-  private static ClusterMap withoutUse(ClusterMap map, String id, State state, String what) {
+  private static ClusterMap decommission(ClusterMap map, String id, State state, String what) {
     ClusterMember member = known(map, id);
     List<String> active = map.activeMembers();
     if (active.size() == 1 && active.contains(id)) {

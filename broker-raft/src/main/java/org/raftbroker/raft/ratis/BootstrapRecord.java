@@ -133,7 +133,7 @@ final class BootstrapRecord {
   }
 
   /** Returns whether this disk has had a replica of the child shard, or is set to receive one. */
-  synchronized boolean hasHad(int child) {
+  synchronized boolean hasChildReplica(int child) {
     return firstVoters.containsKey(child);
   }
 
@@ -146,7 +146,7 @@ final class BootstrapRecord {
    *     must be copied from other nodes
    */
   synchronized boolean claim(int child, Map<String, String> voters) throws IOException {
-    if (hasHad(child)) {
+    if (hasChildReplica(child)) {
       return false;
     }
     firstVoters.put(child, List.copyOf(voters.keySet()));

@@ -81,8 +81,8 @@ final class GuardedReader implements ShardReader {
   }
 
   @Override
-  public Changes.@Nullable ReservedRange nextReservedRun(Subject subject, long fromId) {
-    return read(subject, reader -> reader.nextReservedRun(subject, fromId));
+  public Changes.@Nullable ReservedRange nextReservedRange(Subject subject, long fromId) {
+    return read(subject, reader -> reader.nextReservedRange(subject, fromId));
   }
 
   @Override

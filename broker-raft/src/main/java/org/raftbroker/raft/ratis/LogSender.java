@@ -347,12 +347,12 @@ final class LogSender extends LogAppenderBase {
   private void rest() {
     while (isRunning() && !shouldSendAppendEntries()) {
       // Read this first: a commit wakes the sender only after the piggyback delay has expired.
-      long patience = graceUntilNanos - System.nanoTime();
+      long timeout = graceUntilNanos - System.nanoTime();
       if (isReportDue()) {
         return;
       }
       LockSupport.parkNanos(
-          this, patience > 0 ? patience : TimeUnit.MILLISECONDS.toNanos(getHeartbeatWaitTimeMs()));
+          this, timeout > 0 ? timeout : TimeUnit.MILLISECONDS.toNanos(getHeartbeatWaitTimeMs()));
     }
   }
 

@@ -220,7 +220,7 @@ final class RaftGroupHandle {
               "this node is not the leader of shard %s; send the request to %s",
               shard, leader == null ? "the leader once it is elected" : leader));
     }
-    String target = toMemberId != null ? toMemberId : liveliestFollower();
+    String target = toMemberId != null ? toMemberId : mostResponsiveFollower();
     if (target == null) {
       return rejected("shard " + shard + " has no other reachable replica");
     }
@@ -280,14 +280,14 @@ final class RaftGroupHandle {
    * the group's leader afterwards to see whether it succeeded.
    */
   void stepDown() throws IOException {
-    if (handOver(liveliestFollower())) {
+    if (handOver(mostResponsiveFollower())) {
       return;
     }
     // During a membership change, Ratis rejects transfers to a specific successor. A request
     // without a successor also cancels the change, but then this node usually wins the next
     // election itself, because other followers notice later that the leader is gone.
     if (handOver(null) && await(this::knowsLeader, ELECTION_MILLIS) && leads()) {
-      handOver(liveliestFollower());
+      handOver(mostResponsiveFollower());
     }
   }
 
@@ -314,7 +314,7 @@ final class RaftGroupHandle {
     return nextCall.incrementAndGet();
   }
 
-  private @Nullable String liveliestFollower() {
+  private @Nullable String mostResponsiveFollower() {
     List<String> voters = voters();
     return followers().stream()
         .filter(follower -> voters.contains(id(follower)))

@@ -95,23 +95,23 @@ final class RatisReplica implements ReplicatedShard.Replica {
   }
 
   StateMachine newStateMachine() {
-    ApplyListener told = listener;
-    if (told == null) {
+    ApplyListener observer = listener;
+    if (observer == null) {
       throw new IllegalStateException("the replica was not started");
     }
-    ShardStateMachine created = new ShardStateMachine(this, told);
+    ShardStateMachine created = new ShardStateMachine(this, observer);
     stateMachine = created;
     return created;
   }
 
   /** Sets the apply listener to use once a replica exists. */
-  void listen(ApplyListener told) {
-    this.listener = told;
+  void listen(ApplyListener observer) {
+    this.listener = observer;
   }
 
   /** Starts the replica if there is one; if that fails, takes it out of service and reports why. */
-  void start(ApplyListener told) {
-    listen(told);
+  void start(ApplyListener observer) {
+    listen(observer);
     try {
       if (isBootstrapping() && Files.exists(data.staged(number))) {
         takeStaged();
@@ -126,7 +126,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
         // If the membership has changed since bootstrap, the log has the current members.
         startGroup(peers.of(bootstrap.firstVoters(number)));
         bootstrap.started(number);
-        told.onReplicaChanged(number);
+        observer.onReplicaChanged(number);
       }
     } catch (IOException | RuntimeException e) {
       outOfService("shard " + number + " cannot start", e);
@@ -198,9 +198,9 @@ final class RatisReplica implements ReplicatedShard.Replica {
   }
 
   void reportServingState() {
-    ApplyListener told = listener;
-    if (told != null) {
-      told.onReplicaChanged(number);
+    ApplyListener observer = listener;
+    if (observer != null) {
+      observer.onReplicaChanged(number);
     }
   }
 
@@ -359,13 +359,13 @@ final class RatisReplica implements ReplicatedShard.Replica {
           .addKeyValue("shard", number)
           .log("Ratis closed the replica after an error; restarting it");
     }
-    ApplyListener told = listener;
-    if (told == null) {
+    ApplyListener observer = listener;
+    if (observer == null) {
       return;
     }
     removeGroup();
     problem.clear();
-    start(told);
+    start(observer);
   }
 
   private void removeGroup() {
@@ -415,7 +415,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
     }
     ShardStateMachine machine = stateMachine;
     GuardedReader.Extent extent = reader.extent();
-    String why = whyOutOfService();
+    String why = outOfServiceReason();
     RaftServer.Division division = group.running();
     DivisionInfo info = division == null ? null : division.getInfo();
     return new ReplicaStatus(
@@ -428,12 +428,12 @@ final class RatisReplica implements ReplicatedShard.Replica {
         machine == null ? -1 : machine.snapshotIndex(),
         extent.diskBytes(),
         extent.subjects(),
-        why == null ? whyBehind() : why,
+        why == null ? lagReason() : why,
         extent.archive(),
         extent.isPruning());
   }
 
-  private @Nullable String whyBehind() {
+  private @Nullable String lagReason() {
     String impairment = health.impairment();
     return impairment == null ? rebuilding() : "shard " + number + " " + impairment;
   }
@@ -448,7 +448,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
             number, mark.why());
   }
 
-  private @Nullable String whyOutOfService() {
+  private @Nullable String outOfServiceReason() {
     String why = problem.text();
     return why == null && group.isClosed() ? "shard " + number + " was closed after an error" : why;
   }

@@ -97,7 +97,7 @@ final class ReplicaCloner {
       RatisReplica parent, RocksShardStore store, Entry entry, SplitShard split)
       throws IOException {
     int child = split.range().child().number();
-    if (data.bootstrap().hasHad(child)) {
+    if (data.bootstrap().hasChildReplica(child)) {
       return false;
     }
     try (StagedReplica staged = StagedReplica.splitFrom(data, parent.stores, store, entry)) {
@@ -119,7 +119,7 @@ final class ReplicaCloner {
    * Records that a child replica will be copied from other nodes instead of cloned from its parent.
    * Returns false if it has just been cloned.
    */
-  synchronized boolean forgo(int child) throws IOException {
+  synchronized boolean skipCloning(int child) throws IOException {
     return data.bootstrap().claim(child, Map.of()) || !node.replica(child).isPresent();
   }
 

@@ -136,7 +136,7 @@ final class ReplicaMoves {
       // prevent that; if two of three nodes did so, no voter would be left for them to join.
       return;
     } else if (isAssigned && !replica.isPresent()) {
-      if (shard >= first.count() && !replica.splits.forgo(shard)) {
+      if (shard >= first.count() && !replica.splits.skipCloning(shard)) {
         return;
       }
       replica.arrive();

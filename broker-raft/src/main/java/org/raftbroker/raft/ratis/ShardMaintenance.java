@@ -155,7 +155,7 @@ final class ShardMaintenance implements AutoCloseable {
     List<BackgroundTask> tasks =
         shards.map(shard -> thread.tasks().register(name, shard.number()).withTimeout(timeout));
     Duration period = Duration.ofMillis(periodMillis);
-    thread.every(period, period, () -> inTurns(tasks, step));
+    thread.every(period, period, () -> runRoundRobin(tasks, step));
   }
 
   void stopAskingForLeadership() {
@@ -192,7 +192,7 @@ final class ShardMaintenance implements AutoCloseable {
   }
 
   /** Runs steps round-robin across the shards until all have caught up. */
-  private void inTurns(List<BackgroundTask> tasks, Step step) {
+  private void runRoundRobin(List<BackgroundTask> tasks, Step step) {
     AtomicBoolean isBehind = new AtomicBoolean(true);
     while (isBehind.getAndSet(false)) {
       for (int shard = 0;

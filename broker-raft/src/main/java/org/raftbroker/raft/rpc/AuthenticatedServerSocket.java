@@ -25,7 +25,7 @@ import org.slf4j.LoggerFactory;
 public final class AuthenticatedServerSocket extends ServerSocket {
   private static final Logger log = LoggerFactory.getLogger(AuthenticatedServerSocket.class);
 
-  private static final int MAX_PROOFS_AT_A_TIME = 64;
+  private static final int MAX_CONCURRENT_AUTHENTICATIONS = 64;
   private static final long WARN_EVERY_NANOS = TimeUnit.MINUTES.toNanos(1);
 
   private final NodeCredentials credentials;
@@ -34,7 +34,7 @@ public final class AuthenticatedServerSocket extends ServerSocket {
   private final BlockingQueue<AuthenticatedSocket> proven = new LinkedBlockingQueue<>();
 
   // Guarded by itself; oldest first.
-  private final Deque<Socket> unproven = new ArrayDeque<>();
+  private final Deque<Socket> unauthenticated = new ArrayDeque<>();
 
   // Guarded by "unproven".
   private long nextWarningNanos = System.nanoTime();
@@ -54,13 +54,13 @@ public final class AuthenticatedServerSocket extends ServerSocket {
       try {
         AuthenticatedSocket socket = new AuthenticatedSocket(credentials);
         implAccept(socket);
-        synchronized (unproven) {
-          unproven.add(socket);
-          if (unproven.size() > MAX_PROOFS_AT_A_TIME) {
-            unproven.remove().close();
+        synchronized (unauthenticated) {
+          unauthenticated.add(socket);
+          if (unauthenticated.size() > MAX_CONCURRENT_AUTHENTICATIONS) {
+            unauthenticated.remove().close();
           }
         }
-        threads.execute(() -> letProve(socket));
+        threads.execute(() -> startAuthentication(socket));
       } catch (IOException e) {
         if (!isClosed()) {
           log.atWarn()
@@ -72,9 +72,9 @@ public final class AuthenticatedServerSocket extends ServerSocket {
     }
   }
 
-  private void letProve(AuthenticatedSocket socket) {
+  private void startAuthentication(AuthenticatedSocket socket) {
     try {
-      socket.prove(false);
+      socket.authenticate(false);
       proven.add(socket);
       if (isClosed()) {
         closeWaiting();
@@ -83,14 +83,14 @@ public final class AuthenticatedServerSocket extends ServerSocket {
       warn(socket.getRemoteSocketAddress(), e);
       RpcConnection.close(socket);
     }
-    synchronized (unproven) {
-      unproven.remove(socket);
+    synchronized (unauthenticated) {
+      unauthenticated.remove(socket);
     }
   }
 
   /** Logs at most one line per minute, because the peer may retry in a tight loop. */
   private void warn(SocketAddress from, IOException why) {
-    synchronized (unproven) {
+    synchronized (unauthenticated) {
       long now = System.nanoTime();
       if (isClosed() || now - nextWarningNanos < 0) {
         return;

@@ -27,7 +27,7 @@ import org.raftbroker.tls.PeerIdentity;
  */
 public final class AuthenticatedSocket extends Socket {
   /** The timeout for each handshake step. The first handshake of a starting process is slow. */
-  private static final int PROOF_MILLIS = 2_000;
+  private static final int AUTHENTICATION_TIMEOUT_MILLIS = 2_000;
 
   /** Without a buffer, TLS needs two system calls per record. */
   private static final int BUFFER_BYTES = 32 << 10;
@@ -54,16 +54,16 @@ public final class AuthenticatedSocket extends Socket {
   @Override
   public void connect(SocketAddress to, int timeoutMillis) throws IOException {
     super.connect(to, timeoutMillis);
-    prove(true);
+    authenticate(true);
   }
 
   /**
    * Performs the handshake. Fails if the peer is not a node of this cluster, or if it rejects this
    * node.
    */
-  void prove(boolean isClient) throws IOException {
+  void authenticate(boolean isClient) throws IOException {
     int timeoutBefore = getSoTimeout();
-    setSoTimeout(PROOF_MILLIS);
+    setSoTimeout(AUTHENTICATION_TIMEOUT_MILLIS);
     setTcpNoDelay(true);
     NodeCertificates certificates = own.certificates();
     PeerIdentity holder = certificates == null ? null : encrypt(certificates, isClient);
@@ -94,7 +94,7 @@ public final class AuthenticatedSocket extends Socket {
    */
   void requireSameCluster() throws IOException {
     if (own.isForeign(peerClusterId)) {
-      throw new IOException(own.whyForeign(peerId, peerClusterId));
+      throw new IOException(own.foreignNodeMessage(peerId, peerClusterId));
     }
   }
 

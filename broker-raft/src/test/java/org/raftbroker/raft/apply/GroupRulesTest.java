@@ -89,7 +89,7 @@ final class GroupRulesTest {
     List<Outcome> expected = new ArrayList<>();
     for (int i = random.nextInt(3); i >= 0; i--) {
       if (random.nextInt(40) == 0) {
-        Group sought = group.soughtTo(0, ++identity);
+        Group sought = group.withSeek(0, ++identity);
         commands.add(new ReplaceGroup("g", group.revision(), sought));
         commands.add(new AdvanceGroup("g", group.epoch(), List.of(Step.ack(ORDERS, 1, 1))));
         expected.addAll(List.of(ids(1), ids(0)));
@@ -228,7 +228,7 @@ final class GroupRulesTest {
     assertThat(cursor.openBytes()).isLessThan(33_000);
     assertThat(store().reader().lastFailure(group, ORDERS, Cursor.MAX_OPEN)).isEqualTo(reason);
 
-    apply(new ReplaceGroup("g", group.revision(), group.soughtTo(0, ++identity)));
+    apply(new ReplaceGroup("g", group.revision(), group.withSeek(0, ++identity)));
 
     assertThat(store().reader().lastFailure(group, ORDERS, Cursor.MAX_OPEN)).isEmpty();
   }

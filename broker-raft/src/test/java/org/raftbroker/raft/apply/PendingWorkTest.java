@@ -337,7 +337,7 @@ final class PendingWorkTest {
               group.revision(),
               random.nextBoolean()
                   ? null
-                  : group.soughtTo(
+                  : group.withSeek(
                       random.nextBoolean() ? 0 : nowMillis - random.nextInt(200), ++identity));
       case 1 -> new PurgeSubject(subject, reader.firstId(subject) + random.nextInt(3));
       case 2 -> random.nextBoolean() ? new DeleteSubject(subject) : new ReserveIds(subject, 2);

@@ -138,7 +138,7 @@ final class CommandCodecTest {
                       Long.MAX_VALUE, List.of(new Submission(-1, Long.MAX_VALUE, command)))
                   .length;
 
-          assertThat(command.weight()).as("%s", command).isGreaterThanOrEqualTo(inEntry);
+          assertThat(command.estimatedBytes()).as("%s", command).isGreaterThanOrEqualTo(inEntry);
         });
   }
 

@@ -23,8 +23,7 @@ import org.raftbroker.proto.admin.Action;
  */
 public record Caller(
     Principal principal, String address, BooleanSupplier isWithdrawn, Access access) {
-  /**  Returns the client name used to share a node's resources fairly among callers.
- */
+  /** Returns the client name used to share a node's resources fairly among callers. */
   public String client() {
     return access.isSecured ? access.policy.get().clientOf(principal) : address;
   }
@@ -51,7 +50,7 @@ public record Caller(
     }
   }
 
-  public boolean mayDoAll(Action action, List<SubjectPattern> patterns) {
+  public boolean isAllowedForAll(Action action, List<SubjectPattern> patterns) {
     return patterns.stream()
         .allMatch(subjects -> access.policy.get().allows(principal, action, subjects));
   }

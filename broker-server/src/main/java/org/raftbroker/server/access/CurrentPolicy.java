@@ -29,7 +29,7 @@ public final class CurrentPolicy {
   }
 
   private void follow(AccessPolicy stored) {
-    unreadable = !Policy.isUnderstood(stored);
+    unreadable = !Policy.isRecognized(stored);
     policy = unreadable ? ALLOWS_NOTHING : new Policy(stored);
   }
 
@@ -42,8 +42,10 @@ public final class CurrentPolicy {
     return policy;
   }
 
-  /**  Runs a task after each policy change, before other nodes learn that this node has applied the change.
- */
+  /**
+   * Runs a task after each policy change, before other nodes learn that this node has applied the
+   * change.
+   */
   void watch(Runnable task) {
     editor.current().watch(map -> task.run());
   }
@@ -57,8 +59,10 @@ public final class CurrentPolicy {
     return last != null && last.isDone() && !last.isCompletedExceptionally();
   }
 
-  /**  Tries to confirm that the policy is up to date, unless a confirmation has succeeded or is in progress. Not thread-safe.
- */
+  /**
+   * Tries to confirm that the policy is up to date, unless a confirmation has succeeded or is in
+   * progress. Not thread-safe.
+   */
   public void confirm() {
     CompletableFuture<?> last = confirmation;
     if (editor.current().isKnown() && (last == null || last.isCompletedExceptionally())) {

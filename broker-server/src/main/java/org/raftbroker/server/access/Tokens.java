@@ -35,7 +35,7 @@ public final class Tokens {
   private static final int MAX_REMEMBERED_BYTES = 4 << 20;
 
   /** A token is verified again after this time, because its issuer may have withdrawn the key. */
-  private static final Duration MEMORY = Duration.ofMinutes(5);
+  private static final Duration CACHE_TTL = Duration.ofMinutes(5);
 
   private final Map<String, Issuer> issuers = new HashMap<>();
   private final ThreadPoolExecutor threads =
@@ -62,7 +62,7 @@ public final class Tokens {
         CacheBuilder.newBuilder()
             .maximumWeight(MAX_REMEMBERED_BYTES)
             .<String, Principal>weigher((token, principal) -> token.length())
-            .expireAfterWrite(MEMORY)
+            .expireAfterWrite(CACHE_TTL)
             .ticker(
                 new Ticker() {
                   @Override
@@ -79,8 +79,11 @@ public final class Tokens {
     return cached != null ? CompletableFuture.completedFuture(cached) : enqueue(token, address);
   }
 
-  /**  Returns a supplier that reports whether a verified token has become invalid. The supplier must be polled: each call starts a new verification when due, and returns the previous verification's result.
- */
+  /**
+   * Returns a supplier that reports whether a verified token has become invalid. The supplier must
+   * be polled: each call starts a new verification when due, and returns the previous
+   * verification's result.
+   */
   BooleanSupplier withdrawal(String token) {
     AtomicBoolean isWithdrawn = new AtomicBoolean();
     return () -> {

@@ -39,13 +39,13 @@ public final class ClusterClock implements InstantSource {
   private static final long RESPONSE_MILLIS = 2_000;
 
   /** The interval between comparisons while all clocks agree, unless this node's clock jumps. */
-  private static final Duration REST = Duration.ofSeconds(10);
+  private static final Duration COMPARE_INTERVAL = Duration.ofSeconds(10);
 
   /** Maximum number of clocks read per comparison, which is enough for a cluster of any size. */
   private static final int MAX_ASKED = 6;
 
   /** After this time without another node's response, a node trusts its own clock. */
-  private static final Duration ALONE = Duration.ofSeconds(5);
+  private static final Duration ISOLATION_TIMEOUT = Duration.ofSeconds(5);
 
   private static final Duration SAVE_PERIOD = Duration.ofSeconds(10);
 
@@ -165,7 +165,7 @@ public final class ClusterClock implements InstantSource {
   private synchronized void establish() {
     // After a long downtime, wait longer for a peer. If this clock is wrong and other nodes adopt
     // it, messages would be deleted.
-    Duration alone = wasUnconfirmed ? ClusterTime.HOLD : ALONE;
+    Duration alone = wasUnconfirmed ? ClusterTime.HOLD : ISOLATION_TIMEOUT;
     if (!compared
         && nanoClock.getAsLong() - startNanos < alone.toNanos()
         && !peers.get().isEmpty()) {
@@ -178,8 +178,10 @@ public final class ClusterClock implements InstantSource {
     isEstablished = true;
   }
 
-  /**  Returns whether the node has restored a log whose timestamps have not been included in a clock comparison yet.
- */
+  /**
+   * Returns whether the node has restored a log whose timestamps have not been included in a clock
+   * comparison yet.
+   */
   private boolean hasUnseenLog() {
     return !isEstablished && confirmsDowntime && beforeRestart == null && logMillis.getAsLong() > 0;
   }
@@ -252,7 +254,7 @@ public final class ClusterClock implements InstantSource {
     return !allAgreed
         || hadProblem
         || hasUnseenLog()
-        || nanoClock.getAsLong() - known.time.nanos() >= REST.toNanos()
+        || nanoClock.getAsLong() - known.time.nanos() >= COMPARE_INTERVAL.toNanos()
         || !ClockVote.agree(millis(), own.millis());
   }
 

@@ -37,8 +37,10 @@ public final class ClusterJoin {
   private static final Duration PERIOD = Duration.ofMillis(250);
   private static final long CHANGE_SECONDS = 15;
 
-  /**  The timeout for one iteration of the join task, which may restore a whole backup. The node is not ready during the restore.
- */
+  /**
+   * The timeout for one iteration of the join task, which may restore a whole backup. The node is
+   * not ready during the restore.
+   */
   private static final Duration RESTORE_TIMEOUT = Duration.ofDays(1);
 
   private final Disk disk;
@@ -126,8 +128,7 @@ public final class ClusterJoin {
     return removed;
   }
 
-  /**  Runs the next iteration of the join task immediately. Thread-safe; may block.
- */
+  /** Runs the next iteration of the join task immediately. Thread-safe; may block. */
   public synchronized void step() throws IOException, InterruptedException {
     try {
       if (disk.isUndecided()) {

@@ -23,16 +23,22 @@ record ClusterTime(
   /** Time for NTP or an operator to correct a wrong clock. */
   static final Duration HOLD = Duration.ofMinutes(15);
 
-  /**  How long the wall clock must be stable before a restarted node trusts it. Much shorter than {@link #HOLD}, because the node accepts no writes in the meantime.
- */
+  /**
+   * How long the wall clock must be stable before a restarted node trusts it. Much shorter than
+   * {@link #HOLD}, because the node accepts no writes in the meantime.
+   */
   static final Duration CONFIRMATION = Duration.ofSeconds(30);
 
-  /**  The longest apparent downtime after which a restarted node trusts its clock without confirmation.
- */
+  /**
+   * The longest apparent downtime after which a restarted node trusts its clock without
+   * confirmation.
+   */
   private static final Duration USUAL_DOWNTIME = Duration.ofMinutes(10);
 
-  /**  Forward clock jumps below this threshold, such as after a VM live migration, are adopted immediately.
- */
+  /**
+   * Forward clock jumps below this threshold, such as after a VM live migration, are adopted
+   * immediately.
+   */
   private static final Duration SMALL_STEP = Duration.ofMinutes(1);
 
   /** While slewing, cluster time runs slower by the reciprocal of this value. */

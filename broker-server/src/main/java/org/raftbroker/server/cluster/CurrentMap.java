@@ -73,8 +73,7 @@ public final class CurrentMap {
     }
   }
 
-  /**  Completes with a map newer than {@code version}, or with the current map after the timeout.
- */
+  /** Completes with a map newer than {@code version}, or with the current map after the timeout. */
   CompletableFuture<Versioned> newerThan(long version, long timeoutMillis) {
     Waiting one = new Waiting(version, new CompletableFuture<>());
     waiting.add(one);

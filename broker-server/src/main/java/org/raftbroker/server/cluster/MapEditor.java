@@ -19,7 +19,7 @@ public record MapEditor(CurrentMap current, Shard shard) {
   private static final int MAX_ATTEMPTS = 20;
 
   /** How long to wait for another node's change to reach this node. */
-  private static final long NEWS_MILLIS = 1_000;
+  private static final long PROPAGATION_TIMEOUT_MILLIS = 1_000;
 
   /**
    * Applies a change to the newest map.
@@ -58,7 +58,7 @@ public record MapEditor(CurrentMap current, Shard shard) {
                             + " cluster map; retry later"));
               }
               return current
-                  .newerThan(before.version(), NEWS_MILLIS)
+                  .newerThan(before.version(), PROPAGATION_TIMEOUT_MILLIS)
                   .thenCompose(newer -> attempt(change, left - 1));
             });
   }

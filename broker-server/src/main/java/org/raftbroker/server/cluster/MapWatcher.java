@@ -72,7 +72,7 @@ public final class MapWatcher {
 
   private void poll() throws InterruptedException, ExecutionException {
     if (!readLocal()) {
-      askAnother();
+      tryNextNode();
     }
   }
 
@@ -90,7 +90,7 @@ public final class MapWatcher {
     return here.version() > 0;
   }
 
-  private void askAnother() throws InterruptedException, ExecutionException {
+  private void tryNextNode() throws InterruptedException, ExecutionException {
     ExecutionException lastFailure = null;
     for (String peer : inOrder()) {
       try {
@@ -114,8 +114,11 @@ public final class MapWatcher {
     }
   }
 
-  /**  Waits for a peer's response, but returns null as soon as the local replica has the map again. Otherwise, after an election, two followers could wait for each other and miss the updates that their own replicas apply.
- */
+  /**
+   * Waits for a peer's response, but returns null as soon as the local replica has the map again.
+   * Otherwise, after an election, two followers could wait for each other and miss the updates that
+   * their own replicas apply.
+   */
   private @Nullable MapVersion awaitUnlessHere(CompletableFuture<MapVersion> response)
       throws InterruptedException, ExecutionException {
     while (true) {

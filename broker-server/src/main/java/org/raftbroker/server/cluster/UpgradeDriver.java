@@ -81,8 +81,7 @@ public final class UpgradeDriver {
     return last == null ? null : last.getMessage();
   }
 
-  /**  Runs the next upgrade step immediately, if a step is due. Thread-safe; may block.
- */
+  /** Runs the next upgrade step immediately, if a step is due. Thread-safe; may block. */
   public synchronized void step()
       throws InterruptedException, ExecutionException, TimeoutException {
     ClusterMap map = editor.current().map();

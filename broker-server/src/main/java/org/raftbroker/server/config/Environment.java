@@ -11,15 +11,19 @@ import java.util.regex.Pattern;
 
 /** The environment variables that override the file, one per key. */
 final class Environment {
-  /**  Matches the variables that Kubernetes sets in every pod for a service whose name starts with "broker". These variables are ignored.
- */
+  /**
+   * Matches the variables that Kubernetes sets in every pod for a service whose name starts with
+   * "broker". These variables are ignored.
+   */
   private static final Pattern SERVICE_LINK =
       Pattern.compile(
           "BROKER_(.*_)?SERVICE_(HOST|PORT(_.*)?)"
               + "|BROKER_(.*_)?PORT(_[0-9]+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)?");
 
-  /**  The logging variables and their allowed values. Logging reads them before the configuration is loaded, but they are validated here with the other variables.
- */
+  /**
+   * The logging variables and their allowed values. Logging reads them before the configuration is
+   * loaded, but they are validated here with the other variables.
+   */
   private static final Map<String, List<String>> LOG_VARIABLES =
       Map.of(
           "BROKER_LOG_FORMAT", List.of("text", "json"),

@@ -144,7 +144,7 @@ public record NodeConfig(
   private static void checkIdentity(ConfigSection yaml, NodeIdentity node, ClusterConfig cluster) {
     Optional<Member> listed = listed(node, cluster);
     if (listed.isPresent()) {
-      for (String key : node.keysUnlike(listed.get())) {
+      for (String key : node.conflictingKeys(listed.get())) {
         yaml.problem(
             key, "must be the same as for " + node.id() + " in cluster.members, or be omitted");
       }

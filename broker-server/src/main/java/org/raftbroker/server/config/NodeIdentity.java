@@ -11,10 +11,16 @@ import org.raftbroker.config.Address;
 import org.raftbroker.config.ConfigSection;
 import org.raftbroker.server.membership.Member;
 
-/**  Which member this process is, and where it stores its data. YAML section {@code node}. A node that {@code cluster.members} does not list needs the first three addresses here. If it is listed, the addresses must match its entry in that list.
- * @param dataDir the directory for the Raft log and the store; created if it does not exist. A relative path is resolved against the working directory of the process
+/**
+ * Which member this process is, and where it stores its data. YAML section {@code node}. A node
+ * that {@code cluster.members} does not list needs the first three addresses here. If it is listed,
+ * the addresses must match its entry in that list.
+ *
+ * @param dataDir the directory for the Raft log and the store; created if it does not exist. A
+ *     relative path is resolved against the working directory of the process
  * @param addresses the addresses set in this section, by key
- * @param warmUp maximum JIT warm-up time before the node reports that it is ready; 0 s to 1 m, default 5 s
+ * @param warmUp maximum JIT warm-up time before the node reports that it is ready; 0 s to 1 m,
+ *     default 5 s
  */
 public record NodeIdentity(
     String id, Path dataDir, Map<String, Address> addresses, Duration warmUp) {
@@ -49,7 +55,7 @@ public record NodeIdentity(
   }
 
   /** Returns the keys of the addresses given here that differ from those of {@code listed}. */
-  List<String> keysUnlike(Member listed) {
+  List<String> conflictingKeys(Member listed) {
     Map<String, String> texts = listed.toTexts();
     return addresses.keySet().stream()
         .filter(key -> !String.valueOf(addresses.get(key)).equals(texts.get(key)))

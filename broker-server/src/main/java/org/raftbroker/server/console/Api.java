@@ -47,8 +47,10 @@ import org.raftbroker.server.http.Exchange;
  * console's threads may use it.
  */
 record Api(LocalNodeClient node, OtherNodes others) {
-  /**  The timeout for queries to other nodes. It is short, so that a hung node does not delay the page's next update.
- */
+  /**
+   * The timeout for queries to other nodes. It is short, so that a hung node does not delay the
+   * page's next update.
+   */
   private static final Duration OTHERS_TIMEOUT = Duration.ofMillis(800);
 
   /** Maximum number of body bytes to display. The page indicates when a body is truncated. */
@@ -148,7 +150,7 @@ record Api(LocalNodeClient node, OtherNodes others) {
       NodeDescription own, MethodDescriptor<Q, A> method, Q question, A ownResponse) {
     Map<String, CompletableFuture<A>> responses = new TreeMap<>();
     CallOptions options =
-        CallOptions.DEFAULT.withCallCredentials(node.person()).withDeadlineAfter(OTHERS_TIMEOUT);
+        CallOptions.DEFAULT.withCallCredentials(node.userToken()).withDeadlineAfter(OTHERS_TIMEOUT);
     responses.put(own.getNodeId(), CompletableFuture.completedFuture(ownResponse));
     for (Member member : own.getMembersList()) {
       if (member.getState() == Member.State.UP && !responses.containsKey(member.getId())) {

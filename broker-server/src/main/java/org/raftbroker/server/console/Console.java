@@ -33,12 +33,16 @@ public final class Console implements Pages, AutoCloseable {
   /** Maximum number of requests waiting for a thread. A page sends only a few at the same time. */
   private static final int WAITING = 32;
 
-  /**  Maximum request size, which is far more than a user would type. Larger messages must be published with a client.
- */
+  /**
+   * Maximum request size, which is far more than a user would type. Larger messages must be
+   * published with a client.
+   */
   private static final int MAX_REQUEST_BYTES = 64 * 1024;
 
-  /**  The Content Security Policy. It allows only this node's own assets and the login, and forbids inline scripts and frames.
- */
+  /**
+   * The Content Security Policy. It allows only this node's own assets and the login, and forbids
+   * inline scripts and frames.
+   */
   private static final String POLICY =
       "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'%s;"
           + " base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
@@ -52,8 +56,10 @@ public final class Console implements Pages, AutoCloseable {
   private final ConsoleConfig config;
   private final Map<String, Asset> assets = new ConcurrentHashMap<>();
 
-  /**  The thread pools of each client. The access policy bounds the number of clients, and idle pools have no threads.
- */
+  /**
+   * The thread pools of each client. The access policy bounds the number of clients, and idle pools
+   * have no threads.
+   */
   private final Map<String, Pools> poolsByClient = new ConcurrentHashMap<>();
 
   private record Pools(ThreadPoolExecutor requests, ThreadPoolExecutor watchers) {

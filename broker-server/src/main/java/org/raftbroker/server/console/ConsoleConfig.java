@@ -3,10 +3,14 @@ package org.raftbroker.server.console;
 import org.raftbroker.config.Address;
 import org.raftbroker.config.ConfigSection;
 
-/**  The console and its limits. YAML section {@code http.console}.
+/**
+ * The console and its limits. YAML section {@code http.console}.
+ *
  * @param enabled whether the node has a console; default true
- * @param threads how many requests of one client are served at the same time; fixed at 4. Metrics have their own threads, so the console cannot delay health checks and scrapes
- * @param watchers how many subjects one client can watch at the same time; fixed at 8. Each watcher needs a thread and a connection
+ * @param threads how many requests of one client are served at the same time; fixed at 4. Metrics
+ *     have their own threads, so the console cannot delay health checks and scrapes
+ * @param watchers how many subjects one client can watch at the same time; fixed at 8. Each watcher
+ *     needs a thread and a connection
  */
 public record ConsoleConfig(boolean enabled, Oidc oidc, int threads, int watchers) {
   public static final ConsoleConfig DEFAULT = new ConsoleConfig(true, Oidc.NONE, 4, 8);

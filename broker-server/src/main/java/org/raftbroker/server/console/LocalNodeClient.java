@@ -68,7 +68,7 @@ public final class LocalNodeClient implements AutoCloseable {
    * Returns the user's token. Even an empty token is sent, because it takes precedence over the
    * node's certificate.
    */
-  CallCredentials person() {
+  CallCredentials userToken() {
     return new CallCredentials() {
       @Override
       public void applyRequestMetadata(
@@ -82,19 +82,19 @@ public final class LocalNodeClient implements AutoCloseable {
 
   BrokerGrpc.BrokerBlockingStub reader() {
     return BrokerGrpc.newBlockingStub(channel)
-        .withCallCredentials(person())
+        .withCallCredentials(userToken())
         .withDeadlineAfter(READ_TIMEOUT);
   }
 
   BrokerGrpc.BrokerBlockingStub publisher() {
     return BrokerGrpc.newBlockingStub(channel)
-        .withCallCredentials(person())
+        .withCallCredentials(userToken())
         .withDeadlineAfter(CHANGE_TIMEOUT);
   }
 
   AdminGrpc.AdminBlockingStub admin() {
     return AdminGrpc.newBlockingStub(channel)
-        .withCallCredentials(person())
+        .withCallCredentials(userToken())
         .withDeadlineAfter(READ_TIMEOUT);
   }
 
@@ -108,7 +108,7 @@ public final class LocalNodeClient implements AutoCloseable {
     return ClientCalls.blockingV2ServerStreamingCall(
         channel,
         BrokerGrpc.getSubscribeMethod(),
-        CallOptions.DEFAULT.withCallCredentials(person()).withDeadlineAfter(lifetime),
+        CallOptions.DEFAULT.withCallCredentials(userToken()).withDeadlineAfter(lifetime),
         request);
   }
 

@@ -37,14 +37,18 @@ import org.slf4j.LoggerFactory;
 public final class Membership implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(Membership.class);
 
-  /**  How long a departed member stays listed if it is in neither the configuration nor the cluster map. One day lets operators see which members disappeared overnight.
- */
+  /**
+   * How long a departed member stays listed if it is in neither the configuration nor the cluster
+   * map. One day lets operators see which members disappeared overnight.
+   */
   private static final Duration FORGET_AFTER = Duration.ofDays(1);
 
   private static final Duration FORGET_PERIOD = Duration.ofMinutes(1);
 
-  /**  Maximum number of contacts to remember. A single reachable contact is enough to get the cluster map.
- */
+  /**
+   * Maximum number of contacts to remember. A single reachable contact is enough to get the cluster
+   * map.
+   */
   private static final int MAX_CONTACTS = 64;
 
   private final Member self;

@@ -145,11 +145,11 @@ final class ForwardStream extends ClientCall.Listener<ForwardResponse> {
   private void watch(long nanos) {
     if (!watching) {
       watching = true;
-      var unused = timer.schedule(this::giveUpIfLate, nanos, TimeUnit.NANOSECONDS);
+      var unused = timer.schedule(this::cancelIfTimedOut, nanos, TimeUnit.NANOSECONDS);
     }
   }
 
-  private void giveUpIfLate() {
+  private void cancelIfTimedOut() {
     synchronized (this) {
       watching = false;
       if (inFlight.isEmpty()) {

@@ -28,8 +28,10 @@ import org.raftbroker.proto.peer.MatchResponse;
  * end. Thread-safe and non-blocking.
  */
 public final class LinkStream {
-  /**  The timeout for a remote pattern read. The peer waits 3 s for messages, and may then wait for the archive.
- */
+  /**
+   * The timeout for a remote pattern read. The peer waits 3 s for messages, and may then wait for
+   * the archive.
+   */
   private static final long MATCH_TIMEOUT_SECONDS = 7;
 
   private final String peer;

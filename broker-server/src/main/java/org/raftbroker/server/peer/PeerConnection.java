@@ -69,7 +69,7 @@ final class PeerConnection {
   }
 
   /** Returns whether this connection uses the member's current address. */
-  boolean leadsTo(Member member) {
+  boolean hasAddressOf(Member member) {
     return peer.grpc().equals(member.grpc());
   }
 
@@ -100,7 +100,7 @@ final class PeerConnection {
    * call, and gRPC would cancel this call together with the client's.
    */
   private <Q, A> ClientCall<Q, A> call(MethodDescriptor<Q, A> method, CallOptions options) {
-    connectAgain();
+    resetBackoff();
     Context caller = Context.ROOT.attach();
     try {
       return new SimpleForwardingClientCall<>(channel.newCall(method, options)) {
@@ -140,7 +140,7 @@ final class PeerConnection {
   }
 
   /** Avoids gRPC's backoff of up to minutes: too long for a peer that restarts within a second. */
-  private void connectAgain() {
+  private void resetBackoff() {
     if (channel.getState(false) != ConnectivityState.TRANSIENT_FAILURE) {
       return;
     }

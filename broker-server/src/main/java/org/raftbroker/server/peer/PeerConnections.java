@@ -43,8 +43,10 @@ public final class PeerConnections implements Peers, RemoteDispatchers {
   /** The timeout for queries that a peer serves without waiting. */
   private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(1);
 
-  /**  The timeout for a cluster map long poll. The peer responds within 5 s, and the remaining time allows for connecting.
- */
+  /**
+   * The timeout for a cluster map long poll. The peer responds within 5 s, and the remaining time
+   * allows for connecting.
+   */
   private static final Duration AWAIT_MAP_TIMEOUT = Duration.ofSeconds(8);
 
   private final Membership membership;
@@ -68,7 +70,7 @@ public final class PeerConnections implements Peers, RemoteDispatchers {
   private void onChange(MemberChange change) {
     PeerConnection known = connectionById.get(change.now().id());
     if (known != null
-        && !known.leadsTo(change.now().member())
+        && !known.hasAddressOf(change.now().member())
         && connectionById.remove(change.now().id(), known)) {
       known.close();
     }

@@ -47,7 +47,7 @@ public record PeerCredentials(
   public @Nullable String mismatch(String callerId, Metadata headers) {
     String clusterId = Objects.requireNonNullElse(headers.get(CLUSTER_ID), "");
     if (node.isForeign(clusterId)) {
-      return node.whyForeign(callerId, clusterId);
+      return node.foreignNodeMessage(callerId, clusterId);
     }
     if (!Integer.toString(shards).equals(headers.get(SHARDS))) {
       return differs("cluster.shards", shards, headers.get(SHARDS));

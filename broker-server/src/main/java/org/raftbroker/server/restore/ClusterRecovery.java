@@ -108,8 +108,11 @@ public final class ClusterRecovery {
     return new RecoveryPlanner(config, System.currentTimeMillis(), stored);
   }
 
-  /**  Adds the IDs skipped by earlier recoveries to the plan. Recoveries from before a shard's recovery point are ignored, because they are either already reflected in its state or belong to another cluster.
- */
+  /**
+   * Adds the IDs skipped by earlier recoveries to the plan. Recoveries from before a shard's
+   * recovery point are ignored, because they are either already reflected in its state or belong to
+   * another cluster.
+   */
   private RecoveryPlan aboveEarlierRecoveries(RecoveryPlan plan) throws IOException {
     RecoveryPlan.Builder raised = plan.toBuilder();
     for (ShardRecovery.Builder shard : raised.getShardsBuilderList()) {
@@ -293,8 +296,10 @@ public final class ClusterRecovery {
     return map.withPlacements(Placement.of(map));
   }
 
-  /**  Records the skipped IDs for later restores. If the source is a surviving replica, a failure is only logged, because that recovery must work while the catalog or backup target is down.
- */
+  /**
+   * Records the skipped IDs for later restores. If the source is a surviving replica, a failure is
+   * only logged, because that recovery must work while the catalog or backup target is down.
+   */
   private void recordRecovery(RecoveryPlan plan, ShardRecovery source, long skippedIds)
       throws IOException {
     try {

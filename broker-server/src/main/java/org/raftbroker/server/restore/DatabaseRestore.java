@@ -150,8 +150,7 @@ record DatabaseRestore(PostgresCatalog catalog, ClusterMap firstMap) {
     } while (page.size() == PAGE_SUBJECTS);
   }
 
-  /**  Converts a catalog row to a restored subject, treating its unarchived IDs as reserved.
- */
+  /** Converts a catalog row to a restored subject, treating its unarchived IDs as reserved. */
   private static Command.AdoptedSubject adopted(ArchivedSubject row, List<ReservedRange> archived) {
     List<ReservedRange> reserved = new ArrayList<>();
     for (ReservedRange run : archived) {

@@ -22,8 +22,13 @@ import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.SubjectState;
 
-/**  Reads a shard's metadata while the shard changes. Page boundaries depend on the rows' keys, so most pages stay the same from one snapshot to the next (content-defined chunking). 
- * <p>Dead letters are read after the cursors that have passed them, and resent letters after the dead letters that they came from. A message that changes state during the read is therefore seen twice rather than missed.
+/**
+ * Reads a shard's metadata while the shard changes. Page boundaries depend on the rows' keys, so
+ * most pages stay the same from one snapshot to the next (content-defined chunking).
+ *
+ * <p>Dead letters are read after the cursors that have passed them, and resent letters after the
+ * dead letters that they came from. A message that changes state during the read is therefore seen
+ * twice rather than missed.
  */
 final class MetadataPages {
   private static final int READ_ROWS = 1_000;

@@ -62,8 +62,10 @@ public final class MetadataSnapshots {
     scheduler.every(PERIOD, PERIOD, () -> task.run(this::saveIfDue));
   }
 
-  /**  Sends heartbeats for the shards that this node leads, and returns those that own their catalog rows. Shards that do not own their rows are reported by their archivers.
- */
+  /**
+   * Sends heartbeats for the shards that this node leads, and returns those that own their catalog
+   * rows. Shards that do not own their rows are reported by their archivers.
+   */
   private List<ReplicatedShard> sendHeartbeats() {
     List<ReplicatedShard> led =
         shards.all().stream()
@@ -112,7 +114,8 @@ public final class MetadataSnapshots {
           }
           hashes.add(hash);
         });
-    if (shard.leads() && reader.split().range().equals(stored)) { // a concurrent split would hide rows
+    if (shard.leads()
+        && reader.split().range().equals(stored)) { // a concurrent split would hide rows
       tables.save(new RecoveryTables.Snapshot(range, takenAtMillis, hashes), archive.incarnation());
       if (archive.backlogMessages() == 0) {
         tables.advanceRecoveryPoint(shard.number(), archive, logMillis);

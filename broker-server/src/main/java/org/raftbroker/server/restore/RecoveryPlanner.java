@@ -27,12 +27,17 @@ import org.raftbroker.storage.ArchiveState;
  * @param stored the recovery points available from each configured source, indexed by shard
  */
 record RecoveryPlanner(RestoreConfig config, long timeMillis, List<List<ShardRecovery>> stored) {
-  /**  The number of IDs to skip when recovering from a surviving replica, which lacks only the entries that were not replicated to it.
- */
+  /**
+   * The number of IDs to skip when recovering from a surviving replica, which lacks only the
+   * entries that were not replicated to it.
+   */
   private static final long REPLICA_SKIP = 10_000_000;
 
-  /**  The number of IDs to skip when recovering from a backup or the databases: twice the maximum archive backlog. This also covers several recoveries from replicas, which the backup target may have no record of. The int32 ID range allows 21 such recoveries.
- */
+  /**
+   * The number of IDs to skip when recovering from a backup or the databases: twice the maximum
+   * archive backlog. This also covers several recoveries from replicas, which the backup target may
+   * have no record of. The int32 ID range allows 21 such recoveries.
+   */
   private static final long STORED_SKIP = 2 * ArchiveState.MAX_BACKLOG_IDS;
 
   private static final Comparator<ShardRecovery> BY_RECENCY =
@@ -129,7 +134,10 @@ record RecoveryPlanner(RestoreConfig config, long timeMillis, List<List<ShardRec
                     .build());
     Stream<ShardRecovery> remote =
         storedCopies(shard, shards)
-            .filter(copy -> local.isEmpty() || local.get().getPointMillis() > 0) // prefer a replica of unknown age
+            .filter(
+                copy ->
+                    local.isEmpty()
+                        || local.get().getPointMillis() > 0) // prefer a replica of unknown age
             .filter(
                 copy ->
                     isOfThisCluster(copy, survivors.get(0))
@@ -173,8 +181,11 @@ record RecoveryPlanner(RestoreConfig config, long timeMillis, List<List<ShardRec
     return 2 * voters.stream().filter(holders::contains).count() > voters.size();
   }
 
-  /**  Returns the stored copies of a shard. Omits sources that have been split further, because their copies may lack some of the shard's subjects. In a backup from before a split, the parent shard contains the new shard's data.
- */
+  /**
+   * Returns the stored copies of a shard. Omits sources that have been split further, because their
+   * copies may lack some of the shard's subjects. In a backup from before a split, the parent shard
+   * contains the new shard's data.
+   */
   private Stream<ShardRecovery> storedCopies(int shard, int shards) {
     return stored.stream()
         .filter(source -> source.size() <= shards)

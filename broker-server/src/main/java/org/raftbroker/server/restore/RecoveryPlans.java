@@ -38,9 +38,11 @@ public final class RecoveryPlans {
     }
   }
 
-  /**  Returns the map of the recovered cluster, including each shard's initial replicas.
- * @param layout may have more shards than the plan, if a recovered log contains splits
- */
+  /**
+   * Returns the map of the recovered cluster, including each shard's initial replicas.
+   *
+   * @param layout may have more shards than the plan, if a recovered log contains splits
+   */
   public static ClusterMap clusterMap(RecoveryPlan plan, Layout layout, int replicas) {
     var members =
         org.raftbroker.proto.cluster.ClusterMap.newBuilder()
@@ -63,8 +65,10 @@ public final class RecoveryPlans {
         .withBackupMillis(backupMillis);
   }
 
-  /**  Adds the survivors' newest group definitions, if shard 0 is rolled back to a point that predates those definitions.
- */
+  /**
+   * Adds the survivors' newest group definitions, if shard 0 is rolled back to a point that
+   * predates those definitions.
+   */
   public static RecoveryPlan withNewerGroups(RecoveryPlan plan, List<DiskReport> reports) {
     ShardRecovery first = plan.getShards(0);
     long pointMillis =

@@ -41,8 +41,10 @@ public final class Restore {
     this.stores = stores;
   }
 
-  /**  Returns each shard's initial voters. Unless the plan is empty, {@link #stage} must be called first.
- */
+  /**
+   * Returns each shard's initial voters. Unless the plan is empty, {@link #stage} must be called
+   * first.
+   */
   public List<List<String>> initialVoters(String plan) {
     return plan.isEmpty() ? recovery.firstMap.placements() : stagedVoters;
   }

@@ -44,8 +44,10 @@ public final class CallBudget extends ChannelInboundHandlerAdapter {
 
   private final long maxBytes = Runtime.getRuntime().maxMemory() / 4;
 
-  /**  Above this threshold, an event loop cancels calls of its own largest clients instead of waiting for another loop to free memory.
- */
+  /**
+   * Above this threshold, an event loop cancels calls of its own largest clients instead of waiting
+   * for another loop to free memory.
+   */
   private final long urgentBytes = maxBytes + maxBytes / 4;
 
   private final Map<Ends, MeteredConnection> connections = new ConcurrentHashMap<>();
@@ -181,8 +183,10 @@ public final class CallBudget extends ChannelInboundHandlerAdapter {
     }
   }
 
-  /**  Frees the memory of this event loop's shares in priority order. Frees more than the minimum, so that the search for the largest client rarely has to run.
- */
+  /**
+   * Frees the memory of this event loop's shares in priority order. Frees more than the minimum, so
+   * that the search for the largest client rarely has to run.
+   */
   private void shed(List<Share> shares) {
     long target = bytes.get() - sum(shares) / SHED_FRACTION;
     for (Share share :

@@ -119,7 +119,8 @@ public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
     List<Channel> unauthenticated =
         open.stream().filter(each -> !ConnectionOwner.of(each).isAuthenticated()).toList();
     if (unauthenticated.size() > maxConnections / UNAUTHENTICATED_FRACTION) {
-      return ofLargestOwner(unauthenticated).get(0); // the oldest; newer connections may be authenticating
+      return ofLargestOwner(unauthenticated)
+          .get(0); // the oldest; newer connections may be authenticating
     }
     List<Channel> candidates = ofLargestOwner(open);
     return candidates.stream()

@@ -30,8 +30,10 @@ import java.util.concurrent.TimeUnit;
  * directly on them and must not block.
  */
 public final class EventLoops {
-  /**  Connections accepted per iteration of a loop. With Netty's default of 16, a flood builds up in the kernel's FIFO backlog while the loop is busy, and delays every other client's connection.
- */
+  /**
+   * Connections accepted per iteration of a loop. With Netty's default of 16, a flood builds up in
+   * the kernel's FIFO backlog while the loop is busy, and delays every other client's connection.
+   */
   private static final int MAX_ACCEPTS = 256;
 
   private final EventLoopGroup group;

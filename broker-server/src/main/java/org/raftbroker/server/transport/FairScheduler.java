@@ -21,12 +21,16 @@ import java.util.function.ObjLongConsumer;
  * <p>Confined to the event loop.
  */
 public final class FairScheduler {
-  /**  A client's time slice per round. It is short compared to any timeout, and long compared to the overhead of a round.
- */
+  /**
+   * A client's time slice per round. It is short compared to any timeout, and long compared to the
+   * overhead of a round.
+   */
   static final long QUANTUM_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
-  /**  The time that a task may waste without penalty. Ordinary errors take less time, so they never suspend a client.
- */
+  /**
+   * The time that a task may waste without penalty. Ordinary errors take less time, so they never
+   * suspend a client.
+   */
   private static final long FREE_WASTE_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
 
   /**
@@ -76,8 +80,10 @@ public final class FairScheduler {
     this.nanoTime = nanoTime;
   }
 
-  /**  Runs a task now or when the client is next scheduled. A task that is already waiting keeps its place.
- */
+  /**
+   * Runs a task now or when the client is next scheduled. A task that is already waiting keeps its
+   * place.
+   */
   public void submit(Object client, Runnable task) {
     Account account = accountOf(client);
     if (account.mayRun() && account.waiting.isEmpty()) {

@@ -37,8 +37,7 @@ final class MeteredConnection extends ChannelDuplexHandler {
   /** All unauthenticated connections and calls count as this one client. */
   static final String UNAUTHENTICATED = "unauthenticated";
 
-  /**  The estimated memory used by a handshake, including the TLS buffers.
- */
+  /** The estimated memory used by a handshake, including the TLS buffers. */
   private static final long HANDSHAKE_BYTES = 32 << 10;
 
   private static final long RESET_WINDOW_NANOS = TimeUnit.SECONDS.toNanos(10);
@@ -54,8 +53,10 @@ final class MeteredConnection extends ChannelDuplexHandler {
   private volatile Share owner = unauthenticated;
   private @Nullable Frames frames;
 
-  /**  The bytes received before authentication. All of them are counted, because the handshake may retain them.
- */
+  /**
+   * The bytes received before authentication. All of them are counted, because the handshake may
+   * retain them.
+   */
   private long handshakeBytes;
 
   private long unsentBytes;
@@ -94,8 +95,10 @@ final class MeteredConnection extends ChannelDuplexHandler {
     }
   }
 
-  /**  Marks the connection as shared and disables its stream reset limit. Otherwise, one client of a proxy could exceed the limit and disconnect all other clients.
- */
+  /**
+   * Marks the connection as shared and disables its stream reset limit. Otherwise, one client of a
+   * proxy could exceed the limit and disconnect all other clients.
+   */
   void markShared() {
     isShared = true;
   }
@@ -338,7 +341,7 @@ final class MeteredConnection extends ChannelDuplexHandler {
         int stream,
         Http2Headers headers,
         int dependency,
-        short weight,
+        short estimatedBytes,
         boolean exclusive,
         int padding,
         boolean last)
@@ -350,7 +353,8 @@ final class MeteredConnection extends ChannelDuplexHandler {
       if (call != null) {
         call.countHeaders(length(headers.authority()) + length(headers.path()));
       }
-      super.onHeadersRead(context, stream, headers, dependency, weight, exclusive, padding, last);
+      super.onHeadersRead(
+          context, stream, headers, dependency, estimatedBytes, exclusive, padding, last);
       // With header compression, one read can start thousands of calls that have large headers.
       budget.enforce();
     }

@@ -177,8 +177,10 @@ public final class ResponseBudget {
       }
     }
 
-    /**  Returns the response size of an earlier fetch that is waiting for memory on this connection. Returns 0 if there is no such fetch, or if this call already has memory reserved.
- */
+    /**
+     * Returns the response size of an earlier fetch that is waiting for memory on this connection.
+     * Returns 0 if there is no such fetch, or if this call already has memory reserved.
+     */
     public long bytesBlockedOnConnection() {
       if (reserved > 0 || flow.lastBlockedFetch == null) {
         return 0;

@@ -52,7 +52,7 @@ class CurrentPolicyTest {
 
   @Test
   void unknownActionMakesThePolicyUnreadable() {
-    assertThat(Policy.isUnderstood(with(KNOWN.toBuilder().addActionsValue(99).build()))).isFalse();
+    assertThat(Policy.isRecognized(with(KNOWN.toBuilder().addActionsValue(99).build()))).isFalse();
   }
 
   @Test

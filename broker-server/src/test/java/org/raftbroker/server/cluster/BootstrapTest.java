@@ -72,8 +72,10 @@ class BootstrapTest {
             wait -> assertThat(wait.why()).contains("n2", "cluster.shards is 5 there and 3 here"));
   }
 
-  /**  Regression test: both nodes used to join a cluster that did not exist, and waited without naming the cause.
- */
+  /**
+   * Regression test: both nodes used to join a cluster that did not exist, and waited without
+   * naming the cause.
+   */
   @Test
   void reportsAJoiningNodeWithAnotherMemberList() {
     BootstrapResponse joining =
@@ -109,8 +111,10 @@ class BootstrapTest {
             wait -> assertThat(wait.why()).contains("address of n2", "identifies itself as n3"));
   }
 
-  /**  Regression test: initial members with new disks used to ignore later members, and bootstrapped a second cluster.
- */
+  /**
+   * Regression test: initial members with new disks used to ignore later members, and bootstrapped
+   * a second cluster.
+   */
   @Test
   void joinsALaterMemberWithDataAlthoughAllInitialMembersAreEmpty() {
     for (var initial : List.of(responses(), responses(empty("n2", "d2"), empty("n3", "d3")))) {

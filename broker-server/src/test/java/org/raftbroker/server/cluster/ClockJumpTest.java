@@ -65,7 +65,8 @@ final class ClockJumpTest {
 
   @ParameterizedTest
   @CsvSource({"1, 1", "1, -1", "3, 1", "3, -1"})
-  void doesNotAdoptATemporaryJumpThatBeganWhileAllNodesWereDown(int size, int months) throws Exception {
+  void doesNotAdoptATemporaryJumpThatBeganWhileAllNodesWereDown(int size, int months)
+      throws Exception {
     startCluster(size);
 
     errorMillis = months * MONTH;

@@ -186,8 +186,10 @@ class ComposeFileTest {
             });
   }
 
-  /**  Neither Envoy nor Prometheus reports wrong broker addresses: Envoy just rejects clients, and Prometheus shows no data.
- */
+  /**
+   * Neither Envoy nor Prometheus reports wrong broker addresses: Envoy just rejects clients, and
+   * Prometheus shows no data.
+   */
   @Test
   void envoyAndPrometheusTargetTheBrokers() throws IOException {
     String front = Files.readString(REPOSITORY.resolve("deploy/envoy/front.yaml"));

@@ -39,9 +39,11 @@ final class RawHttp2 implements AutoCloseable {
   private final DataInputStream in;
   private final DataOutputStream out;
 
-  /**  A frame from the server.
- * @param errorCode the error code of an RST_STREAM or GOAWAY frame; otherwise 0
- */
+  /**
+   * A frame from the server.
+   *
+   * @param errorCode the error code of an RST_STREAM or GOAWAY frame; otherwise 0
+   */
   record Frame(int type, int flags, int stream, int errorCode) {}
 
   RawHttp2(int port) throws IOException {

@@ -209,10 +209,10 @@ final class RejectionsTest {
   void malformedRequestIsAClientError() {
     byte[] invalidUtf8 = {1 << 3 | 2, 2, (byte) 0xc3, (byte) 0x28};
     byte[] truncated = {1 << 3 | 2, 100, 'a'};
-    byte[] noise = {(byte) 0xff, (byte) 0xff, (byte) 0xff, 7};
+    byte[] randomBytes = {(byte) 0xff, (byte) 0xff, (byte) 0xff, 7};
     for (String method :
         new String[] {"Publish", "PublishBatch", "Fetch", "Broadcast", "IncIdx", "Subscribe"}) {
-      for (byte[] bytes : new byte[][] {truncated, noise}) {
+      for (byte[] bytes : new byte[][] {truncated, randomBytes}) {
         Rejection rejection = Rejection.of(() -> call(method, bytes));
         assertThat(rejection.code()).as(method).isEqualTo(Code.INVALID_ARGUMENT);
         assertThat(rejection.reason()).isEqualTo("MALFORMED_REQUEST");

@@ -194,8 +194,7 @@ class HttpFrontTest {
     }
   }
 
-  /**  Regression test: 130 idle connections blocked the probes of a healthy node.
- */
+  /** Regression test: 130 idle connections blocked the probes of a healthy node. */
   @Test
   void evictsSilentConnectionsForProbes() throws Exception {
     List<Socket> silent = new ArrayList<>();

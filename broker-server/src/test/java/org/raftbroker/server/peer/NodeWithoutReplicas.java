@@ -19,7 +19,9 @@ import org.raftbroker.server.membership.StaticMembership;
 import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.time.SystemScheduler;
 
-/**  A node that has no serving replica until a test enables its local replica. It uses real shards, feeds and delivery, and real connections to the nodes with replicas.
+/**
+ * A node that has no serving replica until a test enables its local replica. It uses real shards,
+ * feeds and delivery, and real connections to the nodes with replicas.
  */
 final class NodeWithoutReplicas implements AutoCloseable {
   static final long TIMEOUT_MILLIS = 3_000;

@@ -109,8 +109,10 @@ final class PeerConnectionsTest {
         .until(() -> get(here.peers.forward("n2", 0, List.of(submission("a")))).size() == 1);
   }
 
-  /**  Regression test: if a call to a node had failed before the node started, the node was later reported as not having confirmed a new API key.
- */
+  /**
+   * Regression test: if a call to a node had failed before the node started, the node was later
+   * reported as not having confirmed a new API key.
+   */
   @Test
   void earlierConnectionFailureDoesNotFailAMapRequest() throws Exception {
     assertThatThrownBy(() -> get(here.peers.awaitMap("n2", 0))).hasMessageContaining("UNAVAILABLE");
@@ -230,8 +232,10 @@ final class PeerConnectionsTest {
     assertThat(one.getUnreachableNodes()).isEqualTo(1);
   }
 
-  /**  Peers keep their streams open as long as possible, so waiting for the streams to close would block forever.
- */
+  /**
+   * Peers keep their streams open as long as possible, so waiting for the streams to close would
+   * block forever.
+   */
   @Test
   void stoppingNodeDoesNotWaitForItsPeers() throws Exception {
     TestNode there = start("n2", PeerConfig.DEFAULT);

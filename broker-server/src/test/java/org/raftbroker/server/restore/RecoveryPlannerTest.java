@@ -156,8 +156,9 @@ final class RecoveryPlannerTest {
         .toList();
   }
 
-  /**  Returns a replica whose log ends at five o'clock; each letter of {@code voters} is a voter ID.
- */
+  /**
+   * Returns a replica whose log ends at five o'clock; each letter of {@code voters} is a voter ID.
+   */
   private static Replica.Builder replica(int shard, String voters) {
     return Replica.newBuilder()
         .setShard(shard)

@@ -39,7 +39,7 @@ final class Connection implements AutoCloseable {
   // The session is opened first, but requests may use it only once the tables exist.
   private volatile @Nullable CqlSession session;
   private volatile @Nullable Connected connected;
-  private volatile ArchiveException whyNot;
+  private volatile ArchiveException notFoundError;
   private volatile @Nullable String replicationShortfall;
   private volatile boolean isStarting = true;
 
@@ -75,7 +75,7 @@ final class Connection implements AutoCloseable {
     this.commitLog = commitLog;
     this.failures = failures;
     this.outage = outage;
-    this.whyNot = new ArchiveException(config.where() + " is not connected yet; try again");
+    this.notFoundError = new ArchiveException(config.where() + " is not connected yet; try again");
   }
 
   void start() {
@@ -128,7 +128,7 @@ final class Connection implements AutoCloseable {
     if (now == null) {
       // Create a new exception per caller, because stack traces and suppressed exceptions cannot be
       // shared.
-      ArchiveException why = whyNot;
+      ArchiveException why = notFoundError;
       throw new ArchiveException(String.valueOf(why.getMessage()), why);
     }
     return now;
@@ -204,7 +204,7 @@ final class Connection implements AutoCloseable {
     if (!closed && !found.equals(connected)) {
       connected = found;
       isStarting = false;
-      whyNot = new ArchiveException(config.where() + " is being reconnected; try again");
+      notFoundError = new ArchiveException(config.where() + " is being reconnected; try again");
       outage.over();
       log.atInfo()
           .addKeyValue("contactPoints", config.contacts())
@@ -215,7 +215,7 @@ final class Connection implements AutoCloseable {
 
   private synchronized ArchiveException remember(ArchiveException failure) {
     if (!closed) {
-      whyNot = failure;
+      notFoundError = failure;
     }
     isStarting = false;
     return failure;
@@ -229,7 +229,7 @@ final class Connection implements AutoCloseable {
       closed = true;
       isStarting = false;
       last = session;
-      whyNot = new ArchiveException("the archive is closed");
+      notFoundError = new ArchiveException("the archive is closed");
       connected = null;
     }
     connecting.close();

@@ -30,8 +30,8 @@ final class IndexRows {
 
   boolean covers(Key key, long expiryMicros) {
     synchronized (knownByKey) {
-      Life life = knownByKey.get(key);
-      return life != null && life.untilMicros >= expiryMicros;
+      Life lifetime = knownByKey.get(key);
+      return lifetime != null && lifetime.untilMicros >= expiryMicros;
     }
   }
 
@@ -42,25 +42,25 @@ final class IndexRows {
    * logarithmically with that time, and the row outlives the messages by no more than it took to
    * fill the bucket.
    */
-  long life(Key key, long expiryMicros) {
+  long lifetime(Key key, long expiryMicros) {
     synchronized (knownByKey) {
-      Life life = knownByKey.get(key);
-      if (life == null || expiryMicros == Lifetime.NEVER_MICROS) {
+      Life lifetime = knownByKey.get(key);
+      if (lifetime == null || expiryMicros == Lifetime.NEVER_MICROS) {
         return expiryMicros;
       }
-      long open = Math.max(0, expiryMicros - life.firstMicros);
+      long open = Math.max(0, expiryMicros - lifetime.firstMicros);
       return Math.min(expiryMicros + open, Lifetime.NEVER_MICROS - 1);
     }
   }
 
   void written(Key key, long untilMicros) {
     synchronized (knownByKey) {
-      Life life = knownByKey.get(key);
+      Life lifetime = knownByKey.get(key);
       knownByKey.put(
           key,
-          life == null
+          lifetime == null
               ? new Life(untilMicros, untilMicros)
-              : new Life(life.firstMicros, Math.max(life.untilMicros, untilMicros)));
+              : new Life(lifetime.firstMicros, Math.max(lifetime.untilMicros, untilMicros)));
       if (knownByKey.size() > MAX_KNOWN) {
         knownByKey.remove(knownByKey.keySet().iterator().next());
       }

@@ -112,7 +112,7 @@ record Writes(Requests requests, IndexRows index, long minTimestampMicros) {
     expiryByRow.forEach(
         (row, expiry) -> {
           if (!index.covers(row, expiry)) {
-            missing.add(new Needed(row, index.life(row, expiry)));
+            missing.add(new Needed(row, index.lifetime(row, expiry)));
           }
         });
     return missing;

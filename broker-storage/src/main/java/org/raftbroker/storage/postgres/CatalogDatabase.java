@@ -129,7 +129,7 @@ final class CatalogDatabase implements AutoCloseable {
     FutureTask<HikariDataSource> attempt;
     synchronized (lock) {
       if (closed) {
-        throw closedAlready();
+        throw alreadyClosed();
       }
       if (up != null) {
         return up;
@@ -180,10 +180,10 @@ final class CatalogDatabase implements AutoCloseable {
       }
     }
     opened.close();
-    throw closedAlready();
+    throw alreadyClosed();
   }
 
-  private static ArchiveException closedAlready() {
+  private static ArchiveException alreadyClosed() {
     return new ArchiveException("the catalog is closed; this node is shutting down");
   }
 

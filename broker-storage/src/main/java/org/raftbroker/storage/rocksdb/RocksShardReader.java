@@ -210,9 +210,9 @@ class RocksShardReader implements ShardReader {
   }
 
   @Override
-  public Changes.@Nullable ReservedRange nextReservedRun(Subject subject, long fromId) {
+  public Changes.@Nullable ReservedRange nextReservedRange(Subject subject, long fromId) {
     Changes.ReservedRange[] first = {null};
-    forEachReservedRun(
+    forEachReservedRange(
         subject,
         fromId,
         run -> {
@@ -226,7 +226,7 @@ class RocksShardReader implements ShardReader {
    * Visits the reserved ranges, starting at the first range that ends at or after an ID, until
    * {@code wanted} returns false.
    */
-  void forEachReservedRun(Subject subject, long fromId, Predicate<Changes.ReservedRange> wanted) {
+  void forEachReservedRange(Subject subject, long fromId, Predicate<Changes.ReservedRange> wanted) {
     SubjectState state = subject(subject);
     if (state == null) {
       return;
@@ -347,7 +347,7 @@ class RocksShardReader implements ShardReader {
         Rows.after(Rows.BACKLOG),
         row -> {
           BacklogRange run =
-              Rows.backlogRun(
+              Rows.backlogRange(
                   number -> names.computeIfAbsent(number, store::name), row.key(), row.value());
           return wanted.test(run) && found.add(run);
         });

@@ -177,7 +177,7 @@ public final class RocksShardStore implements AutoCloseable {
           put(changes);
           return changes;
         });
-    passOver(changes.expiredMessages(), changes.expiredKeys());
+    skip(changes.expiredMessages(), changes.expiredKeys());
     // Update the settings before the states: a reader of a message must see the settings under
     // which it was published.
     changes.kept().settings().forEach(settings::remember);
@@ -195,7 +195,7 @@ public final class RocksShardStore implements AutoCloseable {
     }
   }
 
-  private void passOver(
+  private void skip(
       List<ShardView.ExpiringMessage> removedMessages, List<ShardView.ExpiringKeys> removedKeys) {
     if (!removedMessages.isEmpty()) {
       ShardView.ExpiringMessage last = removedMessages.get(removedMessages.size() - 1);
@@ -397,7 +397,7 @@ public final class RocksShardStore implements AutoCloseable {
     if (kept.policies() != null) {
       batch.put(Rows.numbers(Rows.RETENTION), kept.policies().toProto().toByteArray());
     }
-    deleteReservedRuns(batch, changes);
+    deleteReservedRanges(batch, changes);
     for (Map.Entry<Subject, Boolean> entry : kept.removals().entrySet()) {
       byte[] key = Rows.numbers(Rows.REMOVAL, numberIn(changes, entry.getKey()));
       if (entry.getValue()) {
@@ -420,7 +420,7 @@ public final class RocksShardStore implements AutoCloseable {
    * Deletes the reserved ranges of subjects whose state is being deleted. Usually a single seek
    * shows that there are none.
    */
-  private void deleteReservedRuns(WriteBatch batch, Changes changes) throws RocksDBException {
+  private void deleteReservedRanges(WriteBatch batch, Changes changes) throws RocksDBException {
     long[] numbers =
         changes.kept().forgotten().stream()
             .mapToLong(subject -> numberIn(changes, subject))

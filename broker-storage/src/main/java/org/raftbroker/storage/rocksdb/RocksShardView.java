@@ -115,7 +115,7 @@ final class RocksShardView extends RocksShardReader implements ShardView {
   @Override
   public long reservedIds(Subject subject, long fromId, long toId) {
     long[] ids = {0};
-    forEachReservedRun(
+    forEachReservedRange(
         subject,
         fromId,
         run -> {

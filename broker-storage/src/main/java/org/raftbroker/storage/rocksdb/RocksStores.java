@@ -54,13 +54,13 @@ public final class RocksStores implements AutoCloseable {
    * on many subjects. A higher number rewrites the lower levels less often, but a read may have to
    * check more files.
    */
-  private static final int MERGED_FILES = 16;
+  private static final int LEVEL0_FILES = 16;
 
   /**
    * The number of level-0 files for non-message rows. Each new idempotency key is looked up in all
    * of these files.
    */
-  private static final int MERGED_ROW_FILES = 4;
+  private static final int ROW_LEVEL0_FILES = 4;
 
   /**
    * The number of flush and compaction threads, shared by all stores. Uses half of the CPUs,
@@ -133,7 +133,7 @@ public final class RocksStores implements AutoCloseable {
     long writeBufferBytes = budget.writeBufferBytes();
     // Level-0 files are compacted into a level of twice their size.
     int mergedFiles =
-        (int) Math.max(2, Math.min(compactionBytes / 3 / writeBufferBytes, MERGED_FILES));
+        (int) Math.max(2, Math.min(compactionBytes / 3 / writeBufferBytes, LEVEL0_FILES));
     messageOptions =
         ColumnFamilyOptions.getColumnFamilyOptionsFromProps(inRows())
             .setWriteBufferSize(writeBufferBytes)
@@ -170,10 +170,10 @@ public final class RocksStores implements AutoCloseable {
                     .setFormatVersion(5));
     rowOptions =
         new ColumnFamilyOptions(messageOptions)
-            .setLevel0FileNumCompactionTrigger(MERGED_ROW_FILES)
-            .setLevel0SlowdownWritesTrigger(2 * MERGED_FILES)
-            .setLevel0StopWritesTrigger(3 * MERGED_FILES)
-            .setMaxBytesForLevelBase(MERGED_ROW_FILES * writeBufferBytes)
+            .setLevel0FileNumCompactionTrigger(ROW_LEVEL0_FILES)
+            .setLevel0SlowdownWritesTrigger(2 * LEVEL0_FILES)
+            .setLevel0StopWritesTrigger(3 * LEVEL0_FILES)
+            .setMaxBytesForLevelBase(ROW_LEVEL0_FILES * writeBufferBytes)
             .setMemtableWholeKeyFiltering(true)
             .setMemtablePrefixBloomSizeRatio(0.01);
   }

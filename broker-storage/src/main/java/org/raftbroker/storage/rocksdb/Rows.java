@@ -346,7 +346,7 @@ final class Rows {
         .array();
   }
 
-  static BacklogRange backlogRun(LongFunction<Subject> names, byte[] key, byte[] value) {
+  static BacklogRange backlogRange(LongFunction<Subject> names, byte[] key, byte[] value) {
     ByteBuffer in = ByteBuffer.wrap(value);
     long toId = in.getLong();
     long messages = in.getLong();

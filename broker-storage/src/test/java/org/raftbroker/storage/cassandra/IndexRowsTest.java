@@ -30,7 +30,7 @@ final class IndexRowsTest {
     for (long expiry = 1_000_000; expiry <= 1_100_000; expiry++) {
       if (!rows.covers(BUCKET, expiry)) {
         writes++;
-        until = rows.life(BUCKET, expiry);
+        until = rows.lifetime(BUCKET, expiry);
         assertThat(until).isGreaterThanOrEqualTo(expiry);
         rows.written(BUCKET, until);
       }
@@ -42,8 +42,8 @@ final class IndexRowsTest {
 
   @Test
   void nonExpiringRowNeverGainsAnExpiry() {
-    rows.written(BUCKET, rows.life(BUCKET, 10));
-    rows.written(BUCKET, rows.life(BUCKET, Lifetime.NEVER_MICROS));
+    rows.written(BUCKET, rows.lifetime(BUCKET, 10));
+    rows.written(BUCKET, rows.lifetime(BUCKET, Lifetime.NEVER_MICROS));
 
     assertThat(rows.covers(BUCKET, Lifetime.NEVER_MICROS)).isTrue();
     rows.written(BUCKET, 10);

@@ -49,15 +49,15 @@ final class OutageTest {
     TestPostgres.sql("ALTER SYSTEM SET ssl = on");
     TestPostgres.restart(() -> {});
     Path ca = directory.resolve("ca.crt");
-    Duration patience = Duration.ofSeconds(20);
+    Duration timeout = Duration.ofSeconds(20);
     PostgresConfig verifying =
         new PostgresConfig(
             config.url() + "?sslmode=verify-full&sslrootcert=" + ca,
             config.username(),
             config.password(),
             config.schema(),
-            patience,
-            patience);
+            timeout,
+            timeout);
 
     try {
       Files.writeString(ca, own.getCertificatePEM());

@@ -92,7 +92,7 @@ final class PostgresCatalogTest {
 
       scripted.claim("ours");
       scripted.raiseLevel(FeatureLevel.supported());
-      scripted.open(0, life(1));
+      scripted.open(0, lifetime(1));
 
       assertThat(scripted.check("ours")).allMatch(StorageCheck::passed);
       TestPostgres.sql("REVOKE DELETE ON scripted.subjects FROM restricted");
@@ -111,12 +111,12 @@ final class PostgresCatalogTest {
   @Test
   void archiveStepRoundTrips() {
     ArchivedSubject orders = archived(ORDERS, 9, 7, 6, -559038737, 5, 4096);
-    catalog.open(1, life(1));
+    catalog.open(1, lifetime(1));
 
     catalog.record(
         new ArchiveStep(
             1,
-            life(1),
+            lifetime(1),
             -1,
             42,
             List.of(),
@@ -134,7 +134,7 @@ final class PostgresCatalogTest {
 
   @Test
   void laterArchiveStepNeverShortensReservedRange() {
-    catalog.open(0, life(1));
+    catalog.open(0, lifetime(1));
     record(10, List.of(subject("orders", 20, 5)), new ReservedRange(ORDERS, 3, 9));
 
     record(11, List.of(subject("orders", 20, 6)), new ReservedRange(ORDERS, 3, 4));
@@ -145,7 +145,7 @@ final class PostgresCatalogTest {
 
   @Test
   void preSplitArchiveStepDoesNotOverwriteChildShardRows() {
-    catalog.open(0, life(1));
+    catalog.open(0, lifetime(1));
     record(10, List.of(subject("orders", 20, 6)));
 
     record(11, List.of(subject("orders", 19, 5)));
@@ -155,7 +155,7 @@ final class PostgresCatalogTest {
 
   @Test
   void keepsLongestVersionOfDuplicateReservedRange() {
-    catalog.open(0, life(1));
+    catalog.open(0, lifetime(1));
 
     record(1, List.of(), new ReservedRange(ORDERS, 3, 9), new ReservedRange(ORDERS, 3, 12));
 
@@ -164,7 +164,7 @@ final class PostgresCatalogTest {
 
   @Test
   void ignoresDuplicateAndStaleArchiveSteps() {
-    catalog.open(0, life(1));
+    catalog.open(0, lifetime(1));
     record(10, List.of(subject("orders", 20, 8)));
     ArchivedShard recorded = catalog.shard(0).orElseThrow();
 
@@ -178,7 +178,7 @@ final class PostgresCatalogTest {
 
   @Test
   void highestArchivedIndexWinsWithConcurrentLeaders() throws Exception {
-    catalog.open(0, life(1));
+    catalog.open(0, lifetime(1));
     for (int round = 0; round < 20; round++) {
       int index = 10 * round;
       together(
@@ -195,7 +195,7 @@ final class PostgresCatalogTest {
 
   @Test
   void rollsBackFailedArchiveStep() throws SQLException {
-    catalog.open(0, life(1));
+    catalog.open(0, lifetime(1));
     TestPostgres.sql(
         "ALTER TABLE %s.subjects ADD CHECK (name <> 's4999')".formatted(config.schema()));
 
@@ -209,17 +209,17 @@ final class PostgresCatalogTest {
 
   @Test
   void newIncarnationStartsEmptyAndFencesOldIncarnation() {
-    catalog.open(0, life(1));
+    catalog.open(0, lifetime(1));
     record(10, List.of(subject("orders", 20, 8)));
 
-    catalog.open(0, life(2));
+    catalog.open(0, lifetime(2));
 
     assertThat(catalog.shard(0)).contains(new ArchivedShard(0, 2, -1, 0, 0, 1));
     assertThatThrownBy(() -> record(11, List.of(subject("orders", 30, 9))))
         .isInstanceOf(ArchiveException.class)
         .hasMessageContaining("another cluster has taken over shard 0")
         .hasMessageContaining("incarnation 2 has started, but this cluster is at incarnation 1");
-    assertThatThrownBy(() -> catalog.open(0, life(1)))
+    assertThatThrownBy(() -> catalog.open(0, lifetime(1)))
         .isInstanceOf(ArchiveException.class)
         .hasMessageContaining("another cluster has taken over shard 0");
     assertThat(catalog.subjects(0, "", 10)).containsExactly(subject("orders", 20, 8));
@@ -227,7 +227,7 @@ final class PostgresCatalogTest {
 
   @Test
   void distinguishesTwoLogsThatStartSameIncarnation() {
-    catalog.open(0, life(1));
+    catalog.open(0, lifetime(1));
     record(5, List.of(archived(ORDERS, 7, 5, 5, 33, 5, 30)));
     Incarnation first = new Incarnation(2, -5);
     Incarnation second = new Incarnation(2, 6);
@@ -251,13 +251,13 @@ final class PostgresCatalogTest {
 
   @Test
   void recoverySupersedesPreviousIncarnation() {
-    catalog.open(0, life(1));
+    catalog.open(0, lifetime(1));
     record(
         5,
         List.of(subject("orders", 20, 20), subject("later", 1, 1)),
         new ReservedRange(ORDERS, 8, 9));
     ArchiveStep ofSplitShard =
-        new ArchiveStep(3, life(1), -1, 6, List.of(), List.of(), List.of(), 0, NOW, NOW);
+        new ArchiveStep(3, lifetime(1), -1, 6, List.of(), List.of(), List.of(), 0, NOW, NOW);
     catalog.record(ofSplitShard);
     var recovered = new Catalog.Page(List.of(subject("orders", 7, 7)), List.of());
 
@@ -282,9 +282,9 @@ final class PostgresCatalogTest {
     RecoveryTables tables = catalog.recoveryTables();
     assertThat(tables.snapshots()).as("below feature level 3").isEmpty();
     catalog.claim("archive");
-    catalog.open(0, life(1));
+    catalog.open(0, lifetime(1));
     catalog.record(
-        new ArchiveStep(3, life(1), -1, 6, List.of(), List.of(), List.of(), 0, NOW, NOW));
+        new ArchiveStep(3, lifetime(1), -1, 6, List.of(), List.of(), List.of(), 0, NOW, NOW));
     HashRange parent = new HashRange(0, 3);
 
     saveSnapshot(parent, 1);
@@ -306,12 +306,12 @@ final class PostgresCatalogTest {
     catalog.recoveryTables().putPage(range, hash, new byte[1]);
     catalog
         .recoveryTables()
-        .save(new RecoveryTables.Snapshot(range, timeMillis, List.of(hash)), life(1));
+        .save(new RecoveryTables.Snapshot(range, timeMillis, List.of(hash)), lifetime(1));
   }
 
   @Test
   void archivingOnlyReservedIdsKeepsLastMessage() {
-    catalog.open(0, life(1));
+    catalog.open(0, lifetime(1));
     record(5, List.of(archived(ORDERS, 3, 3, 3, 33, 3, 30)));
 
     record(6, List.of(archived(ORDERS, 9, 9, 0, 0, 3, 30)));
@@ -322,7 +322,7 @@ final class PostgresCatalogTest {
   @Test
   void latestArchiveStepDeterminesSubjectSettings() {
     SubjectSettings settings = new SubjectSettings(60, 1024, 5_000_000_000L, 3600, 1L << 40);
-    catalog.open(0, life(1));
+    catalog.open(0, lifetime(1));
     record(1, List.of(new ArchivedSubject(ORDERS, 9, 9, 9, 1, 9, 90, 1, NOW - 5, settings)));
     record(
         2,
@@ -336,7 +336,7 @@ final class PostgresCatalogTest {
 
   @Test
   void deletedSubjectKeepsItsIdsUntilRecreated() {
-    catalog.open(0, life(1));
+    catalog.open(0, lifetime(1));
     ArchivedSubject deleted =
         new ArchivedSubject(ORDERS, 9, 9, 9, 1, 9, 90, 10, 0, SubjectSettings.DEFAULT);
     ArchivedSubject created =
@@ -351,10 +351,10 @@ final class PostgresCatalogTest {
 
   @Test
   void reopeningIncarnationPreservesItsProgress() {
-    catalog.open(0, life(1));
+    catalog.open(0, lifetime(1));
     record(10, List.of());
 
-    catalog.open(0, life(1));
+    catalog.open(0, lifetime(1));
 
     assertThat(catalog.shard(0).orElseThrow().archivedIndex()).isEqualTo(10);
   }
@@ -368,7 +368,7 @@ final class PostgresCatalogTest {
 
   @Test
   void pagesSubjectsInByteOrder() {
-    catalog.open(0, life(1));
+    catalog.open(0, lifetime(1));
     List<String> names =
         List.of("a", "B", "b", "a.b", "a-b", "Z", "é", "\uFFEE", "😀", "~", "0", "a'b");
     record(1, names.stream().map(name -> subject(name, 1, 1)).toList());
@@ -408,7 +408,7 @@ final class PostgresCatalogTest {
             "%s",
             "日本語",
             "😀".repeat(63) + "abc");
-    catalog.open(0, life(1));
+    catalog.open(0, lifetime(1));
 
     record(
         1,
@@ -427,7 +427,7 @@ final class PostgresCatalogTest {
 
   @Test
   void recordsTenThousandSubjectsInOneStep() {
-    catalog.open(0, life(1));
+    catalog.open(0, lifetime(1));
     int index = 0;
     for (int size : new int[] {1, 100, 10_000}) {
       long best = Long.MAX_VALUE;
@@ -455,7 +455,7 @@ final class PostgresCatalogTest {
                 node ->
                     (Callable<Object>)
                         () -> {
-                          node.open(0, life(1));
+                          node.open(0, lifetime(1));
                           return node.shard(0);
                         })
             .toList());
@@ -484,7 +484,7 @@ final class PostgresCatalogTest {
   @Test
   void createsTablesOnlyWhenTheirFeatureLevelIsReached() throws Exception {
     String exists = "SELECT count(to_regclass('" + config.schema() + ".of_level_90'))";
-    catalog.open(0, life(1));
+    catalog.open(0, lifetime(1));
     catalog.raiseLevel(89);
     assertThat(TestPostgres.sql(exists)).isEqualTo("0");
 
@@ -498,7 +498,7 @@ final class PostgresCatalogTest {
 
   @Test
   void rejectsSchemaOfAnotherCluster() {
-    catalog.open(0, life(1));
+    catalog.open(0, lifetime(1));
 
     try (PostgresCatalog theirs = new PostgresCatalog(config, "theirs", 3);
         PostgresCatalog resized = new PostgresCatalog(config, "ours", 5)) {
@@ -507,7 +507,7 @@ final class PostgresCatalogTest {
           .hasMessageContaining("belongs to cluster \"ours\" with 3 shards")
           .hasMessageContaining("this node belongs to \"theirs\" with 3")
           .hasMessageContaining("set postgres.schema");
-      assertThatThrownBy(() -> resized.open(0, life(1)))
+      assertThatThrownBy(() -> resized.open(0, lifetime(1)))
           .isInstanceOf(ArchiveException.class)
           .hasMessageContaining("with 3 shards, but this node belongs to \"ours\" with 5");
     }
@@ -539,13 +539,14 @@ final class PostgresCatalogTest {
   }
 
   /** Returns an incarnation of the same log for any number. */
-  private static Incarnation life(long number) {
+  private static Incarnation lifetime(long number) {
     return new Incarnation(number, 77);
   }
 
   private Object record(long index, List<ArchivedSubject> subjects, ReservedRange... runs) {
     catalog.record(
-        new ArchiveStep(0, life(1), -1, index, List.of(), subjects, List.of(runs), 0, NOW, NOW));
+        new ArchiveStep(
+            0, lifetime(1), -1, index, List.of(), subjects, List.of(runs), 0, NOW, NOW));
     return index;
   }
 

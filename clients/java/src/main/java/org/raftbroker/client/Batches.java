@@ -124,8 +124,11 @@ final class Batches {
       return lost || message == null ? null : message.getLease();
     }
 
-    /**  Returns whether the batch has work that a lease expiry would lose. Ignores resent settlements: on a slow link, their results may be queued behind a large message on every new stream.
- */
+    /**
+     * Returns whether the batch has work that a lease expiry would lose. Ignores resent
+     * settlements: on a slow link, their results may be queued behind a large message on every new
+     * stream.
+     */
     boolean isAtRisk() {
       return current() != null || (!lost && inFlight.stream().anyMatch(next -> next.sends <= 1));
     }
@@ -280,8 +283,7 @@ final class Batches {
     }
   }
 
-  /**  Returns whether the worker holds leases that are at risk but have not expired yet.
- */
+  /** Returns whether the worker holds leases that are at risk but have not expired yet. */
   boolean isUrgent(long now) {
     return deadline.isPresent()
         && !isOverdue(now)
@@ -321,8 +323,7 @@ final class Batches {
     return running == 0;
   }
 
-  /**  Returns whether every message has either been dropped or received its settlement result.
- */
+  /** Returns whether every message has either been dropped or received its settlement result. */
   boolean isEmpty() {
     return byToken.isEmpty();
   }

@@ -56,8 +56,10 @@ import org.raftbroker.proto.PublishResponse;
  * }</pre>
  */
 public final class BrokerClient implements AutoCloseable {
-  /**  Maximum response size. It exceeds any node's size limit, so that the largest message can be read.
- */
+  /**
+   * Maximum response size. It exceeds any node's size limit, so that the largest message can be
+   * read.
+   */
   private static final int MAX_RESPONSE_BYTES = 64 * 1024 * 1024;
 
   /** The idle time after which a connection is pinged. This is gRPC's minimum. */

@@ -16,8 +16,10 @@ import org.raftbroker.proto.ConsumeResponse;
  * Reads need no flow control, because the worker's concurrency limits how much the node sends.
  */
 final class ConsumeCall {
-  /**  How long the stream may be idle. Nodes send a status every 2 s, but a large message on a slow link takes longer. Keepalive, which works at the byte level, detects a dead connection sooner.
- */
+  /**
+   * How long the stream may be idle. Nodes send a status every 2 s, but a large message on a slow
+   * link takes longer. Keepalive, which works at the byte level, detects a dead connection sooner.
+   */
   private static final Duration MAX_SILENCE = Duration.ofSeconds(25);
 
   private final String node;

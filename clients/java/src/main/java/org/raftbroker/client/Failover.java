@@ -10,14 +10,13 @@ import org.jspecify.annotations.Nullable;
  * a failure. The overall timeout starts at construction. Not thread-safe.
  */
 final class Failover {
-  /**  The minimum attempt timeout. A shorter attempt would rarely succeed.
- */
+  /** The minimum attempt timeout. A shorter attempt would rarely succeed. */
   private static final Duration SHORTEST_ATTEMPT = Duration.ofSeconds(1);
 
   private final Timeouts times;
   private final RetryRounds rounds;
   private final long startNanos = System.nanoTime();
-  private @Nullable BrokerClientException telling;
+  private @Nullable BrokerClientException mostInformativeError;
 
   Failover(Nodes nodes, Timeouts times) {
     this.times = times;
@@ -34,7 +33,7 @@ final class Failover {
    * Returns the timeout for the current node, leaving a share of the time for the remaining nodes.
    */
   Duration share(int requestBytes) {
-    Duration fair = left().dividedBy(rounds.unasked());
+    Duration fair = left().dividedBy(rounds.untried());
     Duration wanted =
         Collections.max(List.of(fair, SHORTEST_ATTEMPT)).plus(RetryRounds.transfer(requestBytes));
     Duration allowed = rounds.allowance(times.attemptTimeout(), requestBytes);
@@ -47,18 +46,20 @@ final class Failover {
    */
   Duration next(BrokerClientException failure) {
     // An error returned by a node is more informative than a missing response.
-    BrokerClientException maximum =
-        telling == null || telling.reason().isEmpty() || !failure.reason().isEmpty()
+    BrokerClientException best =
+        mostInformativeError == null
+                || mostInformativeError.reason().isEmpty()
+                || !failure.reason().isEmpty()
             ? failure
-            : telling;
-    telling = maximum;
+            : mostInformativeError;
+    mostInformativeError = best;
     Duration wait = rounds.next(failure);
     Duration bound =
         wait.isZero()
             ? times.timeout()
             : Collections.min(List.of(times.retryFor(), times.timeout()));
-    if (elapsed().plus(wait).compareTo(bound) >= 0 || (!wait.isZero() && rounds.isHopeless())) {
-      throw maximum;
+    if (elapsed().plus(wait).compareTo(bound) >= 0 || (!wait.isZero() && rounds.shouldFailFast())) {
+      throw best;
     }
     return wait;
   }

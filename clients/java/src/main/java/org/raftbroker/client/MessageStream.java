@@ -24,8 +24,7 @@ import org.raftbroker.proto.SubscribeRequest;
  * slow reader applies backpressure instead of filling memory.
  */
 public final class MessageStream implements AutoCloseable {
-  /**  The flow-control window, in frames. A frame holds up to 64 KiB, or one larger message.
- */
+  /** The flow-control window, in frames. A frame holds up to 64 KiB, or one larger message. */
   private static final int WINDOW_FRAMES = 16;
 
   /** Frames are requested in groups: each request costs a task on the transport's thread. */

@@ -27,7 +27,7 @@ record PendingPublish(
     return nowNanos - deadlineNanos >= 0;
   }
 
-  boolean isOutOfTime(long nowNanos) {
+  boolean isPastDeadline(long nowNanos) {
     return late(nowNanos) || nowNanos - retryUntilNanos >= 0;
   }
 }

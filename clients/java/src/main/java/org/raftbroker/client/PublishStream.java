@@ -162,7 +162,7 @@ final class PublishStream {
 
   private void retryIfTimeRemains(PendingPublish message, BrokerClientException rejection) {
     Duration wait = rounds.next(rejection);
-    if (message.isOutOfTime(System.nanoTime() + wait.toNanos())) {
+    if (message.isPastDeadline(System.nanoTime() + wait.toNanos())) {
       message.id().completeExceptionally(rejection);
     } else {
       later(() -> send(message), wait);
@@ -194,7 +194,7 @@ final class PublishStream {
     }
     Duration wait = rounds.next(why);
     if (!wait.isZero()) {
-      failOutOfTime(why, System.nanoTime() + wait.toNanos());
+      failTimedOut(why, System.nanoTime() + wait.toNanos());
     }
     pausing = true;
     later(this::resume, wait);
@@ -209,9 +209,9 @@ final class PublishStream {
    * Fails the messages whose retry deadline is before the next attempt. Called after all nodes have
    * failed.
    */
-  private void failOutOfTime(BrokerClientException why, long nextNanos) {
+  private void failTimedOut(BrokerClientException why, long nextNanos) {
     for (PendingPublish message : inFlight) {
-      if (message.isOutOfTime(nextNanos) || rounds.isHopeless()) {
+      if (message.isPastDeadline(nextNanos) || rounds.shouldFailFast()) {
         message.id().completeExceptionally(why);
       }
     }

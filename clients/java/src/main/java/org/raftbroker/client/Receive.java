@@ -24,15 +24,19 @@ import org.raftbroker.proto.LeasedMessage;
 final class Receive {
   private static final String METHOD = "Receive";
 
-  /**  The minimum wait time. Granting a lease requires a commit, so a shorter wait could miss messages that are ready.
- */
+  /**
+   * The minimum wait time. Granting a lease requires a commit, so a shorter wait could miss
+   * messages that are ready.
+   */
   private static final Duration SHORTEST_WAIT = Duration.ofMillis(250);
 
   /** How long to wait for more messages after the first has arrived. */
   private static final Duration LINGER = Duration.ofMillis(50);
 
-  /**  How long the stream may be idle. Nodes send a status at least every 2 s, but a large message takes longer.
- */
+  /**
+   * How long the stream may be idle. Nodes send a status at least every 2 s, but a large message
+   * takes longer.
+   */
   private static final Duration MAX_SILENCE = Duration.ofSeconds(25);
 
   private static final Duration RELEASE_TIMEOUT = Duration.ofSeconds(3);

@@ -12,8 +12,10 @@ final class RetryRounds {
   private static final long FIRST_PAUSE_MILLIS = 50;
   private static final long MAX_PAUSE_MILLIS = 1000;
 
-  /**  The assumed minimum bandwidth, 2 Mbit/s. On a slower link, a large message needs several attempts.
- */
+  /**
+   * The assumed minimum bandwidth, 2 Mbit/s. On a slower link, a large message needs several
+   * attempts.
+   */
   private static final long SLOW_BYTES_PER_SECOND = 256 * 1024;
 
   private static final int MAX_DOUBLINGS = 10;
@@ -28,7 +30,7 @@ final class RetryRounds {
   }
 
   /** Returns how many nodes this round has not tried yet, including the current one; at least 1. */
-  int unasked() {
+  int untried() {
     return Math.max(1, nodes.count() - failed);
   }
 
@@ -69,7 +71,7 @@ final class RetryRounds {
    * Returns whether the addresses are probably wrong because no node has ever been reached. Called
    * after a round.
    */
-  boolean isHopeless() {
+  boolean shouldFailFast() {
     return !nodes.haveResponded() && timeouts == 0;
   }
 

@@ -28,11 +28,11 @@ class RetryTest {
 
   /**
    * Much longer than a test takes: if a call waits for this timeout, the test fails after {@link
-   * #BOUND}.
+   * #WAIT_LIMIT}.
    */
   private static final Duration TIMEOUT = Duration.ofMinutes(5);
 
-  private static final Duration BOUND = Duration.ofSeconds(30);
+  private static final Duration WAIT_LIMIT = Duration.ofSeconds(30);
 
   @Test
   void triesEachNodeOnceWithoutRetries() throws Exception {
@@ -96,8 +96,7 @@ class RetryTest {
     }
   }
 
-  /**  Regression test for a node that was killed between two calls.
- */
+  /** Regression test for a node that was killed between two calls. */
   @Test
   void aConnectionThatWasJustClosedIsAnOutage() throws Exception {
     com.google.rpc.Status closed =
@@ -239,6 +238,6 @@ class RetryTest {
 
   private static <T> T get(CompletableFuture<T> call)
       throws InterruptedException, ExecutionException, TimeoutException {
-    return call.get(BOUND.toSeconds(), TimeUnit.SECONDS);
+    return call.get(WAIT_LIMIT.toSeconds(), TimeUnit.SECONDS);
   }
 }

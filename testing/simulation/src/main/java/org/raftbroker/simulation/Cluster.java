@@ -36,7 +36,7 @@ final class Cluster implements AutoCloseable {
   /** Whether the journal is so short that a reader's position can be truncated. */
   final boolean hasShortJournal;
 
-  private final Queue<SimulatedRaft> unborn = new ArrayDeque<>();
+  private final Queue<SimulatedRaft> pendingShardLogs = new ArrayDeque<>();
   private final Path directory;
   private final RocksStores stores;
 
@@ -59,7 +59,7 @@ final class Cluster implements AutoCloseable {
     Node.IDS.forEach(id -> nodes.add(new Node(this, id)));
     for (int shard = 0; shard < MAX_SHARDS; shard++) {
       SimulatedRaft log = new SimulatedRaft(this, shard);
-      (shard < shards ? logs : unborn).add(log);
+      (shard < shards ? logs : pendingShardLogs).add(log);
       for (Node node : nodes) {
         SimulatedRaft.Replica replica = log.new Replica(node);
         replica.store = shard < shards ? stores.open(home(node, shard)) : null;
@@ -84,7 +84,7 @@ final class Cluster implements AutoCloseable {
 
   /** Returns the log of the next new shard. */
   SimulatedRaft splitOff() {
-    logs.add(unborn.remove());
+    logs.add(pendingShardLogs.remove());
     onSplit.run();
     return logs.get(logs.size() - 1);
   }

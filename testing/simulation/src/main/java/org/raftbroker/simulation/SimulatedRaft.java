@@ -228,12 +228,13 @@ final class SimulatedRaft {
       int index = committed.size();
       for (Replica other : replicas) {
         if (other != this && other.serves() && network.isOpen(node.id, other.node.id)) {
-          other.thread.schedule(world.between(0.1, 3), () -> other.hear(node.id, sentTerm, index));
+          other.thread.schedule(
+              world.between(0.1, 3), () -> other.recordPresence(node.id, sentTerm, index));
         }
       }
     }
 
-    private void hear(String leader, long leaderTerm, int committedIndex) {
+    private void recordPresence(String leader, long leaderTerm, int committedIndex) {
       if (leaderTerm > term) {
         follow(leaderTerm);
       }

@@ -127,7 +127,7 @@ final class AttachedWorker {
   }
 
   /** Extends the worker's timeout by the time that this node was paused. */
-  void excuse(long pausedNanos) {
+  void extendTimeout(long pausedNanos) {
     contactNanos += pausedNanos;
   }
 

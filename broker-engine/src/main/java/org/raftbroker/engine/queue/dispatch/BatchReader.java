@@ -146,7 +146,7 @@ final class BatchReader {
       return List.of();
     }
     long startMillis = cursors.group().startMillis();
-    if (!queue.hasBegun() && startMillis > 0) {
+    if (!queue.hasStarted() && startMillis > 0) {
       await(
           queue,
           next.id(),
@@ -188,7 +188,9 @@ final class BatchReader {
       long leftBytes = Math.min(queue.head() - id - 1, ReadAhead.MAX_BYTES) * read.frame().length;
       queue.ahead.replace(
           term.reader.stored(
-              queue.subject, id + 1, (int) Math.min(leftBytes, ReadAhead.frameBytesLike(read))));
+              queue.subject,
+              id + 1,
+              (int) Math.min(leftBytes, ReadAhead.estimateFrameBytes(read))));
     }
     return read;
   }

@@ -60,8 +60,8 @@ final class Cursors {
   }
 
   /** Proposes the next cursor updates without waiting to batch them. */
-  void hurry() {
-    proposer.hurry();
+  void expedite() {
+    proposer.expedite();
   }
 
   boolean isClosed() {
@@ -117,7 +117,7 @@ final class Cursors {
   CompletableFuture<StepResult> administer(Step step) {
     CompletableFuture<StepResult> committed = new CompletableFuture<>();
     SubjectQueue before = scheduler.load(step.subject(), term.millis());
-    proposer.hurry();
+    proposer.expedite();
     if (step.kind() == Step.Kind.SEEK) {
       Cursor sought = Cursor.decode(before.cursor.encode());
       sought.apply(group, step);

@@ -155,7 +155,7 @@ final class GroupQueue {
   /** Applies the settlements of a call, which waits for their results. */
   CompletableFuture<List<SettleStatus>> settle(List<Settlement> settlements) {
     requireRoom();
-    proposer.hurry();
+    proposer.expedite();
     return leases.settle(settlements, true).all;
   }
 
@@ -198,7 +198,7 @@ final class GroupQueue {
     suspects.serve(this::mayLease);
     if (mayLease && !workers.isEmpty()) {
       boolean hasLoaded = !proposer.isFull() && scheduler.load(nowMillis);
-      if (takeTurns(nowMillis) || hasLoaded) {
+      if (dispatchRoundRobin(nowMillis) || hasLoaded) {
         wake.run();
       }
     }
@@ -223,7 +223,7 @@ final class GroupQueue {
    * Dispatches batches. Returns whether more work may be available as soon as other groups have had
    * their turn.
    */
-  private boolean takeTurns(long nowMillis) {
+  private boolean dispatchRoundRobin(long nowMillis) {
     reader.retry();
 
     long bytes = 0;
@@ -267,7 +267,7 @@ final class GroupQueue {
     long nowNanos = term.nanos();
     workers.tick(pausedNanos);
     leases.expire(pausedNanos);
-    proposer.hurry();
+    proposer.expedite();
     scheduler.tick(term.millis());
     if (!workers.isEmpty() || !leases.isEmpty() || !proposer.isIdle() || !reader.isIdle()) {
       usedNanos = nowNanos;

@@ -175,7 +175,7 @@ final class Leases {
     Lease lease = batch.leases.element();
     long untilMillis =
         term.millis() + TimeUnit.NANOSECONDS.toMillis(batch.deadlineNanos - term.nanos()) + 1;
-    cursors.hurry();
+    cursors.expedite();
     cursors.advance(
         batch.queue(),
         Step.hold(
@@ -481,7 +481,7 @@ final class Leases {
    */
   private void proposeWithinQuota(PendingLetter pending, Step step) {
     if (step.deadLetter() == null
-        || resources.deadLetterQuota.test(step.subject(), step.weight())) {
+        || resources.deadLetterQuota.test(step.subject(), step.estimatedBytes())) {
       propose(pending.queue, step, pending.response);
       return;
     }

@@ -53,19 +53,19 @@ final class Proposer {
 
   /** Adds a step. {@code committed} receives its result, unless the term ends first. */
   void add(Step step, Consumer<StepResult> committed) {
-    int weight = step.weight();
-    if (bytes + weight > MAX_COMMAND_BYTES) {
+    int estimatedBytes = step.estimatedBytes();
+    if (bytes + estimatedBytes > MAX_COMMAND_BYTES) {
       flush();
     }
     steps.add(step);
     callbacks.add(committed);
-    bytes += weight;
-    uncommittedBytes += weight;
-    payloads.add(weight + STEP_BYTES);
+    bytes += estimatedBytes;
+    uncommittedBytes += estimatedBytes;
+    payloads.add(estimatedBytes + STEP_BYTES);
   }
 
   /** Makes the next {@link #flushIfDue} propose the steps. */
-  void hurry() {
+  void expedite() {
     isUrgent = true;
   }
 

@@ -24,7 +24,7 @@ final class ReadAhead {
   /**
    * Returns how many frame bytes fit in the buffer, assuming messages of the given message's size.
    */
-  static int frameBytesLike(StoredMessage message) {
+  static int estimateFrameBytes(StoredMessage message) {
     return MAX_BYTES / heapBytes(message) * message.frame().length;
   }
 

@@ -211,7 +211,7 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
     begun = true;
   }
 
-  boolean hasBegun() {
+  boolean hasStarted() {
     return begun;
   }
 }

@@ -139,10 +139,13 @@ final class SubjectScheduler {
     boolean isAtFront =
         !buckets.get(pending.bucket()).mayHaveWorkBefore(pending.dueMillis())
             || (shares != null && !shares.hasDueSubject(pending.subject()));
-    return isAtFront && !isFar(pending.dueMillis(), nowMillis) && !idle.isFull() && !busy.isFull();
+    return isAtFront
+        && !isBeyondHorizon(pending.dueMillis(), nowMillis)
+        && !idle.isFull()
+        && !busy.isFull();
   }
 
-  private boolean isFar(long dueMillis, long nowMillis) {
+  private boolean isBeyondHorizon(long dueMillis, long nowMillis) {
     return dueMillis > nowMillis + NEAR_MILLIS
         && dueMillis > horizonMillis(nowMillis) + NEAR_MILLIS;
   }
@@ -274,19 +277,19 @@ final class SubjectScheduler {
     long dueMillis = next == null ? 0 : queue.dueSince(next);
     Placement place = queue.placement;
     if (next != null
-        && !isFar(dueMillis, nowMillis)
+        && !isBeyondHorizon(dueMillis, nowMillis)
         && place.line != null
         && place.dueMillis == dueMillis
         && (place.line == waiting) == (dueMillis > nowMillis)) {
       return;
     }
-    leaveLine(queue);
+    dequeue(queue);
     place.dueMillis = dueMillis;
     if (next == null) {
       if (queue.mayBeForgotten()) {
         drop(queue);
       }
-    } else if (!queue.mayBeForgotten() || !isFar(dueMillis, nowMillis) || !evict(queue)) {
+    } else if (!queue.mayBeForgotten() || !isBeyondHorizon(dueMillis, nowMillis) || !evict(queue)) {
       place.sequence = sequence++;
       place.line = dueMillis > nowMillis ? waiting : buckets.get(place.bucket).due;
       place.line.add(queue);
@@ -297,7 +300,7 @@ final class SubjectScheduler {
     }
   }
 
-  private void leaveLine(SubjectQueue queue) {
+  private void dequeue(SubjectQueue queue) {
     NavigableSet<SubjectQueue> line = queue.placement.line;
     if (line != null) {
       queue.placement.line = null;
@@ -340,7 +343,7 @@ final class SubjectScheduler {
   }
 
   private void drop(SubjectQueue queue) {
-    leaveLine(queue);
+    dequeue(queue);
     count(queue, null, 0);
     queues.remove(queue.subject);
     queue.drop();
@@ -385,7 +388,7 @@ final class SubjectScheduler {
       return null;
     }
     polledBucket = queue.placement.bucket;
-    leaveLine(queue);
+    dequeue(queue);
     return queue;
   }
 

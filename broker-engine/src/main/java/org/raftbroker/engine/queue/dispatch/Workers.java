@@ -171,7 +171,7 @@ final class Workers {
   void tick(long pausedNanos) {
     for (Iterator<AttachedWorker> each = bySession.values().iterator(); each.hasNext(); ) {
       AttachedWorker worker = each.next();
-      worker.excuse(pausedNanos);
+      worker.extendTimeout(pausedNanos);
       worker.stopAwaitingSlots();
       if (worker.hasTimedOut(term.nanos())) {
         worker.close(

@@ -517,7 +517,7 @@ final class DispatcherTest {
         .shard
         .propose(
             new ReplaceGroup(
-                "g", 1, leader.shard.reader().groups("", 1).get(0).soughtTo(Long.MAX_VALUE, 99)))
+                "g", 1, leader.shard.reader().groups("", 1).get(0).withSeek(Long.MAX_VALUE, 99)))
         .join();
 
     leader.elect();

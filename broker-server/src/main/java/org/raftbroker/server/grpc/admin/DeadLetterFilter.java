@@ -31,14 +31,15 @@ record DeadLetterFilter(SubjectPattern subjects, String reason) {
         && letter.getReason().toLowerCase(Locale.ROOT).contains(reason);
   }
 
-  /**  Returns a position that sorts before every matching dead letter.
- */
+  /** Returns a position that sorts before every matching dead letter. */
   SubjectId start() {
     return SubjectId.newBuilder().setSubject(subjects.prefix()).build();
   }
 
-  /**  Returns whether any later dead letter can match. The given dead letter must sort after {@link #start}.
- */
+  /**
+   * Returns whether any later dead letter can match. The given dead letter must sort after {@link
+   * #start}.
+   */
   boolean mayMatchAfter(DeadLetter letter) {
     return letter.getSubject().startsWith(subjects.prefix());
   }

@@ -202,8 +202,10 @@ record GroupAdmin(GroupService groups) {
             });
   }
 
-  /**  Returns a group if the caller may inspect it. Permission to see its subjects is not enough, because failure reasons often quote the message, and worker descriptions include addresses.
- */
+  /**
+   * Returns a group if the caller may inspect it. Permission to see its subjects is not enough,
+   * because failure reasons often quote the message, and worker descriptions include addresses.
+   */
   private CompletableFuture<Group> inspected(Caller caller, String name) {
     return groups
         .get(name)
@@ -211,7 +213,7 @@ record GroupAdmin(GroupService groups) {
             group ->
                 GroupAccess.permitted(
                     caller,
-                    caller.mayDoAll(Action.ADMINISTER, group.patterns())
+                    caller.isAllowedForAll(Action.ADMINISTER, group.patterns())
                         ? Action.ADMINISTER
                         : Action.CONSUME,
                     group));
@@ -285,7 +287,9 @@ record GroupAdmin(GroupService groups) {
             group ->
                 GroupAccess.permitted(
                     caller,
-                    caller.mayDoAll(Action.FETCH, group.patterns()) ? Action.FETCH : Action.CONSUME,
+                    caller.isAllowedForAll(Action.FETCH, group.patterns())
+                        ? Action.FETCH
+                        : Action.CONSUME,
                     group))
         .thenCompose(group -> groups.deadLetter(group, subject, id))
         .thenApply(found -> found.orElseThrow(() -> notFound(request)));

@@ -110,8 +110,10 @@ public record StorageAdmin(Shards shards, @Nullable Databases databases) {
             .build());
   }
 
-  /**  Skips lost messages, but only those that Cassandra confirms are still missing, because skipping is irreversible.
- */
+  /**
+   * Skips lost messages, but only those that Cassandra confirms are still missing, because skipping
+   * is irreversible.
+   */
   private CompletableFuture<SkipLostMessagesResponse> skip(SkipLostMessagesRequest request) {
     Subject subject = new Subject(request.getRange().getSubject());
     long fromId = request.getRange().getFromId();
@@ -130,8 +132,10 @@ public record StorageAdmin(Shards shards, @Nullable Databases databases) {
         .thenApply(skipped -> SkipLostMessagesResponse.newBuilder().setSkipped(skipped).build());
   }
 
-  /**  Skips an ID range in chunks that are small enough for Cassandra to search exhaustively, and returns the total number skipped.
- */
+  /**
+   * Skips an ID range in chunks that are small enough for Cassandra to search exhaustively, and
+   * returns the total number skipped.
+   */
   private CompletableFuture<Long> skip(Subject subject, long fromId, long toId, long total) {
     long endId = fromId + Math.min(toId - fromId, Archive.EXHAUSTIVE_IDS - 1);
     return SharedArchive.rejecting(require().archive().readIntact(subject, fromId, endId, 1))

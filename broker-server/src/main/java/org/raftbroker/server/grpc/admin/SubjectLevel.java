@@ -12,8 +12,10 @@ import org.raftbroker.proto.admin.SubjectDescription;
  * not depend on branch size. Accessed by one read at a time.
  */
 final class SubjectLevel {
-  /**  Maximum number of reads per page. Each large branch needs its own read, and this limit is enough to fill a console page.
- */
+  /**
+   * Maximum number of reads per page. Each large branch needs its own read, and this limit is
+   * enough to fill a console page.
+   */
   private static final int MAX_READS = 50;
 
   /** Sorts after every character of a subject. */

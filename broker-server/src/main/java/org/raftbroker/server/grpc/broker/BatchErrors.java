@@ -12,8 +12,10 @@ import org.raftbroker.server.grpc.call.ErrorStatus;
  * thread-safe.
  */
 public final class BatchErrors {
-  /**  Maximum number of detailed errors per request. The client libraries never send more elements in a frame, so they always get details.
- */
+  /**
+   * Maximum number of detailed errors per request. The client libraries never send more elements in
+   * a frame, so they always get details.
+   */
   public static final int MAX_DETAILED = 1000;
 
   /** Estimated size of an error, including its message and details. */

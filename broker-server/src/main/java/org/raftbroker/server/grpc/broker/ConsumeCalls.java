@@ -239,7 +239,7 @@ final class ConsumeCalls {
       if (leaves) {
         started.leave();
       }
-      readOn();
+      continueReading();
     }
 
     /** Counts the leases that the worker has reported, and its settlements in flight. */
@@ -248,7 +248,7 @@ final class ConsumeCalls {
       meter.setRetained(firstFrameBytes + (relay == null ? 0 : relay.inFlightBytes()));
     }
 
-    private void readOn() {
+    private void continueReading() {
       if (streamsRequests && !isReading && !closed && relay != null && relay.acceptsMore()) {
         isReading = true;
         call.request(1);
@@ -272,7 +272,7 @@ final class ConsumeCalls {
 
       if (relay != null && !closed) {
         relay.onReady();
-        readOn();
+        continueReading();
       }
     }
 
@@ -304,7 +304,7 @@ final class ConsumeCalls {
       // Deferred, because gRPC would deliver the next request while the relay is still processing
       // this frame.
       if (!isReading && streamsRequests) {
-        loop.execute(this::readOn);
+        loop.execute(this::continueReading);
       }
     }
 

@@ -36,7 +36,7 @@ final class PublishFrame {
   private final MessageTracer tracer;
   private final long arrivedNanos = System.nanoTime();
   private final BatchErrors rejected = new BatchErrors();
-  private int weight;
+  private int estimatedBytes;
   private int bodyBytes;
 
   private PublishFrame(int messages, MessageTracer tracer) {
@@ -143,7 +143,7 @@ final class PublishFrame {
       }
       part.add(i, message);
       part.isFollowed |= tracer.follows(message);
-      weight += message.weight();
+      estimatedBytes += message.estimatedBytes();
     }
   }
 
@@ -210,8 +210,8 @@ final class PublishFrame {
   }
 
   /** Returns how many bytes of memory the frame uses while it waits. */
-  int weight() {
-    return weight;
+  int estimatedBytes() {
+    return estimatedBytes;
   }
 
   /** Reports the results of all messages to the observer. Call it after {@link #join}. */
@@ -256,8 +256,10 @@ final class PublishFrame {
       messages.add(message);
     }
 
-    /**  Records the result and frees the message contents, which no longer count toward the shard's memory limit.
- */
+    /**
+     * Records the result and frees the message contents, which no longer count toward the shard's
+     * memory limit.
+     */
     void complete(@Nullable Outcome result, @Nullable Throwable cause) {
       outcome = result;
       failure = cause;

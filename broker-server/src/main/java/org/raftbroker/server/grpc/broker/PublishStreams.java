@@ -123,7 +123,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
       unwatch = caller.watch(() -> {}, this::end); // permissions are checked per message
 
       call.sendHeaders(new Metadata());
-      readOn();
+      continueReading();
     }
 
     /**
@@ -149,11 +149,11 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
         return;
       }
       inFlight.add(frame);
-      inFlightBytes += frame.weight();
+      inFlightBytes += frame.estimatedBytes();
       errorBytes += frame.errorBytes();
       inFlightMessages += frame.messages();
       frame.publish(this::onResponse);
-      readOn();
+      continueReading();
     }
 
     @Override
@@ -207,7 +207,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
 
         call.sendMessage(response);
       }
-      readOn();
+      continueReading();
       closeIfComplete();
     }
 
@@ -221,7 +221,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
           next = inFlight.peek()) {
         inFlight.remove();
         results += next.messages();
-        inFlightBytes -= next.weight();
+        inFlightBytes -= next.estimatedBytes();
         errorBytes -= next.errorBytes();
         inFlightMessages -= next.messages();
         responded.add(next);
@@ -229,7 +229,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
       return responded;
     }
 
-    private void readOn() {
+    private void continueReading() {
       // The shards limit their own queues, but not the results waiting for the client to read them.
       meter.setRetained(
           errorBytes + inFlightMessages * (call.isReady() ? SLOT_BYTES : RESULT_BYTES));

@@ -48,7 +48,7 @@ final class StreamOutbound implements Outbound {
   private boolean ended;
   private boolean waitsForRoom;
   private byte @Nullable [] pendingBroadcast;
-  private Runnable onRoom = () -> {};
+  private Runnable onCapacity = () -> {};
 
   StreamOutbound(ServerCall<?, Encoded> call, SubscribeHandler handler) {
     this.call = call;
@@ -59,11 +59,11 @@ final class StreamOutbound implements Outbound {
 
   /**
    * Tells the client that the subscription is established. Must be called before anything is sent.
-   * {@code onRoom} is called when a message that was waiting for response memory can be sent.
+   * {@code onCapacity} is called when a message that was waiting for response memory can be sent.
    */
-  void open(Runnable onRoom) {
+  void open(Runnable onCapacity) {
     call.sendHeaders(new Metadata());
-    this.onRoom = onRoom;
+    this.onCapacity = onCapacity;
     open = true;
   }
 
@@ -109,17 +109,17 @@ final class StreamOutbound implements Outbound {
 
   private void awaitRoom(long bytes) {
     waitsForRoom = true;
-    reservation.await(bytes, () -> loop.execute(this::onRoom), null);
+    reservation.await(bytes, () -> loop.execute(this::onCapacity), null);
   }
 
   private long unreadBytesAfter(byte[] frame) {
     return meter.unreadBytesAfter((long) batch.size() + frame.length);
   }
 
-  private void onRoom() {
+  private void onCapacity() {
     waitsForRoom = false;
     sendPendingBroadcast();
-    onRoom.run();
+    onCapacity.run();
   }
 
   /**

@@ -85,7 +85,7 @@ record SubscribeHandler(
       // end.
       var unused =
           future
-              .thenAccept(this::onInPlace)
+              .thenAccept(this::onEstablished)
               .exceptionallyAsync(this::onRejected, outbound.executor());
     }
 
@@ -147,7 +147,7 @@ record SubscribeHandler(
       onCancel();
     }
 
-    private void onInPlace(Placed placed) {
+    private void onEstablished(Placed placed) {
       if (cancelled) {
         placed.cancel.run();
         return;

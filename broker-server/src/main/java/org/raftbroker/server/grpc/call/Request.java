@@ -11,8 +11,10 @@ import org.jspecify.annotations.Nullable;
 public final class Request<T> {
   private static final byte[] RELEASED = {};
 
-  /**  The compression ratio above which a frame is a suspected compression bomb. Real data rarely exceeds 20:1, whereas gzip can reach 1,000:1.
- */
+  /**
+   * The compression ratio above which a frame is a suspected compression bomb. Real data rarely
+   * exceeds 20:1, whereas gzip can reach 1,000:1.
+   */
   private static final int BOMB_RATIO = 100;
 
   private static final int MAX_CHEAP_BYTES = 16 << 10;
@@ -71,8 +73,10 @@ public final class Request<T> {
     return message;
   }
 
-  /**  Returns whether the frame decompressed to an implausibly large size, most of which the decoded message does not use.
- */
+  /**
+   * Returns whether the frame decompressed to an implausibly large size, most of which the decoded
+   * message does not use.
+   */
   boolean isCompressionBomb() {
     return isCompressionBomb;
   }

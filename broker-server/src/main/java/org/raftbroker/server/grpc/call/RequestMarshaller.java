@@ -12,8 +12,10 @@ import org.raftbroker.server.transport.AliasingMarshaller;
 
 /** Copies request frames out of gRPC's buffers, and leaves all decoding to {@link Request}. */
 public record RequestMarshaller<T>(RequestDecoder<T> decoder) implements Marshaller<Request<T>> {
-  /**  Makes gRPC accept gzip frames without decompressing them, so that decompression is deferred until the client is scheduled.
- */
+  /**
+   * Makes gRPC accept gzip frames without decompressing them, so that decompression is deferred
+   * until the client is scheduled.
+   */
   public static final DecompressorRegistry DEFERRED_GZIP =
       DecompressorRegistry.emptyInstance()
           .with(Codec.Identity.NONE, false)

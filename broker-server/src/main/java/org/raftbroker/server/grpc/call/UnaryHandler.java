@@ -35,8 +35,7 @@ public record UnaryHandler<Q, A>(
    * A method's cost class, which determines how many calls a client may have in flight on a node.
    */
   public enum Kind {
-    /**  Has no concurrency limit, because the shard's backlog limit already bounds publishes.
- */
+    /** Has no concurrency limit, because the shard's backlog limit already bounds publishes. */
     PUBLISH(0),
     /**
      * The cost is proportional to the request, and most of the time is spent waiting for
@@ -150,7 +149,7 @@ public record UnaryHandler<Q, A>(
         long leftNanos = deadline.timeRemaining(TimeUnit.NANOSECONDS);
         tooLate =
             loop.schedule(
-                this::respondTooLate,
+                this::respondWithTimeout,
                 leftNanos - Math.min(leftNanos / RESPONSE_DIVISOR, MAX_RESPONSE_NANOS),
                 TimeUnit.NANOSECONDS);
       }
@@ -177,8 +176,7 @@ public record UnaryHandler<Q, A>(
       }
     }
 
-    /**  Continues the call on the event loop when the client is next scheduled. Thread-safe.
- */
+    /** Continues the call on the event loop when the client is next scheduled. Thread-safe. */
     private void resume(Runnable step) {
       loop.execute(() -> loops.scheduler().submit(meter.client(), step));
     }
@@ -194,7 +192,9 @@ public record UnaryHandler<Q, A>(
       }
       long blockedBytes = reservation == null ? 0 : reservation.bytesBlockedOnConnection();
       if (reservation != null && blockedBytes > 0) {
-        awaitRoom(reservation, blockedBytes); // wait first, to avoid reading a message and then dropping it
+        awaitRoom(
+            reservation,
+            blockedBytes); // wait first, to avoid reading a message and then dropping it
         return;
       }
       Q message;
@@ -225,7 +225,7 @@ public record UnaryHandler<Q, A>(
      * Responds shortly before the deadline, because "safe to retry" is more informative than a
      * timeout.
      */
-    private void respondTooLate() {
+    private void respondWithTimeout() {
       BrokerException noRoom = reservation == null ? null : reservation.waitReason();
       close(
           ErrorStatus.of(
@@ -317,8 +317,10 @@ public record UnaryHandler<Q, A>(
       error.end(call, observer);
     }
 
-    /**  Marks the call as closed and frees the request, because gRPC retains this listener until the event loop has read the other pending requests.
- */
+    /**
+     * Marks the call as closed and frees the request, because gRPC retains this listener until the
+     * event loop has read the other pending requests.
+     */
     private void markClosed() {
       closed = true;
       request = null;

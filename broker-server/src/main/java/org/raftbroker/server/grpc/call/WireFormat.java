@@ -160,8 +160,10 @@ public record WireFormat(LimitsConfig limits) {
     return count == 0 ? 1 : count;
   }
 
-  /**  Returns the error for a message that was rejected when its log entry was applied; see {@link Outcome#isRefused}.
- */
+  /**
+   * Returns the error for a message that was rejected when its log entry was applied; see {@link
+   * Outcome#isRefused}.
+   */
   public static BrokerException rejection(NewMessage message, Outcome outcome, int position) {
     OptionalLong head = outcome.unexpectedHead(position);
     if (head.isEmpty()) {

@@ -62,7 +62,7 @@ public final class JGroupsSource implements MemberSource {
   private final Set<Address> gone = new HashSet<>();
 
   /** Members that have not acknowledged this node's goodbye message. */
-  private final Set<Address> deaf = new HashSet<>();
+  private final Set<Address> unacknowledged = new HashSet<>();
 
   /**
    * Creates the source for a member with a gossip address. Only nodes of the same cluster see each
@@ -141,9 +141,9 @@ public final class JGroupsSource implements MemberSource {
   private void sayGoodBye(JChannel opened, GoodBye word) {
     long end = System.nanoTime() + GOOD_BYE_TIMEOUT.toNanos();
     synchronized (lock) {
-      deaf.addAll(view.getMembers());
-      deaf.remove(opened.getAddress());
-      if (deaf.isEmpty()) {
+      unacknowledged.addAll(view.getMembers());
+      unacknowledged.remove(opened.getAddress());
+      if (unacknowledged.isEmpty()) {
         return;
       }
     }
@@ -151,13 +151,13 @@ public final class JGroupsSource implements MemberSource {
       opened.send(new BytesMessage(null, word.bytes()));
       synchronized (lock) {
         long left = end - System.nanoTime();
-        while (!deaf.isEmpty() && left > 0) {
+        while (!unacknowledged.isEmpty() && left > 0) {
           TimeUnit.NANOSECONDS.timedWait(lock, left);
           left = end - System.nanoTime();
         }
-        if (!deaf.isEmpty()) {
+        if (!unacknowledged.isEmpty()) {
           log.atInfo()
-              .addKeyValue("members", deaf)
+              .addKeyValue("members", unacknowledged)
               .log("not all members acknowledged the leave notification");
         }
       }
@@ -196,7 +196,7 @@ public final class JGroupsSource implements MemberSource {
                   });
         }
         gone.retainAll(now.getMembers());
-        if (deaf.retainAll(now.getMembers())) {
+        if (unacknowledged.retainAll(now.getMembers())) {
           lock.notifyAll();
         }
         List<Member> present = new ArrayList<>();
@@ -215,14 +215,14 @@ public final class JGroupsSource implements MemberSource {
           .ifPresent(
               word -> {
                 switch (word) {
-                  case STOPPING -> hear(sender, Presence.STOPPED);
-                  case LEAVING -> hear(sender, Presence.LEFT);
+                  case STOPPING -> recordPresence(sender, Presence.STOPPED);
+                  case LEAVING -> recordPresence(sender, Presence.LEFT);
                   case HEARD -> heard(sender);
                 }
               });
     }
 
-    private void hear(Address sender, Presence presence) {
+    private void recordPresence(Address sender, Presence presence) {
       synchronized (lock) {
         if (view.containsMember(sender)) {
           gone.add(sender);
@@ -249,7 +249,7 @@ public final class JGroupsSource implements MemberSource {
 
   private void heard(Address by) {
     synchronized (lock) {
-      if (deaf.remove(by) && deaf.isEmpty()) {
+      if (unacknowledged.remove(by) && unacknowledged.isEmpty()) {
         lock.notifyAll();
       }
     }

@@ -295,8 +295,7 @@ final class SubjectAdminTest {
     assertThat(Rejection.of(() -> create("orders", NONE)).reason()).isEqualTo("SUBJECT_EXISTS");
   }
 
-  /**  Regression test: deleting an unused subject left rows that were never removed.
- */
+  /** Regression test: deleting an unused subject left rows that were never removed. */
   @Test
   void deletingAnUnusedSubjectLeavesNoRows() {
     create("orders", settings(9));

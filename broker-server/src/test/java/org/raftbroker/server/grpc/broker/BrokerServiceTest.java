@@ -126,7 +126,7 @@ final class BrokerServiceTest {
   }
 
   @Test
-  void repeatWithTheSameKeyResponsesTheFirstId() {
+  void retryWithTheSameKeyReturnsTheOriginalId() {
     PublishRequest request = message("orders", "a").toBuilder().setIdempotencyKey("k1").build();
     long first = node.broker().publish(request).getId();
     publish("orders", "between");

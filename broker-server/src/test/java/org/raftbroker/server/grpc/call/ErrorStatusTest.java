@@ -18,14 +18,14 @@ final class ErrorStatusTest {
   void everyErrorIncludesReasonDomainAndMetadata(Reason reason) {
     BrokerException rejection = new BrokerException(reason, "why", Map.of("key", "value"));
 
-    Rejection told = Rejection.of(ErrorStatus.of(rejection).proto());
+    Rejection observer = Rejection.of(ErrorStatus.of(rejection).proto());
 
-    assertThat(told.code()).isNotIn(Code.OK, Code.UNKNOWN, Code.INTERNAL);
-    assertThat(told.message()).isEqualTo("why");
-    assertThat(told.reason()).isEqualTo(reason.name());
-    assertThat(told.domain()).isEqualTo("raftbroker");
-    assertThat(told.metadata()).containsEntry("key", "value");
-    assertThat(told.field() != null).isEqualTo(told.code() == Code.INVALID_ARGUMENT);
+    assertThat(observer.code()).isNotIn(Code.OK, Code.UNKNOWN, Code.INTERNAL);
+    assertThat(observer.message()).isEqualTo("why");
+    assertThat(observer.reason()).isEqualTo(reason.name());
+    assertThat(observer.domain()).isEqualTo("raftbroker");
+    assertThat(observer.metadata()).containsEntry("key", "value");
+    assertThat(observer.field() != null).isEqualTo(observer.code() == Code.INVALID_ARGUMENT);
   }
 
   @ParameterizedTest
@@ -46,19 +46,19 @@ final class ErrorStatusTest {
 
   @Test
   void unwrapsCompletionException() {
-    ErrorStatus told =
+    ErrorStatus observer =
         ErrorStatus.of(new CompletionException(new BrokerException(Reason.NO_QUORUM, "why")));
 
-    assertThat(told.code()).isEqualTo(Code.UNAVAILABLE);
-    assertThat(told.reason()).isEqualTo("NO_QUORUM");
+    assertThat(observer.code()).isEqualTo(Code.UNAVAILABLE);
+    assertThat(observer.reason()).isEqualTo("NO_QUORUM");
   }
 
   @Test
   void internalErrorRevealsNoDetails() {
-    ErrorStatus told = ErrorStatus.of(new IllegalStateException("/secret/path"));
+    ErrorStatus observer = ErrorStatus.of(new IllegalStateException("/secret/path"));
 
-    assertThat(told.code()).isEqualTo(Code.INTERNAL);
-    assertThat(told.proto().getMessage()).doesNotContain("secret");
-    assertThat(told.proto().getDetailsList()).isEmpty();
+    assertThat(observer.code()).isEqualTo(Code.INTERNAL);
+    assertThat(observer.proto().getMessage()).doesNotContain("secret");
+    assertThat(observer.proto().getDetailsList()).isEmpty();
   }
 }

@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
 public final class BrokerProcess {
   private static final Duration POLL = Duration.ofMillis(50);
   private static final Duration HTTP_TIMEOUT = Duration.ofSeconds(2);
-  private static final Duration KILL_BOUND = Duration.ofSeconds(20);
+  private static final Duration KILL_TIMEOUT = Duration.ofSeconds(20);
 
   private final NodePlace place;
   private final Path configFile;
@@ -184,7 +184,7 @@ public final class BrokerProcess {
     Process victim = process;
     if (victim != null) {
       victim.destroyForcibly();
-      awaitEnd(KILL_BOUND);
+      awaitEnd(KILL_TIMEOUT);
     }
   }
 

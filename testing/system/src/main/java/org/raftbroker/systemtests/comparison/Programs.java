@@ -13,7 +13,7 @@ import org.raftbroker.systemtests.cluster.ServerProgram;
 final class Programs {
   private static final Path SYSTEM_TESTS =
       ServerProgram.launcher().resolveSibling("../testing/system").normalize();
-  private static final Duration INSTALL_BOUND = Duration.ofMinutes(10);
+  private static final Duration INSTALL_TIMEOUT = Duration.ofMinutes(10);
 
   private Programs() {}
 
@@ -36,9 +36,9 @@ final class Programs {
       ProcessBuilder builder = new ProcessBuilder(command).inheritIO();
       builder.environment().putAll(environment);
       Process process = builder.start();
-      if (!process.waitFor(INSTALL_BOUND.toSeconds(), TimeUnit.SECONDS)) {
+      if (!process.waitFor(INSTALL_TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
         process.destroyForcibly();
-        System.err.println("exited after " + INSTALL_BOUND.toMinutes() + " minutes");
+        System.err.println("exited after " + INSTALL_TIMEOUT.toMinutes() + " minutes");
       }
     } catch (IOException notInstalled) {
       System.err.println(notInstalled.getMessage());

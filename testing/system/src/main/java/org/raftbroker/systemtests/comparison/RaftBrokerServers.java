@@ -69,7 +69,7 @@ final class RaftBrokerServers implements Servers {
 
   /** Uses plain gRPC, because the Java client would switch to the leader. */
   @Override
-  public Publishing callerOfOnly(int server) {
+  public Publishing pinnedPublisher(int server) {
     BrokerGrpc.BrokerStub stub = BrokerGrpc.newStub(cluster.client(server + 1).channel());
     return (subject, body, key) -> {
       Response reply = new Response(new CompletableFuture<>());

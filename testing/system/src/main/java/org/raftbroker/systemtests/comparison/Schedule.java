@@ -156,7 +156,7 @@ final class Schedule {
     List<Publishing> callers = new ArrayList<>();
     for (int server = 0; server < Servers.COUNT; server++) {
       callers.add(
-          mode == Workload.Mode.CALLERS ? servers.caller(server) : servers.callerOfOnly(server));
+          mode == Workload.Mode.CALLERS ? servers.caller(server) : servers.pinnedPublisher(server));
     }
     if (mode == Workload.Mode.CALLERS) {
       return IntStream.range(0, Workload.CALLER_COUNT)

@@ -36,7 +36,7 @@ interface Servers extends AutoCloseable {
   Publishing caller(int server) throws Exception;
 
   /** Returns a publisher pinned to one server, even a follower. Closed with the servers. */
-  default Publishing callerOfOnly(int server) throws Exception {
+  default Publishing pinnedPublisher(int server) throws Exception {
     return caller(server);
   }
 

@@ -47,7 +47,7 @@ record Workload(
     PUBLISHER,
     /** Each of {@link #CALLER_COUNT} threads uses a {@link Servers#caller}. */
     CALLERS,
-    /** One thread uses {@link Servers#callerOfOnly} for each server in turn. */
+    /** One thread uses {@link Servers#pinnedPublisher} for each server in turn. */
     ALL_SERVERS
   }
 

@@ -26,7 +26,7 @@ public final class ForgetfulDisk implements AutoCloseable {
       ServerProgram.launcher().resolveSibling("../testing/forgetful-disk").normalize();
   private static final Path PROGRAM = SOURCE.resolveSibling("system/target/forgetful-disk");
 
-  private static final Duration BUILD_BOUND = Duration.ofMinutes(5);
+  private static final Duration BUILD_TIMEOUT = Duration.ofMinutes(5);
   private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(20);
   private static final Duration POLL = Duration.ofMillis(2);
 
@@ -72,7 +72,9 @@ public final class ForgetfulDisk implements AutoCloseable {
       ProcessBuilder go = new ProcessBuilder("go").directory(SOURCE.toFile()).inheritIO();
       go.command().addAll(List.of(arguments));
       Process process = go.start();
-      return process.waitFor(BUILD_BOUND.toSeconds(), TimeUnit.SECONDS) ? process.exitValue() : -1;
+      return process.waitFor(BUILD_TIMEOUT.toSeconds(), TimeUnit.SECONDS)
+          ? process.exitValue()
+          : -1;
     } catch (IOException notInstalled) {
       return -1;
     } catch (InterruptedException e) {

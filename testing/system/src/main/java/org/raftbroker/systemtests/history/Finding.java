@@ -29,7 +29,7 @@ public record Finding(Finding.Kind kind, String subject, String what) {
     /** A subscription delivered a lower ID after a higher one. */
     STREAM_REORDERED,
     /** A subscription delivered a message that precedes its start position. */
-    STREAM_UNASKED,
+    STREAM_BEFORE_START,
     /**
      * A read did not see a message that was acknowledged, delivered or read before the read began.
      */

@@ -30,7 +30,7 @@ final class SubscriberCheck {
     checkOrder(subscriber, deliveries);
     checkBegin(subscriber, deliveries);
     long lastDelivered = deliveries.stream().mapToLong(Received::id).max().orElse(0);
-    boolean owesAny = owedFrom(subscriber) <= log.lastId();
+    boolean owesAny = firstRequiredId(subscriber) <= log.lastId();
     if (subscriber.isOwedAll() && owesAny && lastDelivered < log.lastId()) {
       add(
           Finding.Kind.STREAM_GAP,
@@ -87,7 +87,7 @@ final class SubscriberCheck {
       return;
     }
     long first = deliveries.get(0).id();
-    long owed = owedFrom(subscriber);
+    long owed = firstRequiredId(subscriber);
     if (first > owed) {
       Received expected = log.firstAtOrAfter(owed);
       if (expected != null && expected.id() < first) {
@@ -101,7 +101,7 @@ final class SubscriberCheck {
     long asked = askedFrom(subscriber);
     if (first < asked) {
       add(
-          Finding.Kind.STREAM_UNASKED,
+          Finding.Kind.STREAM_BEFORE_START,
           subscriber,
           "begin",
           "began with id " + first + ", but asked from " + asked + " on");
@@ -112,7 +112,7 @@ final class SubscriberCheck {
    * Returns the lowest ID that the subscriber must receive; {@link Long#MAX_VALUE} if there is
    * none.
    */
-  private long owedFrom(SubscriberRecord subscriber) {
+  private long firstRequiredId(SubscriberRecord subscriber) {
     if (subscriber.begin() instanceof Begin.FromId from) {
       return from.id();
     }

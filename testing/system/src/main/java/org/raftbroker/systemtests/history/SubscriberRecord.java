@@ -23,7 +23,7 @@ public final class SubscriberRecord {
   private final List<Received> deliveries = new ArrayList<>();
   private long askedAtNanos;
   private long inPlaceAtNanos = Long.MAX_VALUE;
-  private boolean owedAll;
+  private boolean expectAll;
 
   SubscriberRecord(String name, String subject, Begin begin) {
     this.name = name;
@@ -58,8 +58,8 @@ public final class SubscriberRecord {
    * Records that the subscriber was still connected after the last publish on its subject, and had
    * enough time to receive it. From now on, missing trailing messages count as a gap.
    */
-  public synchronized void owedAll() {
-    owedAll = true;
+  public synchronized void expectAll() {
+    expectAll = true;
   }
 
   /** Returns the ID to resume from; 0 if nothing was delivered yet. */
@@ -96,6 +96,6 @@ public final class SubscriberRecord {
   }
 
   synchronized boolean isOwedAll() {
-    return owedAll;
+    return expectAll;
   }
 }

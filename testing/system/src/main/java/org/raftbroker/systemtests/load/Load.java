@@ -25,7 +25,7 @@ import org.raftbroker.systemtests.history.Verdict;
  * every node, and checks the history. Used by one thread.
  */
 public final class Load implements AutoCloseable {
-  private static final Duration SUBSCRIBE_BOUND = Duration.ofSeconds(20);
+  private static final Duration SUBSCRIBE_TIMEOUT = Duration.ofSeconds(20);
   private static final Duration POLL = Duration.ofMillis(20);
   private static final Duration SLOW_PAUSE = Duration.ofMillis(50);
   private static final double FETCHES_PER_SECOND = 10;
@@ -84,7 +84,7 @@ public final class Load implements AutoCloseable {
     }
     subscribers.forEach(Subscriber::start);
     Awaitility.await("all subscriptions are established")
-        .atMost(SUBSCRIBE_BOUND)
+        .atMost(SUBSCRIBE_TIMEOUT)
         .pollInterval(POLL)
         .until(() -> subscribers.stream().allMatch(Subscriber::isInPlace));
   }
@@ -189,7 +189,7 @@ public final class Load implements AutoCloseable {
    * Returns the subscribers that do not reconnect and have lost their stream. Each name contains
    * the node's name.
    */
-  public List<String> subscribersBrokenOff() {
+  public List<String> disconnectedSubscribers() {
     return subscribers.stream()
         .filter(subscriber -> !subscriber.isAlive())
         .map(subscriber -> subscriber.record().name() + " (" + subscriber.lastEnd() + ")")
@@ -256,7 +256,7 @@ public final class Load implements AutoCloseable {
           if (subscriber.isAlive()) {
             subscriber.awaitId(lastId, bound);
             // Expect all messages even after a timeout, so that the checker reports a gap.
-            subscriber.record().owedAll();
+            subscriber.record().expectAll();
           }
         }
       }
@@ -285,7 +285,7 @@ public final class Load implements AutoCloseable {
         attempt.acknowledged(id, System.nanoTime());
         return id;
       } catch (StatusRuntimeException e) {
-        Retry.recordAndAskForMore(attempt, e.getStatus(), System.nanoTime());
+        Retry.recordAndShouldRetry(attempt, e.getStatus(), System.nanoTime());
         if (System.nanoTime() - giveUpAt > 0) {
           throw new IllegalStateException("cannot publish the last message of " + subject, e);
         }

@@ -52,7 +52,7 @@ final class Reserver implements Runnable {
         reservation.attempt().acknowledged(last, System.nanoTime());
       } catch (StatusRuntimeException e) {
         // Never retry: a reservation has no key, so a second call would reserve more IDs.
-        Retry.recordAndAskForMore(reservation.attempt(), e.getStatus(), System.nanoTime());
+        Retry.recordAndShouldRetry(reservation.attempt(), e.getStatus(), System.nanoTime());
       }
     }
   }

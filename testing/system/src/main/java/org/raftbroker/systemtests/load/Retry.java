@@ -22,7 +22,7 @@ public final class Retry {
   private Retry() {}
 
   /** Records the end of an attempt, and returns whether to try again. */
-  static boolean recordAndAskForMore(Attempt attempt, Status status, long atNanos) {
+  static boolean recordAndShouldRetry(Attempt attempt, Status status, long atNanos) {
     Status.Code code = code(status);
     switch (code) {
       case UNAVAILABLE, DEADLINE_EXCEEDED -> {

@@ -219,7 +219,7 @@ final class StreamPublisher implements Runnable {
           Status status =
               Status.fromCodeValue(result.getError().getCode())
                   .withDescription(result.getError().getMessage());
-          if (Retry.recordAndAskForMore(sent.attempt(), status, now)) {
+          if (Retry.recordAndShouldRetry(sent.attempt(), status, now)) {
             failed.add(sent.publish());
           }
         }
@@ -245,7 +245,7 @@ final class StreamPublisher implements Runnable {
       ended = true;
       long now = System.nanoTime();
       for (Sent sent : inFlight) {
-        if (Retry.recordAndAskForMore(sent.attempt(), status, now)) {
+        if (Retry.recordAndShouldRetry(sent.attempt(), status, now)) {
           failed.add(sent.publish());
         }
       }

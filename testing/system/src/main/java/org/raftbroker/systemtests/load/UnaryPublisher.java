@@ -91,7 +91,7 @@ final class UnaryPublisher implements Runnable {
       return false;
     } catch (StatusRuntimeException e) {
       turn++;
-      return Retry.recordAndAskForMore(attempt, e.getStatus(), System.nanoTime());
+      return Retry.recordAndShouldRetry(attempt, e.getStatus(), System.nanoTime());
     }
   }
 }

@@ -11,7 +11,7 @@ final class BackgroundFaults {
   private static final Duration OUTAGE = Duration.ofSeconds(8);
 
   /** Includes the timeouts of the Cassandra driver. */
-  private static final Duration DETECTION_BOUND = Duration.ofMinutes(1);
+  private static final Duration DETECTION_TIMEOUT = Duration.ofMinutes(1);
 
   private BackgroundFaults() {}
 
@@ -57,7 +57,7 @@ final class BackgroundFaults {
     String marker = databases.publishMarker();
     Wait.until(
         "brokerctl cluster --check fails while archiving is stuck",
-        DETECTION_BOUND,
+        DETECTION_TIMEOUT,
         () -> !testbed.brokerctl().check().succeeded());
     testbed.report.print("brokerctl cluster --check reports the outage");
     databases.cassandra.resume();

@@ -127,7 +127,7 @@ final class Brokerctl {
     Path output = Files.createTempFile("raftbroker-brokerctl", ".log");
     Process process = start(output, arguments);
     try {
-      if (!process.waitFor(Wait.BOUND.toSeconds(), TimeUnit.SECONDS)) {
+      if (!process.waitFor(Wait.WAIT_LIMIT.toSeconds(), TimeUnit.SECONDS)) {
         throw new IllegalStateException(
             "brokerctl %s did not exit: %s"
                 .formatted(String.join(" ", arguments), Files.readString(output)));

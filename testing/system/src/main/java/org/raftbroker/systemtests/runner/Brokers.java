@@ -127,7 +127,7 @@ final class Brokers {
     for (int n : all()) {
       BrokerProcess node = cluster.node(n);
       node.terminate();
-      int exitCode = node.awaitEnd(Wait.BOUND);
+      int exitCode = node.awaitEnd(Wait.WAIT_LIMIT);
       testbed.report.require(
           exitCode == 0, node.id() + " exited with code " + exitCode + " after SIGTERM");
       node.install(ServerProgram.launcher());
@@ -148,7 +148,7 @@ final class Brokers {
   void requestSplit(int shards) {
     ChangeClusterRequest split = ChangeClusterRequest.newBuilder().setSplit(shards).build();
     Awaitility.await("the cluster accepts the split")
-        .atMost(Wait.BOUND)
+        .atMost(Wait.WAIT_LIMIT)
         .ignoreExceptionsInstanceOf(StatusRuntimeException.class)
         .until(
             () ->

@@ -149,7 +149,7 @@ final class DisasterRecovery {
             .mapToObj(shard -> Collections.disjoint(testbed.brokers().holdersOf(shard), holders))
             .toList();
     cluster.node(survivor).terminate();
-    cluster.node(survivor).awaitEnd(Wait.BOUND);
+    cluster.node(survivor).awaitEnd(Wait.WAIT_LIMIT);
     clientNode = survivor == 1 ? 2 : 1;
     publishEvents("not on the survivor").stream()
         .filter(key -> isUnaffected.get(layout.shardOf(new Subject(key.getSubject()))))
@@ -184,7 +184,7 @@ final class DisasterRecovery {
       cluster.node(n).kill();
       cluster.node(n).start();
     }
-    survivors.forEach(n -> cluster.node(n).awaitReady(Wait.BOUND));
+    survivors.forEach(n -> cluster.node(n).awaitReady(Wait.WAIT_LIMIT));
     awaitRecovered();
     if (isUnaffected.contains(true)) {
       testbed.brokerctl().run("groups", "describe", LATE_GROUP); // kept by the surviving shard
@@ -284,7 +284,7 @@ final class DisasterRecovery {
             || testbed
                 .nodeClients()
                 .get(clientNode - 1)
-                .admin(Wait.BOUND)
+                .admin(Wait.WAIT_LIMIT)
                 .listRetention(ListRetentionRequest.getDefaultInstance())
                 .getPaused(),
         "retention is not paused after the restore");
@@ -364,6 +364,6 @@ final class DisasterRecovery {
   private BrokerGrpc.BrokerBlockingStub original() {
     return BrokerGrpc.newBlockingStub(testbed.nodeClients().get(clientNode - 1).channel())
         .withWaitForReady()
-        .withDeadlineAfter(Wait.BOUND.toSeconds(), TimeUnit.SECONDS);
+        .withDeadlineAfter(Wait.WAIT_LIMIT.toSeconds(), TimeUnit.SECONDS);
   }
 }

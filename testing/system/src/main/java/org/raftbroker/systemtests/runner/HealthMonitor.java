@@ -64,7 +64,7 @@ final class HealthMonitor implements AutoCloseable {
   public void close() {
     thread.interrupt();
     try {
-      thread.join(Wait.BOUND.toMillis());
+      thread.join(Wait.WAIT_LIMIT.toMillis());
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }

@@ -33,7 +33,7 @@ final class Keyspace implements AutoCloseable {
         DriverConfigLoader.programmaticBuilder()
             .withStringList(
                 DefaultDriverOption.CONTACT_POINTS, testbed.databases().cassandra.contactPoints())
-            .withDuration(DefaultDriverOption.REQUEST_TIMEOUT, Wait.BOUND)
+            .withDuration(DefaultDriverOption.REQUEST_TIMEOUT, Wait.WAIT_LIMIT)
             .withBoolean(DefaultDriverOption.METADATA_SCHEMA_ENABLED, false)
             .build();
     return testbed.own(

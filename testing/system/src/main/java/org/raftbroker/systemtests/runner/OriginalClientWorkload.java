@@ -152,9 +152,9 @@ final class OriginalClientWorkload implements Workload {
   @Override
   public void verify(Report report)
       throws InterruptedException, ExecutionException, TimeoutException {
-    List<Integer> ids = calls.get(Wait.BOUND.toSeconds(), TimeUnit.SECONDS).ids();
+    List<Integer> ids = calls.get(Wait.WAIT_LIMIT.toSeconds(), TimeUnit.SECONDS).ids();
     for (int id : ids) {
-      history.fetched(id, fetch(id, id, Wait.BOUND));
+      history.fetched(id, fetch(id, id, Wait.WAIT_LIMIT));
     }
     history.violations().forEach(violation -> report.fail("original client: " + violation));
     report.print(

@@ -17,7 +17,7 @@ import org.raftbroker.systemtests.runner.PowerCut.Moment;
 /** Cuts the power of one node or of all nodes, and checks that they recover in time. */
 final class PowerFailure implements Step.Action {
   /** Serving nodes fsync all the time, so this limit only matters if something is broken. */
-  private static final Duration FSYNC_BOUND = Duration.ofMinutes(1);
+  private static final Duration FSYNC_TIMEOUT = Duration.ofMinutes(1);
 
   private static final Duration SNAPSHOT_POLL = Duration.ofMillis(10);
   private static final int MAX_DELAY_MILLIS = 6_000;
@@ -70,13 +70,13 @@ final class PowerFailure implements Step.Action {
       node.start();
     }
     if (cut.duringFsync()) {
-      if (!disk.awaitPowerCut(FSYNC_BOUND)) {
+      if (!disk.awaitPowerCut(FSYNC_TIMEOUT)) {
         testbed.report.print("no fsync happened; cutting the power now");
       }
     } else if (moment == Moment.SNAPSHOT) {
       int before = node.log().length();
       Awaitility.await("a snapshot of n" + victim)
-          .atMost(Wait.BOUND)
+          .atMost(Wait.WAIT_LIMIT)
           .pollInterval(SNAPSHOT_POLL)
           .until(() -> node.log().indexOf("snapshot taken", before) >= 0);
     } else {

@@ -14,10 +14,10 @@ import org.raftbroker.systemtests.cluster.NodeClient;
 /** Doubles the shard count, and cuts the power during the split of each shard. */
 final class PowerFailureDuringSplit implements Step.Action {
   /** Bounds the wait for a split phase, which may end before the power failure is armed. */
-  private static final Duration PHASE_BOUND = Duration.ofSeconds(20);
+  private static final Duration PHASE_TIMEOUT = Duration.ofSeconds(20);
 
   /** Includes the restart of the nodes that failed during the previous split. */
-  private static final Duration RESTART_AND_PHASE_BOUND = Duration.ofMinutes(1);
+  private static final Duration RESTART_AND_PHASE_TIMEOUT = Duration.ofMinutes(1);
 
   /** The phases of a split, identified by the files that are fsynced; %s is the new shard. */
   private enum Phase {
@@ -100,7 +100,7 @@ final class PowerFailureDuringSplit implements Step.Action {
       arm.run();
     }
     boolean isInTime =
-        power.disk(victim).awaitPowerCut(isFirst ? PHASE_BOUND : RESTART_AND_PHASE_BOUND);
+        power.disk(victim).awaitPowerCut(isFirst ? PHASE_TIMEOUT : RESTART_AND_PHASE_TIMEOUT);
     power.failPower(
         variant.others == Others.LOSE_POWER ? testbed.brokers().all() : List.of(victim));
     if (variant.others == Others.ARE_KILLED) {

@@ -73,7 +73,7 @@ final class Producer implements AutoCloseable {
 
   /** Waits for all acknowledgements after {@link #stop}, and returns the message count. */
   long awaitAcknowledged() throws InterruptedException, ExecutionException, TimeoutException {
-    return publishing.get(Wait.BOUND.toSeconds(), TimeUnit.SECONDS);
+    return publishing.get(Wait.WAIT_LIMIT.toSeconds(), TimeUnit.SECONDS);
   }
 
   /** Returns the highest acknowledged ID of each subject. */

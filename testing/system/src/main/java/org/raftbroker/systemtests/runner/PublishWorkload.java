@@ -45,7 +45,7 @@ final class PublishWorkload implements Workload {
 
   @Override
   public void verify(Report report) throws InterruptedException {
-    Verdict verdict = load.settle(Wait.BOUND);
+    Verdict verdict = load.settle(Wait.WAIT_LIMIT);
     report.print(
         "publish: %s retries, longest stall %s ms, %s"
             .formatted(load.retries(), longestStall.toMillis(), verdict));

@@ -29,7 +29,7 @@ final class QueueWorkload implements Workload.WithWorkers {
   private static final int SHOWN_PER_KIND = 5;
   private static final int MAX_SUBJECTS = 1_000;
   private static final Duration LEASE = Duration.ofSeconds(15);
-  private static final Duration DRAIN_BOUND = Duration.ofMinutes(8);
+  private static final Duration DRAIN_TIMEOUT = Duration.ofMinutes(8);
 
   private final Testbed testbed;
   private final boolean leasesSurvive;
@@ -118,7 +118,7 @@ final class QueueWorkload implements Workload.WithWorkers {
   @Override
   public void verify(Report report) throws Exception {
     long published = producer.awaitAcknowledged();
-    long settled = group.awaitDrained(DRAIN_BOUND).getSettled();
+    long settled = group.awaitDrained(DRAIN_TIMEOUT).getSettled();
     report.require(
         settled == published, "%s of %s messages are settled".formatted(settled, published));
     List<DeadLetter> letters = testbed.client().groups().deadLetters(GROUP).toList();
@@ -158,7 +158,7 @@ final class QueueWorkload implements Workload.WithWorkers {
         .findings()
         .forEach(
             (violation, places) -> {
-              if (leasesSurvive || violation != Violation.TAKEN_FROM_THE_LIVING) {
+              if (leasesSurvive || violation != Violation.SPURIOUS_REDELIVERY) {
                 report.fail(
                     "%s %s times: %s"
                         .formatted(

@@ -125,7 +125,7 @@ final class RetentionWorkload implements Workload.WithWorkers {
   @Override
   public void verify(Report report) throws InterruptedException, ExecutionException {
     int published = work.get().published(); // Jobs.run enforces its own timeouts
-    GroupDescription counts = group.awaitDrained(Wait.BOUND);
+    GroupDescription counts = group.awaitDrained(Wait.WAIT_LIMIT);
     // The settled count can be higher if a publish was retried after its idempotency key had
     // expired.
     report.require(
@@ -137,7 +137,7 @@ final class RetentionWorkload implements Workload.WithWorkers {
     String outcome = forgets ? "forgotten" : "removed";
     Wait.until(
         "every job is " + outcome,
-        Wait.BOUND.plusSeconds(testbed.plan.forgetAfterSeconds),
+        Wait.WAIT_LIMIT.plusSeconds(testbed.plan.forgetAfterSeconds),
         () ->
             testbed
                 .client()

@@ -55,7 +55,7 @@ final class Schedule {
     } finally {
       threads.shutdownNow();
       // A step that is still running could start a process after the testbed is closed.
-      threads.awaitTermination(Wait.BOUND.toSeconds(), TimeUnit.SECONDS);
+      threads.awaitTermination(Wait.WAIT_LIMIT.toSeconds(), TimeUnit.SECONDS);
     }
     runLane(Step.Lane.EXCLUSIVE, testbed);
   }

@@ -224,7 +224,7 @@ final class Testbed implements AutoCloseable {
       // An unthrottled publisher can leave a node no CPU time to catch up.
       report.print(node.id() + " is not ready yet; pausing jobs: " + node.readiness().strip());
       workloads(RetentionWorkload.class).forEach(jobs -> jobs.setPaused(true));
-      node.awaitReady(Wait.BOUND);
+      node.awaitReady(Wait.WAIT_LIMIT);
       workloads(RetentionWorkload.class).forEach(jobs -> jobs.setPaused(false));
     }
     cluster().client(n).reconnectNow();

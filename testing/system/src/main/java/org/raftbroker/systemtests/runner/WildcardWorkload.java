@@ -58,7 +58,7 @@ final class WildcardWorkload implements Workload {
           client.subscribe(
               SubscriptionOptions.of(PATTERN)
                   .startingAt(StartAt.position(firstPosition))
-                  .resumingFor(Wait.BOUND));
+                  .resumingFor(Wait.WAIT_LIMIT));
       reading = threads.submit(() -> read(events));
     }
 

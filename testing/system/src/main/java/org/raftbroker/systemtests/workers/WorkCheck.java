@@ -30,7 +30,7 @@ public final class WorkCheck {
     /** A message was redelivered after the broker had confirmed its settlement. */
     RETURNED,
     /** A message was redelivered although its previous worker had neither failed nor crashed. */
-    TAKEN_FROM_THE_LIVING
+    SPURIOUS_REDELIVERY
   }
 
   /**
@@ -118,7 +118,7 @@ public final class WorkCheck {
     boolean isDead = killedNanos.getOrDefault(last.worker(), Long.MAX_VALUE) < next.nanos();
     require(isDead || last.kind() != WorkEvent.Kind.BEGAN, Violation.HELD_TWICE, next);
     if (next.id() == last.id() && last.kind() != WorkEvent.Kind.FAILED) {
-      require(isDead, Violation.TAKEN_FROM_THE_LIVING, last + " and " + next);
+      require(isDead, Violation.SPURIOUS_REDELIVERY, last + " and " + next);
       redelivered += isDead ? 1 : 0;
     }
   }

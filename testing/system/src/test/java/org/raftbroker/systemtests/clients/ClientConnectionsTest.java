@@ -181,7 +181,7 @@ class ClientConnectionsTest {
       connectByWire(sick.getPort(), TIMEOUT.dividedBy(2));
       askAll(client -> client.send("publish", "sick-" + client, "", "", 0), "7");
 
-      wires.values().forEach(wire -> wire.leadTo(port(1)));
+      wires.values().forEach(wire -> wire.routeTo(port(1)));
 
       askAll(client -> client.send("publish", "sick-" + client, "a", "", 0), "1");
     } finally {

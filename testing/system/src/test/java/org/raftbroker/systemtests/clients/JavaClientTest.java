@@ -144,8 +144,7 @@ class JavaClientTest {
   }
 
   @Test
-  void leaseRenewalSurvivesALeaderElection(LocalCluster cluster)
-      throws Exception {
+  void leaseRenewalSurvivesALeaderElection(LocalCluster cluster) throws Exception {
     cluster.client(1).publish("java.lease", "slow");
     var subject = DescribeSubjectRequest.newBuilder().setSubject("java.lease").build();
     int leader =

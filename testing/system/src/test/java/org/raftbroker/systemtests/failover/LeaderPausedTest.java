@@ -36,7 +36,7 @@ class LeaderPausedTest {
       cluster.node(paused).resume();
 
       load.awaitAcknowledged(100, TIMEOUT);
-      assertThat(load.subscribersBrokenOff()).as("subscribers that lost their stream").isEmpty();
+      assertThat(load.disconnectedSubscribers()).as("subscribers that lost their stream").isEmpty();
       FinalChecks.verify(load, reporter);
     }
   }

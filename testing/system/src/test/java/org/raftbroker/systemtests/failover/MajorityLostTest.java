@@ -31,7 +31,7 @@ class MajorityLostTest {
    */
   private static final Duration DEADLINE = Duration.ofSeconds(9);
 
-  private static final Duration RECOVERY_BOUND = Duration.ofSeconds(30);
+  private static final Duration RECOVERY_TIMEOUT = Duration.ofSeconds(30);
 
   @Test
   void survivorReturnsUnavailableWithinTheCallersDeadline(LocalCluster cluster) {
@@ -69,7 +69,7 @@ class MajorityLostTest {
     cluster.restart(3);
 
     Awaitility.await("publishing at the node that never stopped")
-        .atMost(RECOVERY_BOUND)
+        .atMost(RECOVERY_TIMEOUT)
         .ignoreExceptions()
         .until(() -> cluster.client(2).publish("majority-lost.back", "there") > 0);
   }

@@ -29,7 +29,7 @@ class NodesKilledTest {
       int killed = cluster.killLeader(0);
       load.awaitAcknowledged(100, TIMEOUT);
 
-      assertThat(load.subscribersBrokenOff())
+      assertThat(load.disconnectedSubscribers())
           .as("subscribers that lost their stream with a node that was not killed")
           .allMatch(name -> name.contains(cluster.node(killed).id()));
       cluster.restart(killed);

@@ -84,7 +84,7 @@ class PartitionTest {
       net.heal(isolated);
       cluster.awaitAllReplicas();
       load.awaitAcknowledged(100, TIMEOUT);
-      assertThat(load.subscribersBrokenOff()).as("subscribers that lost their stream").isEmpty();
+      assertThat(load.disconnectedSubscribers()).as("subscribers that lost their stream").isEmpty();
       FinalChecks.verify(load, reporter);
     }
   }

@@ -21,7 +21,7 @@ class HistoryCheckerTest {
   void validHistoryHasNoFindings() {
     acknowledged("a", "key-a", 1, 0, 10);
     acknowledged("b", null, 2, 20, 30);
-    subscriber("s", new Begin.FromId(1), messages("a", "b")).owedAll();
+    subscriber("s", new Begin.FromId(1), messages("a", "b")).expectAll();
     fetched(2, 40, found("a", "b").get(1));
     everywhere(messages("a", "b"));
 
@@ -268,7 +268,7 @@ class HistoryCheckerTest {
     subscriber("broken-off", new Begin.FromId(1), all.subList(0, 2));
     assertThat(kinds()).isEmpty();
 
-    subscriber("s", new Begin.FromId(1), all.subList(0, 2)).owedAll();
+    subscriber("s", new Begin.FromId(1), all.subList(0, 2)).expectAll();
     assertThat(kinds()).containsExactly(Kind.STREAM_GAP);
   }
 
@@ -299,7 +299,7 @@ class HistoryCheckerTest {
     subscriber.inPlace(35);
     messages("a", "b", "c").subList(1, 3).forEach(subscriber::delivered);
 
-    assertThat(kinds()).containsExactly(Kind.STREAM_UNASKED);
+    assertThat(kinds()).containsExactly(Kind.STREAM_BEFORE_START);
   }
 
   @Test

@@ -236,7 +236,7 @@ enum Mutation {
       return true;
     }
   },
-  STREAM_BEGINS_TOO_EARLY(Kind.STREAM_UNASKED) {
+  STREAM_BEGINS_TOO_EARLY(Kind.STREAM_BEFORE_START) {
     @Override
     boolean apply(RandomHistory h, Random random) {
       Stream stream =
@@ -253,14 +253,14 @@ enum Mutation {
     @Override
     boolean apply(RandomHistory h, Random random) {
       Wanted victim = pick(acknowledged(h), random);
-      Try told = victim.tries().get(victim.tries().size() - 1);
+      Try observer = victim.tries().get(victim.tries().size() - 1);
       h.fetches.add(
           new FetchCall(
               h.node(),
               RandomHistory.SUBJECT,
-              told.id(),
-              told.to() + 1,
-              told.to() + 2,
+              observer.id(),
+              observer.to() + 1,
+              observer.to() + 2,
               new FetchCall.Absent("ID_NOT_PUBLISHED")));
       return true;
     }

@@ -80,11 +80,11 @@ final class RandomHistory {
         append(bytes(body));
       }
       case 3 -> { // stored, but only the second attempt got a response
-        Try untold = newTry(0, "UNAVAILABLE");
+        Try unacknowledged = newTry(0, "UNAVAILABLE");
         long id = append(bytes(body));
         now += STEP + OVERLAP;
-        Try told = newTry(key == null ? append(bytes(body)) : id, "");
-        wanted.add(new Wanted(bytes(body), key, tries(untold, told)));
+        Try observer = newTry(key == null ? append(bytes(body)) : id, "");
+        wanted.add(new Wanted(bytes(body), key, tries(unacknowledged, observer)));
       }
       default -> publishAcknowledged(body, key);
     }
@@ -106,7 +106,7 @@ final class RandomHistory {
 
   private void reserve() {
     int count = 1 + random.nextInt(4);
-    boolean told = random.nextInt(4) > 0;
+    boolean observer = random.nextInt(4) > 0;
     lastId += count;
     happenedAtById.put(lastId, now);
     reservations.add(
@@ -114,7 +114,7 @@ final class RandomHistory {
             count,
             now - random.nextInt(OVERLAP),
             now + random.nextInt(OVERLAP),
-            told ? lastId : 0));
+            observer ? lastId : 0));
   }
 
   private long append(ByteString body) {
@@ -242,7 +242,7 @@ final class RandomHistory {
       record.asked(stream.asked());
       record.inPlace(stream.inPlace());
       stream.deliveries().forEach(record::delivered);
-      record.owedAll();
+      record.expectAll();
     }
     fetches.forEach(history::fetched);
     logByNode.forEach((node, messages) -> history.finalRead(node, SUBJECT, messages));

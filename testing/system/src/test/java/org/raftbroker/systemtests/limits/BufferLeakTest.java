@@ -30,8 +30,7 @@ class BufferLeakTest {
   @RegisterExtension final OwnCluster own = new OwnCluster();
 
   @Test
-  void closingTheConsoleMidStreamLeaksNoBuffers(@TempDir Path directory)
-      throws IOException {
+  void closingTheConsoleMidStreamLeaksNoBuffers(@TempDir Path directory) throws IOException {
     LocalCluster cluster = own.start(new ClusterSpec(1, 1, ""), directory);
     for (int i = 0; i < MESSAGES; i++) {
       cluster.client(1).publish("orders", "x".repeat(16 << 10));

@@ -124,8 +124,7 @@ class FirstStepsTest {
   }
 
   @Test
-  void progressFramesReportTheHead(LocalCluster cluster)
-      throws InterruptedException {
+  void progressFramesReportTheHead(LocalCluster cluster) throws InterruptedException {
     cluster.client(1).publish("first-steps.progress", "one");
     SubscribeRequest request =
         subscribe("first-steps.progress").setFromEarliest(true).setProgress(true).build();

@@ -249,8 +249,7 @@ class GroupsTest {
   }
 
   @Test
-  void patternSubscriptionResumesOnAnotherNode(LocalCluster cluster)
-      throws InterruptedException {
+  void patternSubscriptionResumesOnAnotherNode(LocalCluster cluster) throws InterruptedException {
     SubscribeRequest.Builder request =
         SubscribeRequest.newBuilder().setSubject("wild.*").setProgress(true);
     cluster.client(1).publish("wild.old", "before the subscription");

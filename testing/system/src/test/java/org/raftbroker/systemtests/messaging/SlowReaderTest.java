@@ -71,7 +71,7 @@ class SlowReaderTest {
         assertThat(readSlowly).isBetween(1, (int) SLOW_PHASE.toSeconds() * 4);
         slow.speedUp();
         assertThat(slow.awaitId(bodies.size(), TIMEOUT)).as("got all of %d", MESSAGES).isTrue();
-        record.owedAll();
+        record.expectAll();
         for (NodeClient node : cluster.clients()) {
           FinalRead.read(node, subject, MESSAGES, TIMEOUT, history);
         }

@@ -51,7 +51,8 @@ class SubjectsTest {
     assertThat(description.getMessages()).isEqualTo(10);
     for (int n = 1; n <= cluster.size(); n++) {
       int node = n;
-      assertThat(withoutRoom(describe(cluster, n, subject))).isEqualTo(withoutRoom(description));
+      assertThat(withoutDiskUsage(describe(cluster, n, subject)))
+          .isEqualTo(withoutDiskUsage(description));
       assertThat(Rejection.of(() -> fetch(cluster, node, subject, 20)).reason())
           .isEqualTo("MESSAGE_REMOVED");
       assertThat(fetch(cluster, n, subject, 21)).isEqualTo("m21");
@@ -182,7 +183,7 @@ class SubjectsTest {
    * Returns the description without the used space, because nodes delete removed messages at
    * different times.
    */
-  private static SubjectDescription withoutRoom(SubjectDescription description) {
+  private static SubjectDescription withoutDiskUsage(SubjectDescription description) {
     return description.toBuilder().clearStoredMessages().clearStoredBytes().build();
   }
 

@@ -150,7 +150,7 @@ class PrometheusTest {
     List<String> empty = new ArrayList<>();
     for (Rule rule : Rule.all()) {
       // Alert expressions are expected to be empty in a healthy cluster.
-      if (prometheus.valuesOf(hurried(rule.expression())) == 0 && !rule.isAlert()) {
+      if (prometheus.valuesOf(withShortOffsets(rule.expression())) == 0 && !rule.isAlert()) {
         empty.add(rule.name());
       }
     }
@@ -210,13 +210,13 @@ class PrometheusTest {
   }
 
   /** Replaces an offset of a minute with a second, so that the test does not have to wait. */
-  private static String hurried(String expression) {
+  private static String withShortOffsets(String expression) {
     return expression.replace("offset 1m", "offset 1s");
   }
 
   /** Replaces Grafana's variables with their defaults. */
   private static String chosen(String expression) {
-    return hurried(expression)
+    return withShortOffsets(expression)
         .replace("$__rate_interval", "10s")
         .replace("$job", "raftbroker")
         .replace("$instance", ".*")
@@ -225,7 +225,7 @@ class PrometheusTest {
   }
 
   private Path config(LocalCluster cluster) throws IOException {
-    String rules = hurried(Files.readString(Rule.FILE));
+    String rules = withShortOffsets(Files.readString(Rule.FILE));
     Files.writeString(directory.resolve("rules.yaml"), PENDING.matcher(rules).replaceAll("$1 5s"));
     return Files.writeString(
         directory.resolve("prometheus.yaml"),

@@ -51,7 +51,7 @@ import org.raftbroker.systemtests.support.SharedCluster;
 @Tag("slow")
 class NodeWithoutReplicaTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(30);
-  private static final Duration BOUND = Duration.ofMinutes(1);
+  private static final Duration WAIT_LIMIT = Duration.ofMinutes(1);
   private static final int OUTSIDE = 4;
 
   /** How many of the three replicas to kill, one after the other. */
@@ -234,17 +234,17 @@ class NodeWithoutReplicaTest {
   void killingReplicasInTurnUnderLoadLosesNoMessages(LocalCluster cluster, TestReporter reporter)
       throws InterruptedException {
     try (Load load = Load.start(LoadPlan.mixed("outside"), cluster.clients(), 3)) {
-      load.awaitAcknowledged(100, BOUND);
+      load.awaitAcknowledged(100, WAIT_LIMIT);
 
       // Kill the leader first, then the other replicas. Node 4 reads from one of these replicas.
       for (int round = 0; round < KILLED; round++) {
         int killed = round == 0 ? cluster.killLeader(0) : killReplica(cluster, round);
-        load.awaitAcknowledged(100, BOUND);
-        assertThat(load.subscribersBrokenOff())
+        load.awaitAcknowledged(100, WAIT_LIMIT);
+        assertThat(load.disconnectedSubscribers())
             .as("subscribers that lost their stream with a node that was not killed")
             .noneMatch(name -> name.contains(cluster.node(OUTSIDE).id()));
         cluster.restart(killed);
-        load.awaitAcknowledged(100, BOUND);
+        load.awaitAcknowledged(100, WAIT_LIMIT);
       }
       FinalChecks.verify(load, reporter);
     }

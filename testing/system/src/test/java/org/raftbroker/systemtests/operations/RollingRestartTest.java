@@ -20,7 +20,7 @@ class RollingRestartTest {
   private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
   /** The default shutdown.timeout, plus time for the JVM to exit. */
-  private static final Duration STOP_BOUND = Duration.ofSeconds(25);
+  private static final Duration STOP_TIMEOUT = Duration.ofSeconds(25);
 
   @Test
   void rollingRestartFailsNoRetryablePublish(LocalCluster cluster, TestReporter reporter)
@@ -29,7 +29,7 @@ class RollingRestartTest {
       for (int n = 1; n <= cluster.size(); n++) {
         load.awaitAcknowledged(100, TIMEOUT);
         cluster.node(n).terminate();
-        assertThat(cluster.node(n).awaitEnd(STOP_BOUND))
+        assertThat(cluster.node(n).awaitEnd(STOP_TIMEOUT))
             .as("exit code of %s after SIGTERM", cluster.node(n).id())
             .isZero();
         load.awaitAcknowledged(100, TIMEOUT);

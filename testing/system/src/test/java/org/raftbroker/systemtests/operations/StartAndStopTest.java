@@ -21,7 +21,7 @@ class StartAndStopTest {
   private static final Duration REJECTION_TIMEOUT = Duration.ofSeconds(30);
 
   /** The default shutdown.timeout, plus time for the JVM to exit. */
-  private static final Duration STOP_BOUND = Duration.ofSeconds(25);
+  private static final Duration STOP_TIMEOUT = Duration.ofSeconds(25);
 
   @TempDir Path directory;
 
@@ -72,7 +72,7 @@ class StartAndStopTest {
       cluster.node(n).terminate();
     }
     for (int n = 1; n <= cluster.size(); n++) {
-      assertThat(cluster.node(n).awaitEnd(STOP_BOUND)).isZero();
+      assertThat(cluster.node(n).awaitEnd(STOP_TIMEOUT)).isZero();
     }
     cluster.restoreAllNodes();
 

@@ -61,12 +61,12 @@ class UnauthenticatedPeerTest {
   @Test
   void unauthenticatedInputOnPeerPortsHasNoEffect(LocalCluster cluster) throws IOException {
     Random random = new Random(13);
-    byte[] noise = new byte[10_000];
-    random.nextBytes(noise);
+    byte[] randomBytes = new byte[10_000];
+    random.nextBytes(randomBytes);
     for (int n = 1; n <= cluster.size(); n++) {
       NodePlace place = cluster.node(n).place();
       for (int port : new int[] {place.raftPort(), place.gossipPort()}) {
-        send(place.host(), port, noise);
+        send(place.host(), port, randomBytes);
         send(place.host(), port, memberHandshake());
       }
     }

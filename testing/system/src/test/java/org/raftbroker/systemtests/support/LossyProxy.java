@@ -63,7 +63,7 @@ public final class LossyProxy implements AutoCloseable {
   }
 
   /** Routes new connections to another node, like a Kubernetes Service. */
-  public void leadTo(int otherPort) {
+  public void routeTo(int otherPort) {
     nodePort = otherPort;
   }
 

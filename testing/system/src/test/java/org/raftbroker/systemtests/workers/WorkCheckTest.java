@@ -34,7 +34,7 @@ final class WorkCheckTest {
         "OUT_OF_ORDER: 1 BEGAN 1, 1 SUCCEEDED 1, 1 BEGAN 2, 1 KILLED 0, 2 BEGAN 1",
         "SETTLED_TWICE: 1 SETTLED 1, 2 SETTLED 1",
         "RETURNED: 1 BEGAN 1, 1 SUCCEEDED 1, 1 SETTLED 1, 1 KILLED 0, 2 BEGAN 1",
-        "TAKEN_FROM_THE_LIVING: 1 BEGAN 1, 1 SUCCEEDED 1, 2 BEGAN 1, 1 KILLED 0"
+        "SPURIOUS_REDELIVERY: 1 BEGAN 1, 1 SUCCEEDED 1, 2 BEGAN 1, 1 KILLED 0"
       })
   void detectsViolation(Violation violation, String history) {
     assertThat(check(history).findings()).containsKey(violation);
