@@ -95,7 +95,8 @@ public record Workloads(BenchSettings settings, PrintStream progress) {
     fill.finish(FILL_TIMEOUT);
     Meter.Interval filled = meter.nextInterval();
     if (filled.failed() > 0) {
-      throw new BenchException("could not publish the messages to read: " + filled.failures());
+      throw new BenchException(
+          "could not publish the test data for the read benchmark: " + filled.failures());
     }
     fill.check(0);
     return subjects;

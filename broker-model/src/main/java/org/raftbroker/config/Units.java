@@ -78,7 +78,7 @@ public final class Units {
         return amount / unit.factor + unit.name;
       }
     }
-    throw new IllegalStateException("no unit has the factor 1");
+    throw new IllegalStateException("the unit table has no base unit");
   }
 
   private static Optional<Long> parse(Matcher text, List<Unit> units) {

@@ -58,7 +58,7 @@ public final class FairLimiter {
         return CompletableFuture.failedFuture(
             new BrokerException(
                 Reason.TOO_MANY_PENDING,
-                "%s similar requests are queued on this node, which is the limit; retry later"
+                "this node has reached its limit of %s queued requests of this type; retry later"
                     .formatted(maxWaitingPerKey)));
       }
       if (freePermits == 0) {

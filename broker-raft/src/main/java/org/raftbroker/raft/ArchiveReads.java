@@ -123,7 +123,7 @@ final class ArchiveReads {
                 lastLoss.set(lost);
                 throw new BrokerException(
                     Reason.MESSAGE_LOST,
-                    "Cassandra does not return "
+                    "Cassandra is missing "
                         + lost
                         + ", and the nodes have no local copy; repair or restore the keyspace,"
                         + " or run \"brokerctl storage skip-lost\" to skip the lost messages");

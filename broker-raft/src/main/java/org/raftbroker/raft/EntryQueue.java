@@ -207,7 +207,10 @@ final class EntryQueue {
         done.entry.get(i).outcome.complete(outcomes.get(i));
       }
     } else {
-      Throwable cause = failure == null ? new IllegalStateException("no outcomes") : failure;
+      Throwable cause =
+          failure == null
+              ? new IllegalStateException("the append completed without a result")
+              : failure;
       done.entry.forEach(one -> one.outcome.completeExceptionally(cause));
     }
     // Done last, because this node's group commit adds its next submission when it gets the

@@ -215,7 +215,7 @@ final class GroupCommit {
             String.format(
                 "shard %s has had no leader for %s ms: too few of its replicas are up or reachable"
                     + " from this node%s; retry later",
-                shard, leaders.leaderlessMillis(), own == null ? "" : "; here, " + own))
+                shard, leaders.leaderlessMillis(), own == null ? "" : "; local replica: " + own))
         : new BrokerException(Reason.REPLICA_UNAVAILABLE, problem);
   }
 

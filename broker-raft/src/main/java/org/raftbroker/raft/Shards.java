@@ -46,7 +46,10 @@ public interface Shards {
     if (number < 0 || number >= byShard.size()) {
       throw new BrokerException(
           Reason.REPLICA_UNAVAILABLE,
-          "shard is " + number + "; this node knows only shards 0 to " + (byShard.size() - 1));
+          "shard is "
+              + number
+              + "; this node is only aware of shards 0 to "
+              + (byShard.size() - 1));
     }
     return byShard.get(number);
   }

@@ -69,7 +69,8 @@ final class DevNode {
     }
     Path file = Files.createDirectories(directory).resolve("dev.yaml");
     if (Files.exists(file) && !Files.readString(file).startsWith(HEADER)) {
-      throw new FileAlreadyExistsException(file.toString(), null, "it was not created by --dev");
+      throw new FileAlreadyExistsException(
+          file.toString(), null, "the file was not created by --dev");
     }
     return Files.writeString(file, HEADER + config(directory.toAbsolutePath()));
   }
@@ -82,15 +83,15 @@ final class DevNode {
       Address grpc = new Address(host, grpcPort == 0 ? forGrpc.getLocalPort() : grpcPort);
       Address http = new Address(host, httpPort == 0 ? forHttp.getLocalPort() : httpPort);
       return """
-          cluster:
-            name: dev
-            members:
-              - {id: n1, grpc: '%s', raft: '127.0.0.1:%s', http: '%s'}
-          node: {id: n1, dataDir: '%s', warmUp: 0s}
-          listen: {grpc: '%s', http: '%s'}
-          security: {insecure: %s}
-          raft: {electionTimeout: 200ms}
-          """
+      cluster:
+        name: dev
+        members:
+          - {id: n1, grpc: '%s', raft: '127.0.0.1:%s', http: '%s'}
+      node: {id: n1, dataDir: '%s', warmUp: 0s}
+      listen: {grpc: '%s', http: '%s'}
+      security: {insecure: %s}
+      raft: {electionTimeout: 200ms}
+      """
           .formatted(
               grpc.fromThisMachine(),
               forRaft.getLocalPort(),
@@ -115,13 +116,13 @@ final class DevNode {
             ? ""
             : " --server " + self.grpc();
     return """
-        RaftBroker is ready at %1$s
-        This is one node without security, for development only. Ctrl-C stops it%2$s.
+    RaftBroker is ready at %1$s
+    This is one node without security, for development only. Ctrl-C stops it%2$s.
 
-          brokerctl%3$s publish orders hello
-          brokerctl%3$s subscribe orders --from earliest
-          console: http://%4$s/
-        """
+      brokerctl%3$s publish orders hello
+      brokerctl%3$s subscribe orders --from earliest
+      console: http://%4$s/
+    """
         .formatted(
             self.grpc(),
             temporary != null && data.startsWith(temporary.path())

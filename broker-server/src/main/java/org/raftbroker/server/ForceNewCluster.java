@@ -145,7 +145,8 @@ record ForceNewCluster(NodeConfig config) {
       }
     }
     out.printf(
-        "Start or restart %s within %s minutes. Then start the other nodes with empty directories.%n",
+        "Start or restart %s within %s minutes. Then start the other nodes with empty"
+            + " directories.%n",
         String.join(", ", waiting), Survivor.REQUEST_LIFE.toMinutes());
   }
 
@@ -162,7 +163,8 @@ record ForceNewCluster(NodeConfig config) {
       if (plan.getPreviousClusterId().equals(own.getClusterId())) {
         throw new IOException(
             report.getMember().getId()
-                + " has recovered the cluster without this node; start this node with an empty directory");
+                + " has recovered the cluster without this node; start this node with an empty"
+                + " directory");
       }
     }
     return Optional.empty();
@@ -246,8 +248,8 @@ record ForceNewCluster(NodeConfig config) {
         return Optional.empty();
       }
       throw new IOException(
-          ("%s responds with \"%s\"; run the same version there and try again, or stop the"
-                  + " node to discard its disk")
+          ("%s returned the error \"%s\"; run the same version on that node and try again, or stop"
+                  + " that node to recover without its data")
               .formatted(id, e.getMessage()),
           e);
     } finally {

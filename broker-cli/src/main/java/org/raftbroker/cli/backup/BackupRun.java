@@ -92,8 +92,8 @@ final class BackupRun {
       throws BackupException {
     if (previous != null && !originOf(previous).equals(originOf(manifest))) {
       throw new BackupException(
-          ("%s has backups of the cluster \"%s\" with the id %s, but this cluster has"
-                  + " the id %s; give each cluster its own target")
+          ("%s contains backups of cluster \"%s\" with ID %s, but this cluster's ID is %s; give"
+                  + " each cluster its own target")
               .formatted(
                   repository,
                   previous.getCluster(),

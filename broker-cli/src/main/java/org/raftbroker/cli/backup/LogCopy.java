@@ -92,7 +92,7 @@ final class LogCopy implements AutoCloseable {
     for (int left = MAX_WAITS; storedUntil.isBefore(backup); left--) {
       if (storedUntil.plus(PERIOD.multipliedBy(left)).isBefore(backup)) {
         throw new BackupException(
-            "the checkpoint has the time %s, but a node's clock shows %s; correct the clocks (see \"brokerctl cluster\")"
+            "the checkpoint's timestamp is %s, but a node's clock shows %s; correct the clocks (see \"brokerctl cluster\")"
                 .formatted(backup, storedUntil));
       }
       Thread.sleep(PERIOD.toMillis()); // a node's clock is behind

@@ -31,7 +31,7 @@ record SplitPlan(int shards) implements MoveGoal {
       throw new Failure(
           "UNAVAILABLE",
           "REPLICA_UNAVAILABLE",
-          "no reachable node knows the cluster map yet",
+          "no reachable node has loaded the cluster map yet",
           ExitCode.UNAVAILABLE);
     }
     if (map.getTargetShards() == 0) {

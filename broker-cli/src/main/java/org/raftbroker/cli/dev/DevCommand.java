@@ -140,7 +140,7 @@ public final class DevCommand {
       throws IOException {
     if (secure && cluster.exists() && !cluster.isSecured()) {
       throw Failure.usage(
-          directory + " has a cluster without security; delete it with 'dev down --delete'");
+          directory + " contains an unsecured cluster; delete it with 'dev down --delete'");
     }
     for (LocalNode node : cluster.nodes()) {
       node.requireUsable(sections);

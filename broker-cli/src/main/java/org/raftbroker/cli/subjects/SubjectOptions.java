@@ -73,8 +73,8 @@ final class SubjectOptions {
     if (bytes > Integer.MAX_VALUE) {
       throw Failure.usage(
           String.format(
-              "--max-body %s exceeds %s bytes; use a smaller size, or 0 for"
-                  + " limits.maxBodyBytes of the nodes",
+              "--max-body %s exceeds %s bytes; use a smaller size, or 0 to use the server's"
+                  + " limits.maxBodyBytes",
               Units.format(bytes), Integer.MAX_VALUE));
     }
     return (int) bytes;

@@ -106,7 +106,7 @@ public final class GroupDefinition {
       case TIME_MILLIS -> {
         if (start.getTimeMillis() < 0 || start.getTimeMillis() > nowMillis) {
           throw invalid(
-              "time_millis is %s; specify a time in the past, from 0 to %s, or start now"
+              "time_millis is %s; specify a time in the past, from 0 to %s, or start from the current time"
                   .formatted(start.getTimeMillis(), nowMillis));
         }
         yield start.getTimeMillis();

@@ -344,7 +344,7 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
         Reason.REPLICA_UNAVAILABLE,
         "this node has no serving replica of shard "
             + shard.number()
-            + "; follow another node from the next id");
+            + "; resume on another node after the last ID received");
   }
 
   private static void readHeadThen(

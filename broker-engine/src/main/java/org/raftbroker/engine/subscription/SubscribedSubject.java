@@ -330,7 +330,7 @@ final class SubscribedSubject implements Feeds.Receiver {
     return new BrokerException(
         Reason.REPLICA_UNAVAILABLE,
         String.format(
-            "this node %s shard %s, which \"%s\" belongs to; see this node's log for the"
+            "this node %s shard %s, which contains subject \"%s\"; see this node's log for the"
                 + " cause. Resume on another node after the last ID received",
             what, shard().number(), subject));
   }

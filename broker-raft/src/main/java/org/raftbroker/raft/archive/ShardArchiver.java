@@ -417,7 +417,8 @@ final class ShardArchiver {
     }
     throw new IllegalStateException(
         String.format(
-            "messages %s to %s of \"%s\" are in the archive backlog but not all in the store",
+            "messages %s to %s of \"%s\" are in the archive backlog, but some are missing from the"
+                + " store",
             run.fromId(), run.toId(), run.subject()));
   }
 

@@ -86,7 +86,7 @@ public final class ClusterChange {
     if (shards > Layout.MAX_SHARDS) {
       throw new BrokerException(
           Reason.SPLIT_REFUSED,
-          "%s shards cannot be doubled, because the limit is %s; use larger nodes, or another cluster"
+          "cannot split: doubling %s shards would exceed the limit of %s; use larger nodes, or another cluster"
               .formatted(count, Layout.MAX_SHARDS));
     }
     return map.withTargetShards(shards);

@@ -131,7 +131,8 @@ final class BackupReader implements BackupSource, AutoCloseable {
     if (store.reader().retention().isDrill()) {
       throw new BrokerException(
           Reason.BACKUP_REFUSED,
-          "this cluster is a recovery drill (restore.drill), whose backups would replace those of the original cluster");
+          "this cluster was restored for a recovery drill (restore.drill) and cannot be backed up,"
+              + " because its backups would replace those of the original cluster");
     }
     if (store.reader().archive().open() && store.reader().level() < FeatureLevel.ISOLATION) {
       throw new BrokerException(
@@ -220,8 +221,8 @@ final class BackupReader implements BackupSource, AutoCloseable {
     if (lease == null || lease.files.stream().noneMatch(file -> file.name().equals(name))) {
       throw new BrokerException(
           Reason.CHECKPOINT_NOT_FOUND,
-          "this node has no such checkpoint or file; it may have restarted, or needed the disk"
-              + " space; create another checkpoint");
+          "this node has no such checkpoint or file; it may have restarted, or deleted the"
+              + " checkpoint to free disk space; create another checkpoint");
     }
     leases.remove(id);
     leases.put(id, new Lease(lease.replica, lease.files, System.nanoTime()));

@@ -32,7 +32,8 @@ final class EntryMask {
   /** Returns the entry that {@link #hide} masked; reuses the array. */
   static ByteBuffer show(byte[] masked) {
     if (masked.length < Long.BYTES) {
-      throw new IllegalStateException("a log entry has " + masked.length + " bytes and no seed");
+      throw new IllegalStateException(
+          "a log entry of " + masked.length + " bytes is too short to contain its mask seed");
     }
     combine(masked, (long) LONG.get(masked, 0));
     return ByteBuffer.wrap(masked, Long.BYTES, masked.length - Long.BYTES).slice();

@@ -33,7 +33,7 @@ record PeerCalls(RaftPeers peers, NodeCredentials credentials) {
             if (System.nanoTime() - begin > timeoutMillis * 1_000_000) {
               throw new UncheckedIOException(
                   new IOException(
-                      id + " did not respond to " + method + "; timeout in ms: " + timeoutMillis));
+                      id + " did not respond to " + method + " within " + timeoutMillis + " ms"));
             }
           });
     } catch (UncheckedIOException e) {

@@ -40,7 +40,7 @@ record Quarantine(Path file) {
           properties.getProperty("why", ""),
           Boolean.parseBoolean(properties.getProperty("new", "false")));
     } catch (IllegalArgumentException e) {
-      throw new IOException(file + " cannot be parsed; the keys step and why are required", e);
+      throw new IOException(file + " cannot be parsed; the keys 'step' and 'why' are required", e);
     }
   }
 

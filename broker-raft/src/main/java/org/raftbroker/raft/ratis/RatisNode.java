@@ -407,7 +407,7 @@ public final class RatisNode implements AutoCloseable {
         shard >= 0 && shard < shards.all().size()
             ? shards.all().get(shard).submit(submissions)
             : CompletableFuture.failedFuture(
-                new IllegalArgumentException("this node does not know shard " + shard));
+                new IllegalArgumentException("unknown shard " + shard));
   }
 
   /**

@@ -157,9 +157,9 @@ public final class StagedShards implements AutoCloseable {
       if (!expected.equals(ranges.get(shard))
           || (replica != null && replica.view().split().range().modulus() > expected.modulus())) {
         throw new IOException(
-            ("the copy of shard %s is inconsistent with the other shards because a split"
-                    + " was in progress; use another survivor, or restore to a different point in"
-                    + " time")
+            ("the copy of shard %s is inconsistent with the other shards because a split was in"
+                    + " progress; recover from another surviving node, or restore to a different point"
+                    + " in time")
                 .formatted(shard));
       }
     }

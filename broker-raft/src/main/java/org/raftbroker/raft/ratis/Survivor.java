@@ -163,7 +163,7 @@ public record Survivor(Path root, String cluster, int firstShards) {
       byte[] content = isApplied ? new byte[0] : Files.readAllBytes(segment.file());
       if (segment.first() > next || LogScan.of(content).ending() == LogScan.Ending.DAMAGED) {
         throw new IOException(
-            ("the log of shard %s is corrupt near entry %s; use another survivor, or"
+            ("the log of shard %s is corrupt near entry %s; recover from another surviving node, or"
                     + " restore a backup")
                 .formatted(shard, next));
       }

@@ -72,11 +72,12 @@ public final class AuthenticatedSocket extends Socket {
     }
     String id = own.idIn(readName());
     if (id == null) {
-      throw new IOException("it does not belong to cluster " + own.cluster() + " (cluster.name)");
+      throw new IOException(
+          "the peer does not belong to cluster " + own.cluster() + " (cluster.name)");
     }
     if (holder != null && !holder.isNode(id)) {
       throw new IOException(
-          "its certificate belongs to " + holder + ", not to the node that it claims to be");
+          "the peer's certificate belongs to " + holder + ", not to the node that it claims to be");
     }
     peerId = id;
     peerClusterId = readName();
@@ -104,7 +105,8 @@ public final class AuthenticatedSocket extends Socket {
   private String readName() throws IOException {
     int length = new DataInputStream(getInputStream()).readUnsignedShort();
     if (length > MAX_NAME_BYTES) {
-      throw new IOException("it uses a different protocol, or only one side has TLS certificates");
+      throw new IOException(
+          "the peer uses a different protocol, or only one side has TLS certificates");
     }
     return new String(getInputStream().readNBytes(length), StandardCharsets.US_ASCII);
   }

@@ -129,7 +129,8 @@ public final class RpcServer implements AutoCloseable {
           int length = in.readInt();
           int method = in.readByte();
           if (length < 0 || length > maxRequestBytes) {
-            throw new IOException(length + " bytes in a request; the limit is " + maxRequestBytes);
+            throw new IOException(
+                "the request is " + length + " bytes; the limit is " + maxRequestBytes);
           }
           byte[] request = new byte[length];
           in.readFully(request);

@@ -177,6 +177,6 @@ class RebalanceTest {
     assertThatThrownBy(() -> ClusterChange.split(splitting, 24, 60))
         .hasMessageContaining("the next count is 48");
     assertThatThrownBy(() -> ClusterChange.split(done, 24, 96))
-        .hasMessageContaining("the limit is 64");
+        .hasMessageContaining("the limit of 64");
   }
 }

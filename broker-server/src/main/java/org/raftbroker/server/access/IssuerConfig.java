@@ -46,8 +46,8 @@ public record IssuerConfig(
       if (!config.name.matches("[a-z][a-z0-9-]{0,31}") || !names.add(config.name)) {
         yaml.problem(
             "name",
-            "must be a letter and up to 31 characters from a-z, 0-9 and -, unique, and not"
-                + " key, cert or node");
+            "must be a unique name of at most 32 characters from a-z, 0-9 and -, starting with a"
+                + " letter; 'key', 'cert' and 'node' are reserved");
       }
       if (config.issuer.isEmpty() || !issuers.add(config.issuer)) {
         yaml.problem("issuer", "must match the tokens' iss claim and be unique");

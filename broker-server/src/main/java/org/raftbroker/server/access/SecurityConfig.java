@@ -47,7 +47,7 @@ public record SecurityConfig(
     } else if (!config.insecure && !listen.stream().allMatch(Address::isLoopback)) {
       yaml.problem(
           "certificates",
-          "missing, and this node listens beyond the loopback interface; create"
+          "missing, and this node listens on a non-loopback address; create"
               + " certificates with \"brokerctl certs\", or allow unauthenticated access with"
               + " \"security.insecure: true\"");
     }

@@ -227,7 +227,8 @@ public final class ClusterJoin {
     CurrentMap current = editor.current();
     if (!current.isKnown()) {
       wait(
-          "no reachable node knows the cluster map yet; cluster.members must list at least one running member");
+          "no reachable node knows the cluster map yet; cluster.members must list at least one"
+              + " running member");
       return;
     }
     if (!current.map().levels().isSupported()) {
@@ -300,7 +301,7 @@ public final class ClusterJoin {
     if (!disk.clusterId().isEmpty() && !disk.clusterId().equals(clusterId)) {
       throw new BrokerException(
           Reason.NOT_A_PEER,
-          "it belongs to cluster %s, but this disk belongs to cluster %s"
+          "the peer belongs to cluster %s, but this disk belongs to cluster %s"
               .formatted(clusterId, disk.clusterId()));
     }
     ClusterMember known = map.member(self.id());

@@ -26,8 +26,8 @@ final class Addresses {
     if (address.filter(Address::isWildcard).isPresent()) {
       yaml.problem(
           key,
-          "it is not reachable from other hosts; specify the advertised address here, and the"
-              + " bind address in listen."
+          "the address is not reachable from other hosts; specify the advertised address here, and"
+              + " the bind address in listen."
               + key);
     } else if (address.filter(given -> !isHostName(given.host())).isPresent()) {
       yaml.problem(

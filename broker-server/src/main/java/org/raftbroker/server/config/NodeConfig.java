@@ -137,7 +137,7 @@ public record NodeConfig(
           key,
           "must be at most half of the heap, so at most "
               + (max / ConfigSection.MIB)
-              + " MiB; a larger heap allows more (BROKER_MEMORY)");
+              + " MiB; to allow more, increase BROKER_MEMORY");
     }
   }
 
@@ -180,7 +180,8 @@ public record NodeConfig(
     if (copies % 2 == 0) {
       warnings.add(
           String.format(
-              "each shard has %s replicas (cluster.replicas, or all of cluster.members), which tolerate no more failures than %s; add or remove one",
+              "each shard has %s replicas (cluster.replicas, or all of cluster.members), which"
+                  + " tolerate no more failures than %s; add or remove one",
               copies, copies - 1));
     }
     if (security.insecure()) {

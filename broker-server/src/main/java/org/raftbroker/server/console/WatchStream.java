@@ -84,7 +84,9 @@ final class WatchStream {
       return null;
     } catch (StatusException e) {
       return e.getStatus().getCode() == Status.Code.DEADLINE_EXCEEDED
-          ? new Rejection(503, TIME_OVER, "resume from the next id").json()
+          ? new Rejection(
+                  503, TIME_OVER, "the watch reached its time limit; resume from the next ID")
+              .json()
           : LocalNodeClient.rejection(e).json();
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

@@ -50,7 +50,7 @@ record BackupRestore(Repository repository, Consumer<String> progress) {
     Backup backup = repository.backup(point.backup());
     if (backup.firstShards() != firstShards) {
       throw new BackupException(
-          ("the backup's cluster was bootstrapped with %s shards; set cluster.shards to"
+          ("the backed-up cluster was bootstrapped with %s shards; set cluster.shards to"
                   + " match, and empty node.dataDir")
               .formatted(backup.firstShards()));
     }
@@ -73,7 +73,8 @@ record BackupRestore(Repository repository, Consumer<String> progress) {
     if (!repository.leases().acquire("restore")) {
       log.atWarn()
           .log(
-              "the backup target is not writable; make sure that nothing prunes it during the restore");
+              "the backup target is not writable; make sure that nothing prunes it during the"
+                  + " restore");
     }
     Backup backup = repository.backup(Instant.ofEpochMilli(point.getSnapshotMillis()));
     List<Backup.Segment> segments = backup.logUntil(Instant.ofEpochMilli(point.getPointMillis()));

@@ -83,7 +83,8 @@ public final class ClusterRecovery {
     if (planner.stored().isEmpty()) {
       throw new BackupException(
           config.fromDatabases()
-              ? "the catalog has no cluster to recover; check postgres.url and postgres.schema"
+              ? "the PostgreSQL catalog contains no cluster data to recover; check postgres.url and"
+                  + " postgres.schema"
               : "no source is configured; set restore.from or restore.fromDatabases");
     }
     return aboveEarlierRecoveries(planner.forEmptyNodes(firstMap));
@@ -268,7 +269,8 @@ public final class ClusterRecovery {
         .addKeyValue("idRule", RecoveryPlans.idRule(plan, source))
         .log(
             shard == 0
-                ? "shard recovered; groups and retention are paused; keys and permissions that were revoked after the recovery point are valid again"
+                ? "shard recovered; groups and retention are paused; keys and permissions that were"
+                    + " revoked after the recovery point are valid again"
                 : "shard recovered");
   }
 
@@ -328,12 +330,15 @@ public final class ClusterRecovery {
       if (!plan.getFixedSkip()) {
         throw new BackupException(
             e.getMessage()
-                + "; a restore records its skipped IDs there, so make the target writable, or set restore.skipIds above all IDs that were used or skipped since the backup");
+                + "; a restore must record the IDs that it skips in the backup target: make the"
+                + " target writable, or set restore.skipIds higher than the number of IDs used or"
+                + " skipped since the backup");
       }
       log.atWarn()
           .addKeyValue("why", e.getMessage())
           .log(
-              "the restore is not recorded in the backup target; another restore needs a higher restore.skipIds");
+              "the restore is not recorded in the backup target; another restore needs a higher"
+                  + " restore.skipIds");
     }
   }
 

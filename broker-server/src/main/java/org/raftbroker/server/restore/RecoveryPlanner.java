@@ -77,7 +77,8 @@ record RecoveryPlanner(RestoreConfig config, long timeMillis, List<List<ShardRec
   RecoveryPlan forSurvivors(List<DiskReport> survivors, String newClusterId) throws IOException {
     if (config.drill()) {
       throw new IOException(
-          "restore.drill would turn this cluster into a drill; remove the setting");
+          "restore.drill cannot be used with --force-new-cluster, because it would permanently"
+              + " disable this cluster's backups and archiving; remove the setting");
     }
     if (config.skipIds().equals(OptionalLong.of(0))) {
       throw new IOException(
@@ -149,7 +150,7 @@ record RecoveryPlanner(RestoreConfig config, long timeMillis, List<List<ShardRec
             .orElseThrow(
                 () ->
                     new IOException(
-                        "no responding node has a complete replica of shard %s; start the nodes that have one, or set restore.from or restore.fromDatabases to a source of this cluster that has this shard"
+                        "no responding node has a complete replica of shard %s; start the nodes that have one, or set restore.from or restore.fromDatabases to recover the shard from this cluster's backups or databases"
                             .formatted(shard))));
   }
 

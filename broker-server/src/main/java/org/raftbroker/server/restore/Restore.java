@@ -115,11 +115,12 @@ public final class Restore {
                     new BackupException(
                         "the other nodes have restored \""
                             + agreed
-                            + "\" with another version; start this node with an empty directory to join them"));
+                            + "\" with another version; start this node with an empty directory to"
+                            + " join them"));
     if (!plan.getSettings().equals(recovery.config.summary())) {
       throw new BackupException(
-          ("the other nodes have the restore settings {%s}, but this node has {%s}; change"
-                  + " them, or empty the data directories of all nodes")
+          ("the other nodes have the restore settings {%s}, but this node has {%s}; use the same"
+                  + " settings on this node, or empty the data directories of all nodes")
               .formatted(plan.getSettings(), recovery.config.summary()));
     }
     staged = "";

@@ -75,7 +75,7 @@ class ConfigProblemsTest {
             "line 11: store.writeBufferBytes is \"1GiB\"; must be at most half of the"
                 + " heap, so at most "
                 + (Runtime.getRuntime().maxMemory() >> 21)
-                + " MiB; a larger heap allows more (BROKER_MEMORY)"),
+                + " MiB; to allow more, increase BROKER_MEMORY"),
         file(
             "key twice",
             GOOD + "shutdown:\n  timeout: 5s\n  timeout: 6s\n",
@@ -274,16 +274,16 @@ class ConfigProblemsTest {
                 + " or [::1]:9091: \"::1:9091\" is not host:port; write an IPv6 address as"
                 + " [address]:port",
             "line 9: listen.http is \"0.0.0.0:9091\"; must differ from listen.grpc",
-            "security.certificates: missing, and this node listens beyond the loopback"
-                + " interface; create certificates with \"brokerctl certs\", or allow"
+            "security.certificates: missing, and this node listens on a non-loopback"
+                + " address; create certificates with \"brokerctl certs\", or allow"
                 + " unauthenticated access with \"security.insecure: true\""),
         file(
             "issuer that anyone could impersonate",
             GOOD
                 + "security: {certificates: tls, issuers: [{name: key, issuer: i, keys: 'http://a/k'}]}\n",
             "line 11: security.issuers[0].keys is \"http://a/k\"; must be a file or an https URL with the issuer's JSON Web Key Set",
-            "line 11: security.issuers[0].name is \"key\"; must be a letter and up to 31"
-                + " characters from a-z, 0-9 and -, unique, and not key, cert or node",
+            "line 11: security.issuers[0].name is \"key\"; must be a unique name of at most 32 characters"
+                + " from a-z, 0-9 and -, starting with a letter; 'key', 'cert' and 'node' are reserved",
             "security.issuers[0].audience: missing; without it, tokens for other services would be accepted"),
         file(
             "alias",

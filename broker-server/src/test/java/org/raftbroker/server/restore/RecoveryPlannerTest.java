@@ -123,7 +123,7 @@ final class RecoveryPlannerTest {
                 .getSource())
         .isEqualTo(Source.REPLICA);
     assertThatThrownBy(() -> planner.forSurvivors(List.of(disk("a", 2, replica(0, "abc"))), "new"))
-        .hasMessageContaining("a source of this cluster");
+        .hasMessageContaining("this cluster's backups or databases");
   }
 
   @Test

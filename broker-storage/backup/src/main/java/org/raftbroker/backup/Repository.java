@@ -118,7 +118,9 @@ public final class Repository implements AutoCloseable {
     NavigableSet<Instant> times = times();
     if (times.isEmpty()) {
       throw new BackupException(
-          location + " has no completed backup; specify the target of \"brokerctl backup create\"");
+          location
+              + " has no completed backup; specify a location that \"brokerctl backup create\" has"
+              + " written to");
     }
     return times;
   }

@@ -111,7 +111,8 @@ public record CassandraConfig(
     String text = yaml.text("keyspace", DEFAULT.keyspace);
     if (!text.matches(KEYSPACE)) {
       yaml.problem(
-          "keyspace", "must be a lower-case letter and up to 47 lower-case letters, digits or _");
+          "keyspace",
+          "must be a lower-case letter followed by up to 47 lower-case letters, digits or _");
       return DEFAULT.keyspace;
     }
     return text;

@@ -125,7 +125,7 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
     if (message == null || message.id() != id) {
       throw new DamagedMessageException(
           id,
-          "%s has message %s of \"%s\" without a valid frame"
+          "%s returned corrupt data for message %s of \"%s\""
               .formatted(config.where(), id, subject));
     }
     return message;
@@ -157,7 +157,7 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
       throw new DamagedMessageException(
           id,
           String.format(
-              "%s has message %s of \"%s\" without part %s, which was written before it; run"
+              "%s returned message %s of \"%s\", but part %s of its body is missing; run"
                   + " nodetool repair %s",
               config.where(), id, subject, part, config.keyspace()));
     }

@@ -48,7 +48,9 @@ record Schema(CassandraConfig config, CqlSession session) {
     if (!isComplete(tables())) {
       throw new ArchiveException(
           String.format(
-              "%s has no archive in keyspace %s; unless this cluster is new and about to create it, correct cassandra.keyspace and cassandra.contactPoints, or restore the keyspace",
+              "%s has no archive in keyspace %s; this is expected while a new cluster starts;"
+                  + " otherwise, correct cassandra.keyspace and cassandra.contactPoints, or restore"
+                  + " the keyspace",
               config.where(), config.keyspace()));
     }
     return version(); // needs as many replicas as any other read
@@ -68,7 +70,9 @@ record Schema(CassandraConfig config, CqlSession session) {
     if (owner != null && !owner.equals(archiveId)) {
       throw new ArchiveException(
           String.format(
-              "keyspace %s of %s belongs to archive %s, but this cluster's archive is %s; correct cassandra.keyspace or postgres.schema, because two clusters cannot share either",
+              "keyspace %s of %s belongs to archive %s, but this cluster's archive is %s; correct"
+                  + " cassandra.keyspace or postgres.schema, because two clusters cannot share a"
+                  + " keyspace or a schema",
               config.keyspace(), config.where(), owner, archiveId));
     }
   }
@@ -246,7 +250,8 @@ record Schema(CassandraConfig config, CqlSession session) {
   /** Migrates the tables of version 1.1, unless an operator has chosen another strategy. */
   private void replaceTimeWindowCompaction() {
     String cql =
-        "SELECT table_name, compaction FROM system_schema.tables WHERE keyspace_name = ? AND table_name IN ('messages', 'large_frames')";
+        "SELECT table_name, compaction FROM system_schema.tables WHERE keyspace_name = ? AND"
+            + " table_name IN ('messages', 'large_frames')";
     for (Row table : session.execute(cql, config.keyspace())) {
       if (String.valueOf(table.getObject(1)).contains("TimeWindowCompactionStrategy")) {
         run("ALTER TABLE " + in(String.valueOf(table.getString(0))) + " WITH " + LEVELED);
@@ -283,7 +288,9 @@ record Schema(CassandraConfig config, CqlSession session) {
     if (config.replicationFactor() == 0 && localNodes() < factor) {
       throw new ArchiveException(
           String.format(
-              "%s has %s nodes in datacenter %s, but the brokers keep %s copies of each message; start more nodes, or accept fewer copies by setting cassandra.replicationFactor",
+              "%s has %s nodes in datacenter %s, but the brokers keep %s copies of each message;"
+                  + " start more nodes, or accept fewer copies by setting"
+                  + " cassandra.replicationFactor",
               config.where(), localNodes(), config.localDatacenter(), factor));
     }
     run(statements().createKeyspace(factor));

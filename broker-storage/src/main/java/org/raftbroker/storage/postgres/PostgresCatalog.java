@@ -44,12 +44,14 @@ public final class PostgresCatalog implements Catalog {
       VALUES (?, ?, ?, -1, 0)
       ON CONFLICT (shard) DO UPDATE SET incarnation = EXCLUDED.incarnation,
         log_id = EXCLUDED.log_id, archived_index = -1, archived_at = NULL, backlog_messages = 0
-      WHERE known.incarnation < EXCLUDED.incarnation""";
+      WHERE known.incarnation < EXCLUDED.incarnation\
+      """;
 
   private static final String ADVANCE =
       """
       UPDATE shards SET archived_index = ?, archived_at = ?, backlog_messages = ?
-      WHERE shard = ? AND incarnation = ? AND log_id = ? AND archived_index >= ? AND archived_index < ?""";
+      WHERE shard = ? AND incarnation = ? AND log_id = ? AND archived_index >= ? AND archived_index < ?\
+      """;
 
   private static final String UPSERT_SUBJECTS =
       """
@@ -83,7 +85,8 @@ public final class PostgresCatalog implements Catalog {
         max_bytes = EXCLUDED.max_bytes,
         created_at = CASE WHEN EXCLUDED.deleted THEN known.created_at ELSE EXCLUDED.created_at END,
         updated_at = EXCLUDED.updated_at
-      WHERE known.last_id <= EXCLUDED.last_id""";
+      WHERE known.last_id <= EXCLUDED.last_id\
+      """;
 
   /**
    * Registers a shard that was created by a split, and therefore needs no separate initialization.
@@ -91,14 +94,16 @@ public final class PostgresCatalog implements Catalog {
   private static final String BEGIN_CHILD =
       """
       INSERT INTO shards (shard, incarnation, log_id, archived_index, backlog_messages)
-      VALUES (?, ?, ?, -1, 0) ON CONFLICT (shard) DO NOTHING""";
+      VALUES (?, ?, ?, -1, 0) ON CONFLICT (shard) DO NOTHING\
+      """;
 
   /** A recovery may undo splits. This stops the archivers of the child shards. */
   private static final String END_CHILDREN =
       """
       UPDATE shards SET incarnation = ?, log_id = ?, archived_index = -1, archived_at = NULL,
         backlog_messages = 0
-      WHERE shard % ? = ? AND incarnation < ?""";
+      WHERE shard % ? = ? AND incarnation < ?\
+      """;
 
   /** A reserved range may occur twice in one archiver step, if it was extended. */
   private static final String UPSERT_RESERVED =
@@ -108,7 +113,8 @@ public final class PostgresCatalog implements Catalog {
       FROM unnest(?::text[], ?::bigint[], ?::bigint[]) AS step (subject, from_id, to_id)
       GROUP BY subject, from_id
       ON CONFLICT (subject, from_id) DO UPDATE SET
-        to_id = GREATEST(known.to_id, EXCLUDED.to_id)""";
+        to_id = GREATEST(known.to_id, EXCLUDED.to_id)\
+      """;
 
   private final PostgresConfig config;
   private final CatalogDatabase database;
@@ -152,7 +158,8 @@ public final class PostgresCatalog implements Catalog {
     if (!owner.isEmpty() && !owner.equals(archiveId)) {
       throw new ArchiveException(
           String.format(
-              "schema \"%s\" at %s belongs to archive %s, but this cluster's archive is %s; set postgres.schema to this cluster's schema, or to a new one",
+              "schema \"%s\" at %s belongs to archive %s, but this cluster's archive is %s; set"
+                  + " postgres.schema to this cluster's schema, or to a new one",
               config.schema(), config.url(), owner, archiveId));
     }
     return !owner.isEmpty();
@@ -181,8 +188,8 @@ public final class PostgresCatalog implements Catalog {
   public void requireRestorable(String archiveId, boolean takesOver) {
     if (archiveId.isEmpty() && !archiveId().isEmpty()) {
       throw new ArchiveException(
-          "the backup is from before the databases were enabled, and they contain later"
-              + " history; restore that history with restore.fromDatabases, or use an empty"
+          "the backup predates the use of Cassandra and PostgreSQL, which contain newer data;"
+              + " restore the newer data with restore.fromDatabases, or use an empty"
               + " postgres.schema and cassandra.keyspace");
     }
     // Only the original cluster's catalog can show that the cluster has stopped, and fence it if it
@@ -190,7 +197,7 @@ public final class PostgresCatalog implements Catalog {
     if (!archiveId.isEmpty() && !isClaimedBy(archiveId) && takesOver) {
       database.migrate(FeatureLevel.ISOLATION);
       throw new ArchiveException(
-          "schema \"%s\" at %s is not the original cluster's, so that cluster may still use the keyspace; correct postgres.schema, or set restore.drill. If the original and its catalog are both lost, confirm that with: UPDATE %1$s.cluster SET archive_id = '%3$s'"
+          "schema \"%s\" at %s does not belong to the original cluster, so it is not possible to verify that the original cluster has stopped using the Cassandra keyspace; correct postgres.schema, or set restore.drill. If both the original cluster and its catalog are permanently lost, override this check with: UPDATE %1$s.cluster SET archive_id = '%3$s'"
               .formatted(config.schema(), config.url(), archiveId));
     }
   }
@@ -344,7 +351,8 @@ public final class PostgresCatalog implements Catalog {
   private void deleteUnwritten(
       Connection connection, ArchiveStep all, Predicate<Subject> isObsolete) throws SQLException {
     String sql =
-        "SELECT name FROM subjects WHERE shard = ? AND name > ? AND updated_at <> ? ORDER BY name LIMIT ?";
+        "SELECT name FROM subjects WHERE shard = ? AND name > ? AND updated_at <> ? ORDER BY name"
+            + " LIMIT ?";
     String after = "";
     while (true) {
       List<Subject> page =
@@ -404,8 +412,8 @@ public final class PostgresCatalog implements Catalog {
     if (newest.number() < step.incarnation().number()) {
       throw new ArchiveException(
           String.format(
-              "shard %s is at incarnation %s in the catalog at %s, not at %s, which was never"
-                  + " opened there; it will be resynchronized",
+              "shard %s is at incarnation %s in the catalog at %s, which has no record of this"
+                  + " cluster's incarnation %s; the catalog will be resynchronized",
               step.shard(), newest.number(), config.url(), step.incarnation().number()));
     }
     String isBehind = "SELECT archived_index < ? FROM shards WHERE shard = ?";
@@ -413,7 +421,7 @@ public final class PostgresCatalog implements Catalog {
         .contains(true)) {
       throw new ArchiveException(
           String.format(
-              "the catalog at %s has lost transactions of shard %s, and will be resynchronized",
+              "the catalog at %s has lost transactions for shard %s and will be resynchronized",
               config.url(), step.shard()));
     }
     return false;

@@ -27,19 +27,22 @@ public final class RecoveryTables {
             AND saved.modulus / old.modulus = (SELECT count(*) FROM snapshots AS part
               WHERE part.modulus = saved.modulus AND part.shard % old.modulus = old.shard))
         RETURNING old.shard, old.modulus)
-      DELETE FROM snapshot_pages WHERE (shard, modulus) IN (SELECT * FROM superseded)""";
+      DELETE FROM snapshot_pages WHERE (shard, modulus) IN (SELECT * FROM superseded)\
+      """;
 
   /** Keeps the previous snapshot's pages, because a recovery drill may be reading them. */
   private static final String DELETE_UNUSED =
       """
       DELETE FROM snapshot_pages AS page USING snapshots AS previous
       WHERE (page.shard, page.modulus) = (?, ?) AND (previous.shard, previous.modulus) = (page.shard, page.modulus)
-        AND page.sha256 <> ALL (previous.pages || ?::text[])""";
+        AND page.sha256 <> ALL (previous.pages || ?::text[])\
+      """;
 
   private static final String SAVE =
       """
       INSERT INTO snapshots (shard, modulus, taken_at_millis, pages) VALUES (?, ?, ?, ?::text[])
-      ON CONFLICT (shard, modulus) DO UPDATE SET taken_at_millis = EXCLUDED.taken_at_millis, pages = EXCLUDED.pages""";
+      ON CONFLICT (shard, modulus) DO UPDATE SET taken_at_millis = EXCLUDED.taken_at_millis, pages = EXCLUDED.pages\
+      """;
 
   private final CatalogDatabase database;
 
@@ -65,7 +68,8 @@ public final class RecoveryTables {
   /** Advances the recovery point of a shard without a backlog, unless the catalog is behind. */
   public void advanceRecoveryPoint(int shard, ArchiveState state, long logMillis) {
     String sql =
-        "UPDATE shards SET archived_at = GREATEST(archived_at, to_timestamp(? / 1000.0)) WHERE shard = ? AND incarnation = ? AND archived_index = ?";
+        "UPDATE shards SET archived_at = GREATEST(archived_at, to_timestamp(? / 1000.0)) WHERE"
+            + " shard = ? AND incarnation = ? AND archived_index = ?";
     var unused =
         database.call(
             connection ->
@@ -143,7 +147,7 @@ public final class RecoveryTables {
                 new ArchiveException(
                     "the metadata snapshot of shard "
                         + range.number()
-                        + " was replaced while it was read"));
+                        + " was replaced while it was being read"));
   }
 
   public void recordRecovery(long timeMillis, long skippedIds) {

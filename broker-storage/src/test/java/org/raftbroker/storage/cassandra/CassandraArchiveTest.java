@@ -423,7 +423,7 @@ final class CassandraArchiveTest {
     assertThat(archive.message(subject, 1))
         .failsWithin(Duration.ofSeconds(20))
         .withThrowableThat()
-        .withMessageContaining("message 1 of \"damaged\" without part 2");
+        .withMessageContaining("message 1 of \"damaged\", but part 2");
   }
 
   /**

@@ -61,7 +61,7 @@ final class PostgresCatalogTest {
 
     catalog.requireRestorable("original", true);
     assertThatThrownBy(() -> catalog.requireRestorable("", true))
-        .hasMessageContaining("before the databases were enabled");
+        .hasMessageContaining("predates the use of Cassandra");
   }
 
   @Test
@@ -363,7 +363,7 @@ final class PostgresCatalogTest {
   void rejectsArchiveStepOfUninitializedIncarnation() {
     assertThatThrownBy(() -> record(1, List.of()))
         .isInstanceOf(ArchiveException.class)
-        .hasMessageContaining("never opened");
+        .hasMessageContaining("has no record of");
   }
 
   @Test

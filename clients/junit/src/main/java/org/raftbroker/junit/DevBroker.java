@@ -121,7 +121,7 @@ public final class DevBroker implements BeforeAllCallback, TestInstancePreConstr
           System.err.println("broker-server: " + line);
         }
       }
-      started.address.completeExceptionally(new IOException("it exited:" + untilReady));
+      started.address.completeExceptionally(new IOException("the process exited:" + untilReady));
     } catch (IOException e) {
       started.address.completeExceptionally(e);
     }

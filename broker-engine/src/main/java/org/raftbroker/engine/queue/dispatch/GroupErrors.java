@@ -19,6 +19,10 @@ public final class GroupErrors {
   public static BrokerException noLeader(int shard, String why) {
     return new BrokerException(
         Reason.NO_QUORUM,
-        "shard " + shard + " has no leader available for groups: " + why + "; retry later");
+        "shard "
+            + shard
+            + " has no leader that can serve consumer groups: "
+            + why
+            + "; retry later");
   }
 }

@@ -191,8 +191,8 @@ record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
     if (all.size() == Group.MAX_COUNT) {
       throw new BrokerException(
           Reason.GROUP_INVALID,
-          ("the cluster has reached the limit of %s groups; delete one, or let a group with"
-                  + " a pattern and a fairness depth serve many tenants")
+          ("the cluster has reached the limit of %s groups; delete a group, or serve multiple"
+                  + " tenants from one group by using a pattern and a fairness depth")
               .formatted(Group.MAX_COUNT));
     }
     int used =

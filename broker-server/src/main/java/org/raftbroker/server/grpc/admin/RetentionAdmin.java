@@ -50,8 +50,8 @@ record RetentionAdmin(RetentionPolicies policies, Duration idempotencyWindow) {
         && policy.forgetAfterSeconds() < idempotencyWindow.toSeconds()) {
       throw new BrokerException(
           Reason.RETENTION_INVALID,
-          ("forget_after_seconds is %s; specify at least %s (limits.idempotencyWindow), so"
-                  + " that a retried publish still finds its key, or 0 for never")
+          ("forget_after_seconds is %s; specify at least %s (limits.idempotencyWindow), so that"
+                  + " retried publishes are still deduplicated, or 0 to keep idle subjects")
               .formatted(policy.forgetAfterSeconds(), idempotencyWindow.toSeconds()));
     }
     return request.getDryRun()

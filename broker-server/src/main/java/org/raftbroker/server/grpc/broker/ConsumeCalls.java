@@ -261,7 +261,7 @@ final class ConsumeCalls {
       if (!hasWorker) {
         end(
             WorkerFormat.invalid(
-                "worker", "the call has no request; send a frame with the worker field"));
+                "worker", "the call ended without a request; send a frame with the worker field"));
       } else if (leaves && relay != null && !closed) {
         relay.leave();
       }

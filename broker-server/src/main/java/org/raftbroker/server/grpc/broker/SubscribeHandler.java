@@ -72,7 +72,8 @@ record SubscribeHandler(
       try {
         if (request == null) {
           throw new BrokerException(
-              Reason.MALFORMED_REQUEST, "the call has no request; send a SubscribeRequest");
+              Reason.MALFORMED_REQUEST,
+              "the call ended without a request; send a SubscribeRequest");
         }
         future = subscribe(request.message());
       } catch (RuntimeException e) {

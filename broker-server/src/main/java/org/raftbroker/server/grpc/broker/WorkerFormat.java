@@ -118,7 +118,7 @@ public final class WorkerFormat {
     if (lease.getId() < 1 || lease.getAttempt() < 1) {
       throw new BrokerException(
           Reason.SETTLEMENT_INVALID,
-          "a lease has id %s and attempt %s; return the lease of the message unchanged"
+          "invalid lease with ID %s and attempt %s; send the lease exactly as it was delivered"
               .formatted(lease.getId(), lease.getAttempt()));
     }
     var unused = new Subject(lease.getSubject());

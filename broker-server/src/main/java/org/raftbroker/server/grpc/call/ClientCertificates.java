@@ -109,7 +109,7 @@ public final class ClientCertificates extends ServerTransportFilter {
       if (holder.kind() != PeerIdentity.Kind.CLIENT) {
         // Reject forwarded node certificates: certificates are public, so a proxy could otherwise
         // impersonate any node.
-        throw new CertificateException("it belongs to " + holder);
+        throw new CertificateException("the certificate belongs to " + holder);
       }
       return holder;
     } catch (CertificateException | IllegalArgumentException e) {

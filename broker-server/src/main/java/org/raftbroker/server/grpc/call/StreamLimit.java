@@ -31,7 +31,8 @@ public record StreamLimit(int maxStreams, RequestObserver observer) {
     return (call, headers) -> {
       AtomicInteger open = call.getAttributes().get(OPEN_STREAMS);
       if (open == null) {
-        throw new IllegalStateException("the server has no stream counter");
+        throw new IllegalStateException(
+            "the stream counter is missing from the connection attributes");
       }
       if (open.incrementAndGet() > maxStreams) {
         open.decrementAndGet();

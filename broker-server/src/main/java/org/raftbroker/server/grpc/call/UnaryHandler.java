@@ -304,7 +304,7 @@ public record UnaryHandler<Q, A>(
     private Request<Q> request() {
       if (request == null) {
         throw new BrokerException(
-            Reason.MALFORMED_REQUEST, "the call has no request; send a request message");
+            Reason.MALFORMED_REQUEST, "the call ended without a request; send a request message");
       }
       return request;
     }

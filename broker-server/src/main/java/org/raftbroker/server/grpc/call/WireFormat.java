@@ -92,7 +92,7 @@ public record WireFormat(LimitsConfig limits) {
       throw new BrokerException(
           Reason.MALFORMED_REQUEST,
           "a broadcast has no ID and is not stored; omit expected_last_id and"
-              + " deliver_after_millis, or publish it");
+              + " deliver_after_millis, or use Publish instead");
     }
     return toNewMessage(request);
   }

@@ -7,7 +7,7 @@ import java.util.Map;
 /**
  * The result of checking a history.
  *
- * @param findings violated guarantees, at most {@value Findings#SHOWN_OF_A_KIND} per kind
+ * @param findings violated guarantees, at most {@value Findings#SHOWN_PER_KIND} per kind
  * @param countByKind the total number of findings per kind, including omitted findings
  * @param acknowledged publishes with at least one acknowledgement
  * @param uncertain publishes that ended without a definite outcome
