@@ -15,12 +15,11 @@ public final class Units {
 
   private static final Pattern SIZE = Pattern.compile("([0-9]{1,18}) ?([A-Za-z]*)");
 
-  /**
-   * Limited to nine digits, so that adding a duration to a millisecond timestamp cannot overflow.
-   */
+  /**  The duration syntax. The number is limited to nine digits, so that adding a duration to a millisecond timestamp cannot overflow.
+ */
   private static final Pattern DURATION = Pattern.compile("([0-9]{1,9}) ?([a-z]+)");
 
-  // The largest unit comes first.
+  // The size units, from largest to smallest.
   private static final List<Unit> BYTES =
       List.of(
           new Unit("TiB", 1L << 40),
@@ -48,12 +47,9 @@ public final class Units {
     return parse(SIZE.matcher(text), BYTES);
   }
 
-  /**
-   * Parses {@code 500ms}, {@code 30s}, {@code 5m}, {@code 12h} or {@code 7d}. Only 0 needs no unit,
-   * because it means the same in every unit.
-   *
-   * @return empty if the text is not a duration
-   */
+  /**  Parses {@code 500ms}, {@code 30s}, {@code 5m}, {@code 12h} or {@code 7d}. The unit may be omitted only for 0.
+ * @return empty if the text is not a duration
+ */
   public static Optional<Duration> duration(String text) {
     return text.equals("0")
         ? Optional.of(Duration.ZERO)

@@ -8,17 +8,12 @@ import org.raftbroker.message.Tenants;
 import org.raftbroker.proto.log.LogGroup;
 import org.raftbroker.proto.log.LogGroupSettings;
 
-/**
- * One shard's view of a consumer group, which is a queue over a set of subjects. Shard 0 holds the
- * authoritative definition, and the other shards hold copies. Identifiers are random, so that no
- * counter has to survive a deletion.
- *
+/**  One shard's view of a consumer group, which is a queue over a set of subjects. Shard 0 holds the authoritative definition, and the other shards hold copies. Identifiers are random, so that no counter needs to be kept after a group is deleted.
  * @param settings the settings, with all fields set
  * @param id generated when the group is created; scopes the dead letters
  * @param epoch generated on creation and on each seek of all subjects; scopes the cursors
  * @param revision generated on each change; never {@link #NO_REVISION}
- * @param startMillis a subject without a cursor starts with the messages published at or after this
- *     log time
+ * @param startMillis the group's start time: a subject without a cursor starts with the messages published at or after this log time
  */
 public record Group(
     String name,
@@ -40,10 +35,8 @@ public record Group(
 
   private static final int FAIR_BUCKETS = 256;
 
-  /**
-   * The number of slots charged for a fair group, whose buckets take far more memory than a
-   * pattern.
-   */
+  /**  The number of quota slots charged for a group with fair scheduling, whose buckets use far more memory than a pattern.
+ */
   private static final int FAIR_GROUP_SLOTS = 16;
 
   public static long revisionOf(@Nullable Group group) {
@@ -73,10 +66,8 @@ public record Group(
     return false;
   }
 
-  /**
-   * Returns the number of slots that the group counts against a share. Memory usage and matching
-   * time grow with the number of patterns.
-   */
+  /**  Returns the number of quota slots that the group uses. The count depends on the number of patterns, because patterns determine memory usage and matching time.
+ */
   public int slots() {
     return buckets() == 1 ? subjects().size() : FAIR_GROUP_SLOTS;
   }
@@ -92,10 +83,8 @@ public record Group(
     return !settings.getUnordered();
   }
 
-  /**
-   * Returns the prefix of a subject name up to the dot at the fairness depth, or the whole name if
-   * it has no such dot.
-   */
+  /**  Returns a subject's fairness key (its share): the leading tokens of its name up to the fairness depth, or the whole name if it has no further tokens.
+ */
   public String share(Subject subject) {
     int end = 0;
     for (int tokens = settings.getFairnessDepth(); tokens > 0; tokens--) {
@@ -112,18 +101,15 @@ public record Group(
     return settings.getFairnessDepth() == 0 ? 1 : FAIR_BUCKETS;
   }
 
-  /**
-   * Returns the index bucket of a subject. Shares are hashed to buckets, so that the leader can
-   * find a small share next to a large backlog without tracking every share (McKenney, Stochastic
-   * Fairness Queueing, 1990).
-   */
+  /**  Returns the index bucket of a subject. Fairness keys (shares) are hashed to buckets, so that the leader can serve a share with little work despite another share's large backlog, without tracking every share (McKenney, Stochastic Fairness Queueing, 1990).
+ */
   public int bucket(Subject subject) {
     return Math.floorMod(share(subject).hashCode(), buckets());
   }
 
   /** Returns the delay after a failed attempt, in milliseconds, without jitter. */
   public long backoffMillis(int attempt) {
-    // A delay has at most 27 bits, so shifting it by 32 bits cannot overflow.
+    // The shift cannot overflow, because the delay fits in 27 bits and is shifted by at most 32.
     return Math.min(
         settings.getRetryMaxMillis(), settings.getRetryMinMillis() << Math.min(attempt - 1, 32));
   }

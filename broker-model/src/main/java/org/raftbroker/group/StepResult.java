@@ -9,12 +9,14 @@ public record StepResult(boolean isApplied, long resentId) {
   public static final StepResult REJECTED = new StepResult(false, 0);
   public static final StepResult APPLIED = new StepResult(true, 0);
 
-  /** Encodes the result for the outcome of a log entry, which holds one number per step. */
+  /**  Encodes this result as a number, because a log entry's outcome holds one number per step.
+ */
   public long encode() {
     return isApplied ? Math.max(1, resentId) : 0;
   }
 
-  /** Reverses {@link #encode} for the result of this step. */
+  /**  Decodes the result of the given step; the inverse of {@link #encode}.
+ */
   public static StepResult decode(Step step, long encoded) {
     if (encoded == 0) {
       return REJECTED;

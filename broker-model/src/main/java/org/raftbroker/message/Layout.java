@@ -53,23 +53,20 @@ public record Layout(int first, int count) {
     return new HashRange(shard - base(shard), base(shard));
   }
 
-  /**
-   * Returns the shard count after the current doubling, or after the next doubling if none is in
-   * progress.
-   */
+  /**  Returns the shard count once the current round of splits has doubled it. If no round is in progress, returns the count after the next round.
+ */
   public int doubled() {
     return 2 * base(count);
   }
 
-  /**
-   * Returns the shard count after the current doubling, or the current count if none is in
-   * progress.
-   */
+  /**  Returns the shard count once the current round of splits is complete, or the current count if no round is in progress.
+ */
   public int target() {
     return count == base(count) ? count : doubled();
   }
 
-  /** Returns the shard count after the last complete doubling at or below {@code shards}. */
+  /**  Returns the largest shard count up to {@code shards} that is the initial count times a power of two.
+ */
   private int base(int shards) {
     return first * Integer.highestOneBit(shards / first);
   }

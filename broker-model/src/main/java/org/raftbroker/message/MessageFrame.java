@@ -21,11 +21,9 @@ import org.raftbroker.proto.Rollback;
 public final class MessageFrame {
   private MessageFrame() {}
 
-  /**
-   * Returns the frame of a message; equal input gives equal bytes on every node.
-   *
-   * @param previousId the ID of the previous message on its subject; 0 for the first
-   */
+  /**  Encodes a message as a frame. The encoding is deterministic across nodes.
+ * @param previousId the ID of the previous message on its subject; 0 for the subject's first message
+ */
   public static byte[] encode(
       NewMessage message,
       long id,
@@ -35,7 +33,8 @@ public final class MessageFrame {
       int checksum) {
     String subject = message.subject().name();
     ByteString body = message.body();
-    // Sorted, because the iteration order of an immutable map differs from process to process.
+    // Sort the headers to keep the encoding deterministic, because the iteration order of an
+    // immutable map differs between processes.
     Map<String, String> headers =
         message.headers().isEmpty() ? Map.of() : new TreeMap<>(message.headers());
     int size =
@@ -116,7 +115,8 @@ public final class MessageFrame {
     return (int) crc.getValue();
   }
 
-  /** Returns the message's ID, or 0 if it is not in the log. */
+  /**  Returns the message's ID, or 0 if the message is not stored in the log.
+ */
   public static long id(byte[] frame) {
     return int64(frame, MessageResponse.ID_FIELD_NUMBER);
   }
@@ -162,7 +162,8 @@ public final class MessageFrame {
     }
   }
 
-  /** Returns the ID of the previous message on its subject, or 0 for the first. */
+  /**  Returns the ID of the preceding message on the same subject, or 0 if there is none.
+ */
   public static long previousId(byte[] frame) {
     return int64(frame, MessageResponse.PREVIOUS_ID_FIELD_NUMBER);
   }
@@ -213,9 +214,8 @@ public final class MessageFrame {
     }
   }
 
-  /**
-   * Moves to a field's value; fields are in ascending order. Returns false if the field is absent.
-   */
+  /**  Advances the stream to a field's value, assuming ascending field numbers. Returns false if the field is absent.
+ */
   private static boolean seek(CodedInputStream in, int field) throws IOException {
     for (int tag = in.readTag(); tag != 0; tag = in.readTag()) {
       int number = WireFormat.getTagFieldNumber(tag);

@@ -36,7 +36,8 @@ public record NewMessage(
   private static final int HEADER_BYTES = 128;
 
   public NewMessage {
-    // Map.copyOf takes quadratic time for keys whose hash codes collide.
+    // Use Map.copyOf only for a few headers, because it takes quadratic time when hash codes
+    // collide.
     headers =
         headers.size() <= FEW_HEADERS
             ? Map.copyOf(headers)
@@ -53,7 +54,8 @@ public record NewMessage(
     this(subject, body, expirationSeconds, headers, idempotency, ANY_HEAD, 0);
   }
 
-  /** A char of a Java string takes at most this many bytes in UTF-8. */
+  /**  Maximum number of UTF-8 bytes per Java char.
+ */
   public static final int UTF8_BYTES_PER_CHAR = 3;
 
   /**

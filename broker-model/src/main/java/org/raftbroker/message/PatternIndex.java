@@ -14,7 +14,7 @@ import java.util.function.Consumer;
 public final class PatternIndex<T> {
   private final Map<String, Set<Item<T>>> itemsByPrefix = new HashMap<>();
 
-  // Patterns are compared by identity.
+  // An index entry. Its pattern is compared by identity.
   private record Item<T>(SubjectPattern pattern, T value) {}
 
   public void add(SubjectPattern pattern, T value) {
@@ -23,7 +23,8 @@ public final class PatternIndex<T> {
         .add(new Item<>(pattern, value));
   }
 
-  /** Removes a value that was added with the same pattern object, if it is still there. */
+  /**  Removes a value, if present. The pattern must be the same instance that the value was added with.
+ */
   public void remove(SubjectPattern pattern, T value) {
     itemsByPrefix.computeIfPresent(
         pattern.prefix(),

@@ -66,7 +66,8 @@ public final class Subject implements Comparable<Subject> {
     return name;
   }
 
-  /** Returns whether the name passes the fast-path validation for plain ASCII, as most names do. */
+  /**  Returns whether the name is valid plain ASCII. This fast path covers most names.
+ */
   private static boolean isPlain(String name) {
     int length = name.length();
     if (length > MAX_BYTES) {

@@ -1,13 +1,11 @@
 package org.raftbroker.message;
 
-/**
- * Per-subject settings, which apply in addition to the node-wide limits. A value of 0 means unset.
- *
- * @param defaultExpirationSeconds for messages without an expiration of their own
- * @param maxBodyBytes longer bodies are rejected
- * @param maxMessages only this many of the newest messages are kept
- * @param maxAgeSeconds older messages are removed
- * @param maxBytes only the newest messages are kept, up to about this many bytes in total
+/**  Per-subject settings, which apply in addition to the node-wide limits. A value of 0 means unset.
+ * @param defaultExpirationSeconds the lifetime of messages that specify no expiration
+ * @param maxBodyBytes maximum body size; larger messages are rejected
+ * @param maxMessages maximum number of retained messages; the oldest are removed first
+ * @param maxAgeSeconds maximum message age; older messages are removed
+ * @param maxBytes approximate maximum total size of the retained messages
  */
 public record SubjectSettings(
     int defaultExpirationSeconds,
@@ -27,12 +25,14 @@ public record SubjectSettings(
         maxBytes == 0 ? other.maxBytes : maxBytes);
   }
 
-  /** Returns a message's lifetime in seconds, given its publisher's request; 0 means unlimited. */
+  /**  Returns a message's effective lifetime in seconds, given the lifetime that the publisher requested. A result of 0 means unlimited.
+ */
   public int expirationSeconds(int requested) {
     return requested == 0 ? defaultExpirationSeconds : requested;
   }
 
-  /** Returns the lifetime capped by the maximum age, which is the rule below feature level 3. */
+  /**  Returns a message's lifetime capped at the subject's maximum age. Used below feature level 3.
+ */
   public int cappedExpirationSeconds(int requested) {
     int seconds = expirationSeconds(requested);
     if (maxAgeSeconds == 0) {

@@ -12,20 +12,14 @@ import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.proto.log.LogRetention;
 
-/**
- * One shard's view of the retention policies. Shard 0 holds the authoritative version, and the
- * other shards hold copies.
- *
+/**  One shard's view of the retention policies. Shard 0 holds the authoritative version, and the other shards hold copies.
  * @param version incremented on each policy change
  * @param policies the policies; the first match applies to a subject
  * @param changedAtMillis the log time at which this shard received this version
- * @param floors by pattern, the highest ID of the subjects that this shard has forgotten. Floors
- *     outlive their policies, because IDs must never repeat
- * @param restoreFloor an exclusive lower bound on new IDs in all subjects; 0 unless the shard was
- *     restored, {@link #UNDECIDED} between a restore by release 1.1 and the next entry
+ * @param floors the ID floors: for each pattern, the highest ID used by any subject whose state retention has deleted. Floors outlive their policies, because IDs must never repeat
+ * @param restoreFloor an exclusive lower bound on new IDs in all subjects; 0 unless the shard was restored, {@link #UNDECIDED} between a restore by release 1.1 and the next entry
  * @param recoveries the recoveries of this shard, oldest first
- * @param isPaused whether all removal rules are suspended, from a recovery until an operator
- *     resumes them
+ * @param isPaused whether all removal rules are suspended, from a recovery until an operator resumes them
  */
 public record Retention(
     long version,
@@ -44,16 +38,19 @@ public record Retention(
   /** The version that marks a copy as stale, so that any authoritative version replaces it. */
   public static final long STALE_VERSION = -1;
 
-  /** Maximum number of policies. Each publish is matched against all policies. */
+  /**  Maximum number of policies, limited because each publish is matched against every policy.
+ */
   public static final int MAX_POLICIES = 256;
 
-  /** The number of ID floors above which floors are merged. Must be identical on all replicas. */
+  /**  ID floors are merged once their count exceeds this threshold. Must be identical on all replicas.
+ */
   private static final int MERGE_THRESHOLD = 2 * MAX_POLICIES;
 
   /** The number of ID floors that a tenant keeps unmerged, regardless of other tenants' usage. */
   private static final int FLOORS_PER_TENANT = 16;
 
-  /** Maximum number of ID floors. Each new subject is matched against all floors. */
+  /**  Maximum number of ID floors, limited because each new subject is matched against every floor.
+ */
   private static final int MAX_FLOORS = 4096;
 
   public Retention {
@@ -78,10 +75,8 @@ public record Retention(
     return policy == null ? own : own.orElse(policy.limits());
   }
 
-  /**
-   * Returns an upper bound on the IDs that a subject used before it was forgotten or lost in a
-   * restore.
-   */
+  /**  Returns an upper bound on the IDs that a subject used before it was deleted by retention or lost in a restore.
+ */
   public long floor(Subject subject) {
     long floor = Math.max(0, restoreFloor);
     for (Map.Entry<String, Long> each : floors.entrySet()) {
@@ -92,9 +87,8 @@ public record Retention(
     return floor;
   }
 
-  /**
-   * Returns the next version with the given policy, which takes precedence over broader policies.
-   */
+  /**  Returns the next version with the given policy added. The policy takes precedence over broader policies.
+ */
   public Retention with(RetentionPolicy policy) {
     List<RetentionPolicy> changed = new ArrayList<>(policies);
     int index = 0;
@@ -110,7 +104,8 @@ public record Retention(
         version + 1, changed, changedAtMillis, floors, restoreFloor, recoveries, isPaused);
   }
 
-  /** Returns the next version, without the policy of a pattern. */
+  /**  Returns the next version with the given pattern's policy removed.
+ */
   public Retention without(SubjectPattern subjects) {
     return new Retention(
         version + 1,
@@ -133,15 +128,14 @@ public record Retention(
         newVersion, newPolicies, nowMillis, floors, restoreFloor, recoveries, pauses);
   }
 
-  /** Returns the next version, which is not paused. */
+  /**  Returns the next version with retention resumed.
+ */
   public Retention resumed() {
     return withPolicies(version + 1, policies, false, changedAtMillis);
   }
 
-  /**
-   * Returns the state after a recovery. All ID floors are raised, because lost subjects took their
-   * IDs starting from a floor.
-   */
+  /**  Returns the state after a recovery. All ID floors are raised, because subjects created in the lost history may have used the IDs just above a floor.
+ */
   public Retention after(Recovery recovery) {
     Map<String, Long> raised = new HashMap<>(floors);
     raised.replaceAll((pattern, floor) -> floor + recovery.skippedIds());
@@ -170,12 +164,13 @@ public record Retention(
             .mapToLong(recovery -> recovery.skippedIdsOf(subject))
             .sum();
 
-    // In the lost history, retention may also have deleted the subject, which was then recreated at
-    // its ID floor.
+    // Also consider the ID floor: in the lost history, the subject may have been deleted by
+    // retention and then recreated at that floor.
     return Math.max(head + skipped, floor(subject));
   }
 
-  /** Returns the number of IDs that all recoveries together have skipped. */
+  /**  Returns the total number of IDs skipped by all recoveries.
+ */
   public long skippedIds() {
     return recoveries.stream().mapToLong(Recovery::skippedIds).sum();
   }
@@ -187,14 +182,12 @@ public record Retention(
     return recoveries.stream().anyMatch(Recovery::isDrill);
   }
 
-  /**
-   * Returns this version after a subject was forgotten, without raising another tenant's floor.
-   *
-   * @param subjects the pattern of the subject's policy
-   * @param tenantPrefix empty if the subject has no tenant; floors then merge by first token
-   * @param id the subject's highest ID
-   * @return null if the floor table is full, so that the subject must not be forgotten
-   */
+  /**  Returns a copy whose ID floor covers a subject that retention is deleting. Other tenants' floors are not raised.
+ * @param subjects the pattern of the subject's policy
+ * @param tenantPrefix empty if the subject has no tenant; floors then merge by first token
+ * @param id the subject's highest ID
+ * @return null if the floor table is full, in which case the subject must not be deleted
+ */
   public @Nullable Retention withTenantFloor(
       SubjectPattern subjects, String tenantPrefix, long id) {
     String pattern = subjects.within(tenantPrefix).toString();
@@ -221,7 +214,8 @@ public record Retention(
             version, policies, changedAtMillis, raised, restoreFloor, recoveries, isPaused);
   }
 
-  /** Returns whether {@link #withFloor} could merge all floors if every policy added its own. */
+  /**  Returns whether adding a floor for this pattern could make {@link #withFloor} merge all floors into one global floor, assuming that every policy also adds a floor.
+ */
   public boolean risksGlobalFloor(SubjectPattern subjects) {
     return floors.size() + policies.size() > MERGE_THRESHOLD
         && !floors.containsKey(subjects.toString());
@@ -240,8 +234,8 @@ public record Retention(
         version,
         policies,
         changedAtMillis,
-        // The number of patterns over time is unbounded. A single global floor is higher than
-        // necessary, but safe.
+        // Above the threshold, merge all floors into one, because patterns accumulate without
+        // bound. A single global floor is higher than necessary, but safe.
         raised.size() <= MERGE_THRESHOLD
             ? raised
             : Map.of(SubjectPattern.ALL.toString(), Collections.max(raised.values())),

@@ -29,10 +29,12 @@ public final class BackgroundTask {
    */
   static final Duration GRACE_PERIOD = Duration.ofSeconds(10);
 
-  /** How often a persistent problem is logged, and how long a bug counts as a problem. */
+  /**  The interval at which a persistent problem is logged, and also how long a task is reported as unhealthy after a programming error.
+ */
   static final Duration REPORT_PERIOD = Duration.ofMinutes(5);
 
-  /** The default step timeout, which is several times the longest wait for another node. */
+  /**  The default step timeout. It is several times the longest timeout for a call to another node.
+ */
   static final Duration DEFAULT_TIMEOUT = Duration.ofMinutes(2);
 
   private final String name;
@@ -63,7 +65,8 @@ public final class BackgroundTask {
     this.succeededNanos = finishedNanos;
   }
 
-  /** Sets the maximum time between the ends of two steps, and returns this task. */
+  /**  Sets the maximum interval between step completions, and returns this task.
+ */
   public synchronized BackgroundTask withTimeout(Duration maximum) {
     timeout = maximum;
     return this;
@@ -105,7 +108,8 @@ public final class BackgroundTask {
 
   private synchronized void failed(Throwable thrown) {
     if (tasks.isClosed() || Thread.currentThread().isInterrupted()) {
-      return; // a shutdown aborts running steps
+      // Ignore the failure, because shutdown aborts running steps.
+      return;
     }
     Throwable cause = unwrap(thrown);
     finishedNanos = tasks.nanoTime();
@@ -157,7 +161,8 @@ public final class BackgroundTask {
                 || thrown instanceof IllegalStateException));
   }
 
-  /** Returns the name, which all shards' instances of a task share. */
+  /**  Returns the task name. Instances of a per-shard task all have the same name.
+ */
   public String name() {
     return name;
   }

@@ -63,7 +63,8 @@ public final class FairLimiter {
       }
       if (freePermits == 0) {
         waiting.add(key, start);
-        return result.copy(); // a caller's timeout must not release the permit
+        // Return a copy, so that a caller's timeout cannot release the permit early.
+        return result.copy();
       }
       freePermits--;
     }

@@ -81,7 +81,8 @@ public interface Scheduler extends Executor, AutoCloseable {
     return over;
   }
 
-  /** Fails a future with a {@link TimeoutException} unless it completes in time, and returns it. */
+  /**  Applies a timeout to a future and returns that future. On timeout, the future fails with a {@link TimeoutException}.
+ */
   default <T extends @Nullable Object> CompletableFuture<T> within(
       Duration timeout, CompletableFuture<T> future) {
     if (!future.isDone()) {

@@ -58,7 +58,8 @@ public final class Authorities {
    * authentication.
    */
   void check(X509Certificate[] chain) throws CertificateException {
-    chain[0].checkValidity(); // checked first, because its error includes the date
+    // Check the validity period first, because that error message includes the date.
+    chain[0].checkValidity();
     trust.checkClientTrusted(chain, "UNKNOWN");
   }
 }

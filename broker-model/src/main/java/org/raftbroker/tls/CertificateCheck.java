@@ -67,6 +67,7 @@ final class CertificateCheck extends X509ExtendedTrustManager {
 
   @Override
   public X509Certificate[] getAcceptedIssuers() {
-    return new X509Certificate[0]; // the CAs can change, so the handshake advertises none
+    // Advertise no CAs in the handshake, because the trusted CAs can change.
+    return new X509Certificate[0];
   }
 }

@@ -19,7 +19,8 @@ public final class ClusterSightings {
    */
   private static final Duration LIFETIME = Duration.ofSeconds(30);
 
-  /** Bounds memory in a cluster without certificates, where callers choose their names. */
+  /**  Maximum number of tracked nodes. Bounds memory usage in a cluster without certificates, where callers can claim any name.
+ */
   private static final int MAX_NODES = 256;
 
   private final LongSupplier nanoClock;

@@ -169,10 +169,8 @@ public final class NodeCertificates {
     return new CertificateCheck(chain -> requireNode(holder(chain), id));
   }
 
-  /**
-   * Returns a new context, which cannot resume earlier sessions with possibly outdated
-   * certificates.
-   */
+  /**  Returns a new TLS context, so that earlier sessions with possibly outdated certificates are not resumed.
+ */
   public SSLContext context() {
     return Authorities.context(new KeyManager[] {own}, anyHolder());
   }

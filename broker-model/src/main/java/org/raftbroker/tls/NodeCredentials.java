@@ -42,7 +42,8 @@ public record NodeCredentials(
         otherNodeId, otherClusterId, id, clusterId.get());
   }
 
-  /** Returns an explanation for each node of another cluster that recently made contact. */
+  /**  Returns an error message for each node from a different cluster that recently contacted this node.
+ */
   public List<String> foreignNodes() {
     return sightings.recent().entrySet().stream()
         .filter(seen -> isForeign(seen.getValue()))

@@ -14,7 +14,8 @@ public record PeerIdentity(Kind kind, String name, Instant expires) {
     CLIENT
   }
 
-  /** The name in a certificate that all nodes of a cluster share. No node can have it as its ID. */
+  /**  The wildcard name used in a certificate that is shared by all nodes. It is not a valid node ID.
+ */
   private static final String ALL_NODES = "*";
 
   /** Returns whether the certificate's owner may act as the node with this ID. */

@@ -15,7 +15,7 @@ class LayoutTest {
 
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 3, 5})
-  void eachSplitMovesHalfOfOneShardAndNothingElse(int first) {
+  void splitMovesOnlyHalfOfOneShard(int first) {
     for (int count = first; count < Layout.MAX_SHARDS; count++) {
       Layout before = new Layout(first, count);
       Layout after = before.atLeast(count + 1);
@@ -33,7 +33,7 @@ class LayoutTest {
   }
 
   @Test
-  void theHashNeverChanges() {
+  void subjectHashMatchesGoldenValues() {
     Layout layout = Layout.of(64);
 
     assertThat(Stream.of("orders", "orders.7", "größe").map(Subject::new).map(layout::shardOf))

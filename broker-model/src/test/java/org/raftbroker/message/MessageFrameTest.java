@@ -86,7 +86,7 @@ final class MessageFrameTest {
   }
 
   @Test
-  void theChecksumOfAKnownSequenceNeverChanges() {
+  void checksumMatchesGoldenValues() {
     // Clients in other languages also compute this checksum. The expected values come from a simple
     // CRC-32C, computed bit by bit below.
     int first = MessageFrame.checksum(0, 1, ByteString.copyFromUtf8("a"));
@@ -132,7 +132,8 @@ final class MessageFrameTest {
     return new NewMessage(ORDERS, ByteString.EMPTY, 0, headers, null);
   }
 
-  /** Returns a number whose variable-length encoding may have any length. */
+  /**  Returns a random number, covering all varint lengths.
+ */
   private static long number(Random random) {
     return random.nextLong() >>> (1 + random.nextInt(63));
   }

@@ -39,7 +39,8 @@ public final class RandomMessages {
     return new NewMessage(subject, body(), expirationSeconds, headers(), idempotency());
   }
 
-  /** Returns a body that is empty, in one piece, or a rope of two pieces. */
+  /**  Returns a random body: empty, contiguous, or concatenated from two buffers.
+ */
   private ByteString body() {
     byte[] first = new byte[random.nextInt(3) == 0 ? 0 : random.nextInt(400)];
     byte[] second = new byte[random.nextBoolean() ? 0 : random.nextInt(400)];

@@ -20,7 +20,7 @@ final class SubjectPatternTest {
   }
 
   @Test
-  void coversAndOverlapsAgreeWithSubjectMatching() {
+  void coverageAndOverlapChecksAgreeWithSubjectMatching() {
     List<String> subjects = upTo(4, List.of("a", "ab", "other"));
     Map<String, List<String>> matched = new HashMap<>();
     for (String pattern : upTo(3, List.of("a", "ab", "*", ">"))) {

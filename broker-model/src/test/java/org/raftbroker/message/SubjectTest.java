@@ -34,7 +34,7 @@ final class SubjectTest {
   }
 
   @Test
-  void theLimitCountsBytesNotCharacters() {
+  void lengthLimitCountsBytesNotCharacters() {
     assertThat(new Subject("x".repeat(255)).utf8()).hasSize(255);
     assertThat(new Subject("€".repeat(85)).utf8()).hasSize(255);
 

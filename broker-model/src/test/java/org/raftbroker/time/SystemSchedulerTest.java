@@ -32,7 +32,7 @@ final class SystemSchedulerTest {
   }
 
   @Test
-  void lateFutureTimesOut() {
+  void futureFailsIfNotCompletedWithinTimeout() {
     assertThat(scheduler.within(Duration.ofMillis(1), new CompletableFuture<>()))
         .failsWithin(TIMEOUT)
         .withThrowableThat()
