@@ -40,11 +40,8 @@ final class EntryQueue {
    */
   private static final int MAX_FULL_IN_FLIGHT = 3;
 
-  /**
-   * After a full entry whose cost per message exceeds this value, similar submissions are delayed
-   * for as long as that entry took. Commits do not wait for followers to apply entries, so
-   * followers would otherwise fall behind and delay reads for all tenants.
-   */
+  /**  The per-message apply cost above which submissions are throttled. After a full entry exceeds this cost, similar submissions are delayed by that entry's duration. Commits do not wait for followers to apply entries, so followers would otherwise fall behind and delay reads for all tenants.
+ */
   private static final long HIGH_FAN_OUT = 16;
 
   private static final long MAX_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
@@ -171,7 +168,9 @@ final class EntryQueue {
       boolean hasHighFanOut = meter.total() > HIGH_FAN_OUT * subjects.size();
       if ((hasHighFanOut && pausesHighFanOut)
           || (entryCost > 0 && meter.total() > 0 && entryCost + meter.total() > cost.budget())) {
-        if (next.submission.origin() != Submission.NO_ORIGIN) { // settlements may overtake a sweep
+        // Only submissions with a session must stay in order, so settlements may overtake a
+        // retention sweep.
+        if (next.submission.origin() != Submission.NO_ORIGIN) {
           postponedOrigins.add(next.submission.origin());
         }
         continue;
@@ -210,8 +209,9 @@ final class EntryQueue {
       Throwable cause = failure == null ? new IllegalStateException("no outcomes") : failure;
       done.entry.forEach(one -> one.outcome.completeExceptionally(cause));
     }
-    // Done last, because this node's group commit adds its next submission when it gets the
-    // outcome. That submission would otherwise miss the next entry by microseconds.
+    // Propose the next entry only after delivering the outcomes. The local group commit adds its
+    // next submission when it receives an outcome, and that submission would otherwise just miss
+    // the entry.
     proposeWaiting();
   }
 

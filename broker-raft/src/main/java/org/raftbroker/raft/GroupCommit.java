@@ -45,15 +45,12 @@ import org.raftbroker.time.Scheduler;
  * because completions run callbacks.
  */
 final class GroupCommit {
-  /**
-   * Maximum number of full submissions in flight. The shard retains the outcomes of twice as many.
-   */
+  /**  Maximum number of full submissions in flight: half of the shard's deduplication window.
+ */
   private static final int MAX_FULL_IN_FLIGHT = OriginState.WINDOW / 2;
 
-  /**
-   * The shard expires an origin (producer session) after an hour of inactivity, so this node starts
-   * a new session sooner.
-   */
+  /**  The idle time after which this node starts a new producer session (origin). It is well below the one hour after which the shard expires idle sessions.
+ */
   private static final long ORIGIN_IDLE_NANOS = TimeUnit.MINUTES.toNanos(10);
 
   private static final long FIRST_RETRY_MILLIS = 5;
@@ -85,7 +82,8 @@ final class GroupCommit {
   private IntConsumer onMoved = count -> {};
   private final List<Child> children = new ArrayList<>();
   private int releasedChildren;
-  private boolean awaitsChild; // the log reported a split that is not yet known here
+  // Whether the leader has reported a split that this node has not registered yet.
+  private boolean awaitsChild;
   private boolean awaitsParent;
 
   private record Child(HashRange range, GroupCommit commit) {}
@@ -219,7 +217,7 @@ final class GroupCommit {
         : new BrokerException(Reason.REPLICA_UNAVAILABLE, problem);
   }
 
-  // -- splits: a parent takes its child's lock, but never the other way round
+  // -- Splits. Lock order: the parent shard's lock before the child shard's lock.
 
   /** Implements {@link ReplicatedShard#begin}. */
   synchronized void begin(HashRange first, IntConsumer reported) {
@@ -238,10 +236,8 @@ final class GroupCommit {
     timer.execute(this::sendWaiting);
   }
 
-  /**
-   * Returns whether new batches may be sent, after releasing the child shards if that is now
-   * possible.
-   */
+  /**  Unblocks any child shards that no longer need to wait for this shard, and returns whether this shard may send new batches.
+ */
   private boolean isPastSplits() {
     if (awaitsParent
         || awaitsChild
@@ -273,7 +269,8 @@ final class GroupCommit {
 
   /** Takes over requests that the parent has accepted, bypassing this shard's limits. */
   private synchronized void inherit(List<Request> requests, boolean inFront) {
-    // Older requests are divided with the rest of the queue, once this shard is released.
+    // Requests added at the front are not handed to child shards yet. They are divided along with
+    // the rest of the queue once the parent unblocks this shard.
     enqueue(inFront ? requests : handOffToChildren(requests, false), inFront);
     timer.execute(this::sendWaiting);
   }
@@ -283,11 +280,8 @@ final class GroupCommit {
     timer.execute(this::sendWaiting);
   }
 
-  /**
-   * Requeues a batch that was permanently rejected after a split, and all later batches, to
-   * preserve order. Returns the implied shard count, or 0 if this node already knows about the
-   * split.
-   */
+  /**  Requeues a batch that was permanently rejected after a split, and all later batches, to preserve order. Returns the shard count that the rejection implies, or 0 if this node already knows about the split.
+ */
   private int requeueRejected(InFlightBatch denied) {
     requeue(denied);
     awaitsChild = releasedChildren == children.size();
@@ -331,11 +325,8 @@ final class GroupCommit {
     return attempts;
   }
 
-  /**
-   * Returns whether a full submission may be sent while others are in flight. A submission with
-   * large messages can far exceed the batch size, and the leader holds all nodes' submissions in
-   * memory.
-   */
+  /**  Returns whether a full submission may be sent while others are in flight. The limit is needed because a submission with large messages can far exceed the batch size, and the leader holds all nodes' submissions in memory.
+ */
   private boolean mayFillAnotherBatch() {
     return queue.bytes() >= config.maxBatchBytes()
         && !inFlightBatches.getLast().batch.selection.isCostly
@@ -512,8 +503,8 @@ final class GroupCommit {
       long now = timer.nanoTime();
       boolean leaderless = leaders.leaderlessMillis() > shared.leaderlessTimeoutMillis();
       reason = leaderless ? leaderless() : timedOut();
-      // A request that has waited a long time in its tenant's queue must not fail the rest of its
-      // batch.
+      // Time out each request individually, so that a request that waited a long time in its
+      // tenant's queue does not fail the rest of its batch.
       Predicate<Request> isOverdue = request -> leaderless || request.deadlineNanos() - now <= 0;
       inFlightBatches.forEach(
           one -> one.batch.selection.requests.stream().filter(isOverdue).forEach(denied::add));
@@ -578,7 +569,8 @@ final class GroupCommit {
         .handle((done, failure) -> null);
   }
 
-  /** Requests that share a submission. */
+  /**  The requests that are sent together in one submission.
+ */
   private record Batch(Submission submission, RequestQueue.Selection selection) {
     void reply(@Nullable Outcome outcome, @Nullable BrokerException failure) {
       int from = 0;
@@ -600,7 +592,8 @@ final class GroupCommit {
     boolean inProgress;
     boolean oldestAtAttempt;
     int attempts;
-    int rejections; // attempts that are known to have changed nothing
+    // The number of attempts that were rejected, and therefore had no effect.
+    int rejections;
 
     @Nullable String sentTo;
     @Nullable Outcome outcome;

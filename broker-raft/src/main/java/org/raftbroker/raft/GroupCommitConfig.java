@@ -26,7 +26,8 @@ public record GroupCommitConfig(
   public static final GroupCommitConfig DEFAULT =
       new GroupCommitConfig(512 * KIB, 4096, 16L * MIB, Duration.ofSeconds(10));
 
-  /** Reads the section; problems are collected in {@code yaml}. */
+  /**  Reads the configuration section. Validation errors are recorded in {@code yaml}.
+ */
   public static GroupCommitConfig read(ConfigSection yaml) {
     return new GroupCommitConfig(
         DEFAULT.maxBatchBytes,

@@ -57,7 +57,8 @@ final class LeaderContact {
     hasResponse = true;
   }
 
-  /** Returns how long probes have had no response. */
+  /**  Returns how long the leader has failed to respond to probes, in milliseconds.
+ */
   synchronized long silentMillis() {
     return hasResponse
         ? 0

@@ -15,20 +15,13 @@ import org.raftbroker.message.Reason;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.Outcome;
 
-/**
- * Locates a shard's leader. While the local replica is serving, it knows the leader. Otherwise the
- * leader is learned from responses to forwarded submissions: a non-leader returns a leader hint,
- * and without a hint the replicas are tried in turn. Group commit forwards submissions through this
- * class, so it sees every response.
- *
- * <p>The shard is considered leaderless once every replica has denied being the leader or was
- * unreachable, until a replica accepts a submission. During that time publishes are rejected
- * without reaching any replica, so all replicas are polled with empty submissions.
- *
+/**  Locates a shard's leader. While the local replica is serving, it knows the leader. Otherwise the leader is learned from responses to forwarded submissions: a non-leader returns a leader hint, and without a hint the replicas are tried in turn. Group commit forwards submissions through this class, so this class sees every response. 
+ * <p>The shard is considered leaderless once every replica has denied being the leader or was unreachable, until a replica accepts a submission. During that time publishes are rejected without reaching any replica, so all replicas are polled with empty submissions. 
  * <p>Thread-safe. Never calls other classes while holding its lock.
  */
 final class LeaderSearch {
-  /** The interval for polling all replicas. It can add this much latency to publishes. */
+  /**  The interval at which all replicas are polled while the leader is unknown. Publishes can be delayed by up to this interval.
+ */
   private static final long ASK_ALL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
   private final int shard;
@@ -47,15 +40,14 @@ final class LeaderSearch {
   private final Set<String> denied = new HashSet<>();
   private int turn;
 
-  // When the last remaining replica was added to "denied", or 0 if the set does not contain all
-  // replicas.
+  // The time since which all replicas have denied being the leader, or 0 if some replica has not.
   private long leaderlessSinceNanos;
   private long lastAskedAllNanos;
   private @Nullable String adopted;
 
-  /**
-   * @param own the log of this node's replica, which may not exist
-   */
+  /** 
+ * @param own the local replica's log; this node does not necessarily have a replica
+ */
   LeaderSearch(
       int shard,
       ReplicatedLog own,
@@ -76,7 +68,8 @@ final class LeaderSearch {
     return serves.getAsBoolean() && own.leads();
   }
 
-  /** Returns the member to ask next: the leader, or else a member that may know it. */
+  /**  Returns the member to contact next: the leader if known, otherwise a member that may know the leader.
+ */
   @Nullable String leaderId() {
     return usesLocalReplicaOnly() ? own.leaderId() : nextCandidate(others());
   }
@@ -137,7 +130,8 @@ final class LeaderSearch {
         .whenComplete((outcomes, failure) -> learn(memberId, failure));
   }
 
-  /** Asks the leader whether it accepts publishes, unless it was asked within the period. */
+  /**  Probes whether the leader accepts publishes, at most once per {@code periodMillis}.
+ */
   void probe(long periodMillis) {
     if (!contact.beginProbe(periodMillis)) {
       return;
@@ -161,10 +155,8 @@ final class LeaderSearch {
                             : null));
   }
 
-  /**
-   * Returns how long the leader has not responded to probes, or 0 if it was elected too recently to
-   * tell.
-   */
+  /**  Returns how long the leader has failed to respond to probes, or 0 if the leader was only just elected.
+ */
   long silentMillis() {
     boolean usesLocalReplicaOnly = usesLocalReplicaOnly();
     String ownLeader = own.leaderId();
@@ -213,7 +205,8 @@ final class LeaderSearch {
     turn++;
     denied.add(memberId);
     if (leaderlessSinceNanos == 0 && denied.containsAll(others())) {
-      leaderlessSinceNanos = nanoClock.getAsLong() | 1; // never 0
+      // Set the lowest bit, because 0 means that the shard is not leaderless.
+      leaderlessSinceNanos = nanoClock.getAsLong() | 1;
     }
   }
 
@@ -246,7 +239,8 @@ final class LeaderSearch {
     }
   }
 
-  /** Returns why this node's replica is out of service, or null if it is not. */
+  /**  Returns why the local replica is out of service, or null if it is in service.
+ */
   @Nullable String ownProblem() {
     return own.problem();
   }

@@ -17,23 +17,20 @@ import org.raftbroker.time.Scheduler;
  * <p>Guarded by its owner's lock.
  */
 final class Linger {
-  /** At this batch size, the per-entry overhead is negligible. */
+  /**  The batch size at which lingering stops, because the per-entry overhead is already negligible.
+ */
   private static final int ENOUGH_BYTES = 16 << 10;
 
-  /**
-   * Smaller rounds do not indicate synchronous callers, because requests also coincide by chance.
-   */
+  /**  Minimum batch size that triggers lingering. Smaller batches can form by chance, so they do not indicate synchronous callers.
+ */
   private static final int MIN_MESSAGES = 4;
 
-  /**
-   * A round has few arrivals if its message count exceeds the arrivals by more than this factor.
-   */
+  /**  Callers are considered synchronous if a batch's message count exceeds, by more than this factor, the number of messages that arrived while the batch was in flight.
+ */
   private static final int FEW_ARRIVALS_RATIO = 3;
 
-  /**
-   * Two alternating groups of synchronous callers look like steady arrivals. Lingering once merges
-   * the groups, so it is tried after this many rounds.
-   */
+  /**  The number of rounds after which lingering is tried even though traffic looks asynchronous. Two alternating groups of synchronous callers look like steady traffic, and lingering once merges them.
+ */
   private static final int ROUNDS_BETWEEN_TRIALS = 16;
 
   private static final long MAX_NANOS = TimeUnit.MILLISECONDS.toNanos(5);

@@ -27,7 +27,8 @@ import org.raftbroker.time.FairLimiter;
  * evicted messages, and the leader's commit index for reads that need the latest state.
  */
 final class LocalReplica implements ShardQueries {
-  /** Enough to keep the disk threads busy. */
+  /**  Maximum number of concurrent disk reads, which is enough to keep the disk threads busy.
+ */
   private static final int CONCURRENT_READS = 4;
 
   /**
@@ -89,8 +90,9 @@ final class LocalReplica implements ShardQueries {
     return find(subject, id)
         .exceptionallyCompose(
             why ->
-                // Messages up to the head do not change, except by expiring. For IDs above the
-                // head, this replica may be stale.
+                // If the ID is above the local head, this replica may be stale, so retry after a
+                // read barrier. Lower IDs need no barrier, because messages are immutable until
+                // they expire.
                 BrokerException.reasonOf(why) == Reason.ID_NOT_PUBLISHED
                     ? readBarrier().thenCompose(done -> find(subject, id))
                     : CompletableFuture.failedFuture(why))
@@ -135,10 +137,8 @@ final class LocalReplica implements ShardQueries {
     throw notFoundError(subject, id);
   }
 
-  /**
-   * Returns a failed future instead of throwing, because this is the usual response to a polling
-   * client.
-   */
+  /**  Returns the error for an unpublished ID as a failed future. It is not thrown, because polling clients trigger it routinely.
+ */
   private static CompletableFuture<StoredMessage> notPublished(
       Subject subject, long id, long head) {
     String why = which(subject, id) + " is not published; the highest id so far is " + head;
@@ -200,7 +200,8 @@ final class LocalReplica implements ShardQueries {
     return fromDisk(subject, () -> CompletableFuture.completedFuture(read.get()));
   }
 
-  /** Runs a read that may continue in the archive. */
+  /**  Runs a disk read that may fall back to the archive.
+ */
   <T extends @Nullable Object> CompletableFuture<T> fromDisk(
       Subject subject, Supplier<CompletableFuture<T>> read) {
     return inLane(tenants.get().nameOf(subject), read);
@@ -258,7 +259,8 @@ final class LocalReplica implements ShardQueries {
     long keptFrom = Math.max(fromId, reader.firstId(subject));
     if (keptFrom > reader.evictedId(subject)) {
       MessageRange run = readStore(subject, keptFrom, maxBytes);
-      // Check again: messages that were evicted during the read are missing from the result.
+      // Recheck the evicted ID, because messages that were evicted during the read are missing from
+      // the result.
       if (keptFrom > reader.evictedId(subject)) {
         return CompletableFuture.completedFuture(run);
       }
@@ -273,9 +275,9 @@ final class LocalReplica implements ShardQueries {
   }
 
   private MessageRange readStore(Subject subject, long fromId, int maxBytes) {
-    // Read the head before the messages: a message that is applied in between is then above
-    // completeTo, not missing below it. Retention may have deleted the subject since the reader
-    // last saw it.
+    // Read the head before the messages: a message that is applied in between then falls above
+    // completeTo, and does not appear to be missing. The state may be null, because retention may
+    // have deleted the subject.
     SubjectState state = reader.subject(subject);
     long head = state == null ? reader.retention().floor(subject) : state.lastId();
     List<StoredMessage> messages = reader.read(subject, fromId, maxBytes);
@@ -300,7 +302,8 @@ final class LocalReplica implements ShardQueries {
         .thenCompose(done -> fromDisk(subject, () -> firstIdNow(subject, timeMillis)));
   }
 
-  /** Searches the replica's applied state on the calling thread. */
+  /**  Finds the first ID at or after the given time in the replica's applied state. Runs on the calling thread.
+ */
   CompletableFuture<Long> firstIdNow(Subject subject, long timeMillis) {
     long inStore = reader.firstIdAtOrAfter(subject, timeMillis);
     long evictedId = reader.evictedId(subject);
@@ -367,7 +370,8 @@ final class LocalReplica implements ShardQueries {
     return now(log::raftState);
   }
 
-  /** Retries until an election is over, as a publish does. */
+  /**  Performs a read barrier. Like a publish, the barrier is retried during a leader election.
+ */
   @Override
   public CompletableFuture<Void> readBarrier() {
     long timeoutNanos = TimeUnit.MILLISECONDS.toNanos(shared.leaderlessTimeoutMillis());
@@ -399,7 +403,8 @@ final class LocalReplica implements ShardQueries {
         : new BrokerException(Reason.REPLICA_UNAVAILABLE, problem + "; retry on another node");
   }
 
-  /** A majority has confirmed the commit index, but this replica has not applied it in time. */
+  /**  Indicates that this replica did not apply the confirmed commit index before the timeout.
+ */
   private static final class ReplicaLagException extends RuntimeException {
     private static final long serialVersionUID = 1;
 

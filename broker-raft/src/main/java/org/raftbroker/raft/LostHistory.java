@@ -15,14 +15,11 @@ import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.SubjectState;
 import org.raftbroker.storage.SubjectState.Gap;
 
-/**
- * The part of a subject's history that was lost in one disaster recovery.
- *
+/**  The part of a subject's history that was lost in one disaster recovery.
  * @param pointMillis the recovery point
  * @param untilMillis the time of the recovery
  * @param ids the skipped IDs; empty if they can no longer be distinguished from removed messages
- * @param reservedFromId the start of the reserved IDs directly before {@code ids}, or else of
- *     {@code ids}. A restore from the databases turns unarchived messages into reserved IDs
+ * @param reservedFromId the start of the reserved range directly before {@code ids}, or the start of {@code ids} if there is no such range. A restore from the databases turns unarchived messages into reserved IDs
  */
 public record LostHistory(long pointMillis, long untilMillis, Gap ids, long reservedFromId) {
   private static final Gap UNKNOWN = new Gap(1, 0);
@@ -35,7 +32,8 @@ public record LostHistory(long pointMillis, long untilMillis, Gap ids, long rese
         .findFirst();
   }
 
-  /** Returns one element per recovery of the subject's shard, oldest first. */
+  /**  Returns the subject's lost history for each recovery of its shard, oldest first.
+ */
   static List<LostHistory> of(Subject subject, @Nullable SubjectState state, ShardReader reader) {
     Retention retention = reader.retention();
     List<Recovery> recoveries = retention.recoveries();
@@ -44,7 +42,8 @@ public record LostHistory(long pointMillis, long untilMillis, Gap ids, long rese
     }
     Deque<Gap> gaps = gaps(subject, state, retention);
     List<LostHistory> lost = new ArrayList<>();
-    // Retention drops the oldest gaps, and an idle subject has one gap for several recoveries.
+    // Match recoveries to ID gaps newest first, because retention drops the oldest gaps. In an idle
+    // subject, one gap can span several recoveries.
     for (int i = recoveries.size() - 1; i >= 0; i--) {
       Recovery recovery = recoveries.get(i);
       Gap ids = takeLast(gaps, recovery.skippedIdsOf(subject));
@@ -84,31 +83,29 @@ public record LostHistory(long pointMillis, long untilMillis, Gap ids, long rese
     return gaps;
   }
 
-  /**
-   * Takes a recovery's IDs from the last gap that is large enough; smaller gaps are reservations.
-   */
+  /**  Attributes {@code count} skipped IDs to the last gap that is large enough, and returns that gap. Smaller gaps are ordinary ID reservations.
+ */
   private static Gap takeLast(Deque<Gap> gaps, long count) {
     while (count > 0 && !gaps.isEmpty()) {
       Gap gap = gaps.removeLast();
       if (gap.toId() - gap.fromId() + 1 >= count) {
         gaps.add(new Gap(gap.fromId(), gap.toId() - count));
-        // Return the whole gap, because an ID floor may have enlarged it. Older recoveries take
-        // precedence.
+        // Return the whole gap, because an ID floor may have enlarged it. Where the ranges of two
+        // recoveries overlap, the older recovery takes precedence.
         return gap;
       }
     }
     return UNKNOWN;
   }
 
-  /** Excludes the last skipped ID, because starting at the first new message implies no loss. */
+  /**  Returns whether an ID lies in the skipped range. The last skipped ID is excluded, because a subscriber that starts at the first new message has lost nothing.
+ */
   boolean containsId(long id) {
     return ids.fromId() <= id && id < ids.toId();
   }
 
-  /**
-   * Returns whether the message at an ID was lost, given that the ID is known to have had a
-   * message.
-   */
+  /**  Returns whether the message with the given ID was lost. The caller must know that such a message existed.
+ */
   boolean containsMessageId(long id) {
     return reservedFromId <= id && id <= ids.toId();
   }

@@ -7,7 +7,7 @@ public final class NotLeaderException extends RuntimeException {
   private final String leaderId;
 
   public NotLeaderException(int shard, String leaderId) {
-    // Expected at each election, so it has no stack trace.
+    // Omit the stack trace, because this exception is expected during every election.
     super("shard " + shard + " is led by " + leaderId, null, false, false);
     this.leaderId = leaderId;
   }

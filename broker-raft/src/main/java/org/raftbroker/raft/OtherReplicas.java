@@ -17,7 +17,8 @@ import org.raftbroker.message.Reason;
  * itself is returned to the caller. Thread-safe; never blocks.
  */
 final class OtherReplicas {
-  /** The retry delay. A leader election typically lasts a few retries. */
+  /**  The delay between retries. A leader election typically completes within a few retries.
+ */
   static final Duration PAUSE = Duration.ofMillis(50);
 
   private final int shard;

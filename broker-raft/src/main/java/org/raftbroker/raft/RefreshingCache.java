@@ -71,7 +71,8 @@ final class RefreshingCache<K, V> {
       return true;
     }
 
-    /** Records a response or a failure. In both cases, the next refresh is delayed. */
+    /**  Records the result of a refresh. The next refresh is delayed whether or not this refresh succeeded.
+ */
     synchronized void responded(@Nullable V response, @Nullable Throwable failure) {
       asking = false;
       responseNanos = time.nanoTime();

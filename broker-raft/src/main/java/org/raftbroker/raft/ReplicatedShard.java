@@ -52,10 +52,8 @@ public final class ReplicatedShard implements Shard {
    */
   private static final int MAX_SETTINGS = 10_000;
 
-  /**
-   * The probe interval while clients are publishing. It bounds how quickly a node learns that the
-   * disks are full or have space again.
-   */
+  /**  The probe interval while clients are publishing. It bounds how long a node takes to learn that the disks are full or have space again.
+ */
   private static final long BUSY_PROBE_MILLIS = 100;
 
   private static final long IDLE_PROBE_MILLIS = 900;
@@ -86,7 +84,8 @@ public final class ReplicatedShard implements Shard {
 
   /** The replica operations that depend on the Raft implementation. */
   public interface Replica {
-    /** Returns whether the replica may be read now. Never blocks: publishes and reads call it. */
+    /**  Returns whether the replica can currently serve reads. Must not block, because it is called on the publish and read paths.
+ */
     boolean serves();
 
     ReplicaStatus status();
@@ -100,7 +99,8 @@ public final class ReplicatedShard implements Shard {
      */
     @Nullable BrokerException diskFull();
 
-    /** Returns whether half of the local disk reserve is used. */
+    /**  Returns whether half of the local disk's reserved space has been consumed.
+ */
     boolean isNearlyFull();
 
     CompletableFuture<String> transferLeadership(@Nullable String toMemberId);
@@ -111,14 +111,11 @@ public final class ReplicatedShard implements Shard {
     }
   }
 
-  /**
-   * Dependencies shared by all shards of a node.
-   *
-   * @param timer for tasks that never block
-   * @param leaderlessTimeoutMillis the time without a known leader after which publishes are
-   *     rejected; longer than an election takes
-   * @param archive null if messages stay in the store
-   */
+  /**  Dependencies shared by all shards of a node.
+ * @param timer the scheduler for tasks that never block
+ * @param leaderlessTimeoutMillis the time without a known leader after which publishes are rejected; longer than an election takes
+ * @param archive the shared archive, or null if archiving is disabled
+ */
   public record Context(
       String selfId,
       GroupCommitConfig groupCommit,
@@ -202,7 +199,8 @@ public final class ReplicatedShard implements Shard {
     return shared.directory.rejection(level) == null;
   }
 
-  /** Returns how many subjects from the front of a non-empty list one command may change. */
+  /**  Returns how many leading subjects of a non-empty list fit into one command's apply cost budget.
+ */
   public int subjectsPerEntry(List<Subject> subjects) {
     return Math.max(1, cost.meter().add(subjects, cost.budget()));
   }
@@ -215,9 +213,8 @@ public final class ReplicatedShard implements Shard {
     }
   }
 
-  /**
-   * Hands half of the subjects to the child shard, once their in-flight requests have completed.
-   */
+  /**  Transfers half of the subjects to the child shard. The transfer takes effect after their in-flight requests have completed.
+ */
   void splitInto(ReplicatedShard child) {
     groupCommit.splitInto(child.groupCommit);
     children.add(new Child(range.child(), child));
@@ -269,17 +266,14 @@ public final class ReplicatedShard implements Shard {
     return rejection == null ? publishError() : rejection;
   }
 
-  /**
-   * Sets the error with which this node rejects publishes while it is the leader. Null lifts the
-   * fence.
-   */
+  /**  Fences the shard, so that this node rejects publishes with the given error while it is the leader. Passing null lifts the fence.
+ */
   public void fence(@Nullable BrokerException error) {
     fence = error;
   }
 
-  /**
-   * Returns why the leader rejects publishes, because of full disks or a fence, or null otherwise.
-   */
+  /**  Returns the error with which the leader rejects publishes when disks are full or the shard is fenced, or null if it accepts publishes.
+ */
   public @Nullable BrokerException publishError() {
     return leaders.leads() || leaders.leaderHint() == null
         ? ownPublishError()
@@ -291,7 +285,8 @@ public final class ReplicatedShard implements Shard {
     return fenced == null ? replica.diskFull() : fenced;
   }
 
-  /** Returns whether this node's disk needs the rest of its reserve for a purge. */
+  /**  Returns whether the local disk is so full that its remaining reserved space must be saved for a purge.
+ */
   public boolean isNearlyFull() {
     return replica.isNearlyFull();
   }
@@ -303,7 +298,8 @@ public final class ReplicatedShard implements Shard {
     leaders.probe(IDLE_PROBE_MILLIS);
   }
 
-  /** Returns whether requests still wait for the shard's election, instead of failing. */
+  /**  Returns whether requests should keep waiting for a leader to be elected, rather than fail.
+ */
   public boolean toleratesElection() {
     return replica.serves() && log.leaderlessMillis() <= shared.leaderlessTimeoutMillis();
   }
@@ -350,11 +346,8 @@ public final class ReplicatedShard implements Shard {
         : archive.notOpen(number, appliedState());
   }
 
-  /**
-   * Returns whether writes no longer have to wait for archive initialization. A shard initializes
-   * its archive before its feature level is raised. A shard at level 3 has therefore either done
-   * so, or previously ran without the archive that is now being enabled.
-   */
+  /**  Returns whether writes no longer have to wait for archive initialization. A shard initializes its archive before its feature level is raised. A shard at level 3 therefore either has an initialized archive, or was already running before archiving was enabled.
+ */
   private boolean isPastOpening() {
     try {
       return replica.serves()
@@ -419,8 +412,8 @@ public final class ReplicatedShard implements Shard {
   }
 
   private RuntimeException notLeading() {
-    // Without a local replica, this is only the last known leader, but the caller may have no hint
-    // at all.
+    // Return a leader hint even if it may be stale, as it can be without a local replica, because
+    // the caller may have no hint at all.
     String leader = leaders.leaderHint();
     return leader == null || leader.equals(shared.selfId)
         ? new IllegalStateException("this node is not the leader of shard " + number)
@@ -435,7 +428,8 @@ public final class ReplicatedShard implements Shard {
     return submissions.stream().allMatch(s -> s.command() instanceof ReplaceClusterMap);
   }
 
-  /** Proposes a command that may be applied twice; fails if this node is not the leader. */
+  /**  Proposes a command without deduplication, so the command may be applied twice. Fails if this node is not the leader.
+ */
   public CompletableFuture<Outcome> propose(Command command) {
     BrokerException tooNew = shared.directory.rejection(command.minLevel());
     return tooNew != null
@@ -471,7 +465,8 @@ public final class ReplicatedShard implements Shard {
     if (!elsewhere || replica.serves()) {
       try {
         CompletableFuture<MessageRange> here = local.readNow(subject, fromId, maxBytes);
-        // If the caller knows a higher ID, this replica may be rebuilding, so do not wait for it.
+        // Use the local result unless it ends before the head that the caller knows. In that case
+        // the local replica may be rebuilding, so query another replica instead of waiting.
         if (!elsewhere
             || !here.isDone()
             || here.isCompletedExceptionally()

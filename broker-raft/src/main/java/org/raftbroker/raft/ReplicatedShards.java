@@ -19,8 +19,8 @@ public final class ReplicatedShards implements Shards {
 
   private final List<Runnable> splitListeners = new CopyOnWriteArrayList<>();
 
-  // The shards created so far. May include one shard that is not in the layout yet, while its
-  // replica starts.
+  // The shards created so far. May include one shard that is not in the layout yet, because its
+  // replica is still starting.
   private final List<ReplicatedShard> prepared = new CopyOnWriteArrayList<>();
   private volatile List<ReplicatedShard> all;
   private volatile Layout layout;
@@ -57,7 +57,8 @@ public final class ReplicatedShards implements Shards {
     splitListeners.add(listener);
   }
 
-  /** Creates shards without sending anything to them yet. */
+  /**  Creates shards up to the given count, but does not route requests to them yet.
+ */
   public synchronized void prepare(int count) {
     for (int number = prepared.size(); number < count; number++) {
       ReplicatedShard shard = create.apply(number);

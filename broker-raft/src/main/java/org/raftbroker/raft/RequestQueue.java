@@ -21,10 +21,8 @@ import org.raftbroker.message.Tenants;
  * GroupCommit}.
  */
 final class RequestQueue {
-  /**
-   * Bounds the work of applying one entry: unlike a message, a command may have to search the
-   * store.
-   */
+  /**  Maximum number of commands per batch. Bounds the work of applying one entry, because a command, unlike a message, may have to search the store.
+ */
   private static final int MAX_BATCH_COMMANDS = 256;
 
   private static final int UNLIMITED = Integer.MAX_VALUE;
@@ -42,9 +40,9 @@ final class RequestQueue {
     final Deque<Request> requests = new ArrayDeque<>();
     long bytes;
 
-    // The batch size limit, learned from the leader's rejections because a node without a replica
-    // does not know the groups. A limited tenant gets separate batches, so that the next rejection
-    // affects no other tenant.
+    // The batch size limit, which is reduced when the leader rejects a batch as too costly. A node
+    // without a replica cannot compute the cost itself. A tenant with a reduced limit is batched
+    // separately, so that further rejections do not affect other tenants.
     int maxBatchSize = UNLIMITED;
   }
 
@@ -121,13 +119,9 @@ final class RequestQueue {
     add(reassigned, false);
   }
 
-  /**
-   * Returns whether a request's tenant may enqueue more bytes. Its own backlog counts twice, so it
-   * always leaves room for other tenants (Choudhury and Hahne, Dynamic Queue Length Thresholds,
-   * 1998).
-   *
-   * @param inFlight the selections that have been sent but not applied
-   */
+  /**  Returns whether a request's tenant may enqueue more bytes. The tenant's own backlog counts twice against the limit, so some capacity always remains for other tenants (Choudhury and Hahne, Dynamic Queue Length Thresholds, 1998).
+ * @param inFlight the selections that have been sent but not applied
+ */
   boolean admits(Request request, long moreBytes, Collection<Selection> inFlight, long limit) {
     long inFlightBytes = inFlight.stream().mapToLong(sent -> sent.bytes).sum();
     if (tenants.isEmpty()) {
@@ -144,7 +138,8 @@ final class RequestQueue {
     inFlight.forEach(
         flight ->
             flight.bytesByTenant.forEach((name, sent) -> pending.merge(name, sent, Long::sum)));
-    // A tenant's first request may have any size, which must not lock other tenants out.
+    // Count each other tenant as at most half of the limit. A tenant's first request may be of any
+    // size, and must not lock out the other tenants.
     long own = Objects.requireNonNullElse(pending.remove(tenant), 0L);
     long others =
         pending.values().stream().mapToLong(each -> Math.min(each, (limit + 1) / 2)).sum();
@@ -200,7 +195,8 @@ final class RequestQueue {
         lanes.remove(tenant);
         continue;
       }
-      if (isFirst) { // a tenant that was not served first keeps its turn
+      // Only the tenant that was served first moves to the back of the round-robin order.
+      if (isFirst) {
         lanes.remove(tenant);
         lanes.put(tenant, lane);
         lane.maxBatchSize =
@@ -213,7 +209,8 @@ final class RequestQueue {
     return selection;
   }
 
-  /** Removes requests from the front of each tenant's queue while they match, and returns them. */
+  /**  Removes and returns the leading requests of each tenant's queue that match the predicate.
+ */
   List<Request> removeWhile(Predicate<Request> matches) {
     List<Request> removed = new ArrayList<>();
     for (Lane lane : lanes.values()) {

@@ -13,7 +13,8 @@ import org.raftbroker.message.Subject;
 public interface Shards {
   Layout layout();
 
-  /** Returns the shards by number. The list is immutable, and covers every earlier layout. */
+  /**  Returns an immutable list of the shards, indexed by shard number. It includes all shards of any previously returned layout.
+ */
   List<? extends Shard> all();
 
   /** Records that splits have increased the shard count. Outdated counts are ignored. */

@@ -32,17 +32,16 @@ public record SubjectBounds(long firstId, long head, List<LostHistory> lost) {
         : new SubjectBounds(state.firstId(), state.lastId(), lost);
   }
 
-  /**
-   * Returns the recovery point if a recovery has lost a subscriber's last message.
-   *
-   * @param receivedMillis see {@code SubscribeRequest.last_received_millis}; null if absent
-   */
+  /**  Returns the recovery point if the last message that a subscriber received was lost in a recovery.
+ * @param receivedMillis see {@code SubscribeRequest.last_received_millis}; null if absent
+ */
   public OptionalLong rollbackOf(long id, @Nullable Long receivedMillis) {
     if (receivedMillis == null) {
       return firstPoint(history -> history.containsId(id));
     }
     long millis = receivedMillis;
-    // A subscriber that was notified sends the recovery point, but still resumes after its lost ID.
+    // Skip the ID check if the subscriber was already notified of the rollback. Such a subscriber
+    // sends the recovery point as its timestamp, but still resumes after the lost ID.
     boolean checksId =
         millis > 0 && lost.stream().noneMatch(history -> history.pointMillis() == millis);
     return firstPoint(

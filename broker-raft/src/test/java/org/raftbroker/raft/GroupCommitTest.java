@@ -154,7 +154,7 @@ class GroupCommitTest {
    */
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void splitsACostlyBatchAndServesOtherTenantsInBetween(boolean senderKnowsGroups)
+  void interleavesOtherTenantsWithPartsOfCostlyBatch(boolean senderKnowsGroups)
       throws Exception {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
         UnreliableLog log = new UnreliableLog(stores.open(directory), 1)) {
@@ -181,7 +181,7 @@ class GroupCommitTest {
   }
 
   @Test
-  void costlySubmissionsOfSeveralNodesGetSeparateEntries() throws Exception {
+  void costlySubmissionsFromDifferentNodesUseSeparateEntries() throws Exception {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
         UnreliableLog log = new UnreliableLog(stores.open(directory), 1)) {
       log.dropResponses();
@@ -212,7 +212,7 @@ class GroupCommitTest {
   }
 
   @Test
-  void oneTenantsBacklogLeavesRoomForOthers() throws Exception {
+  void tenantBacklogDoesNotBlockOtherTenants() throws Exception {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
         UnreliableLog log = new UnreliableLog(stores.open(directory), 1)) {
       tenants = ACME;
@@ -233,7 +233,7 @@ class GroupCommitTest {
    * whole limit.
    */
   @Test
-  void aLargeMessageInFlightLeavesRoomForOtherTenants() throws Exception {
+  void largeInFlightMessageDoesNotBlockOtherTenants() throws Exception {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
         UnreliableLog log = new UnreliableLog(stores.open(directory), 1)) {
       tenants = ACME;
@@ -283,7 +283,7 @@ class GroupCommitTest {
   }
 
   @Test
-  void largeMessagesDoNotPileUpAtTheLeader() throws Exception {
+  void limitsLargeMessagesInFlightToLeader() throws Exception {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
         UnreliableLog log = new UnreliableLog(stores.open(directory), 1)) {
       log.dropResponses();
@@ -431,7 +431,8 @@ class GroupCommitTest {
       return response;
     }
 
-    /** Behaves like a leader without followers: no entry is committed. */
+    /**  Simulates a leader that has lost its quorum, so that no entry is committed.
+ */
     synchronized void dropResponses() {
       unacknowledged = true;
     }
@@ -440,7 +441,8 @@ class GroupCommitTest {
       return unheard.size();
     }
 
-    /** Behaves like a leader that steps down: all proposed entries fail. */
+    /**  Simulates a leader stepping down, which fails all pending proposals.
+ */
     void restoreResponses() {
       List<CompletableFuture<List<Outcome>>> lost;
       synchronized (this) {

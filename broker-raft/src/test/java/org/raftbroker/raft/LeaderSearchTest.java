@@ -114,7 +114,7 @@ final class LeaderSearchTest {
 
   /** An hour-old failure followed by a new failure must not count as an hour without a leader. */
   @Test
-  void oldDenialsDoNotExtendLeaderlessTime() {
+  void staleRejectionsDoNotCountTowardsLeaderlessTime() {
     rejectionByMember.put("n1", gone());
     send("n1");
     passMillis(3_600_000);
@@ -143,7 +143,7 @@ final class LeaderSearchTest {
   }
 
   @Test
-  void usesLeaderKnownToLocalReplicaWhileServing() {
+  void usesLeaderReportedByServingLocalReplica() {
     send("n2");
     serves = true;
     own.leader = null;
@@ -187,7 +187,7 @@ final class LeaderSearchTest {
   }
 
   @Test
-  void measuresSilenceFromFirstInFlightProbe() {
+  void measuresLeaderUnresponsivenessFromFirstUnansweredProbe() {
     serves = true;
     own.leader = "n1";
     search.probe(100);
@@ -206,7 +206,8 @@ final class LeaderSearchTest {
     assertThat(search.silentMillis()).isZero();
   }
 
-  /** Otherwise a stalled leader would report that the shard has been leaderless since startup. */
+  /**  Stale failures would make a stalled leader report the shard as leaderless since startup.
+ */
   @Test
   void ignoresEarlierProbeFailuresOnceLocalReplicaStopsServing() {
     serves = true;

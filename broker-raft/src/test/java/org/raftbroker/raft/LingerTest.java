@@ -37,7 +37,7 @@ class LingerTest {
    * latency.
    */
   @Test
-  void asynchronousTrafficLingersOnlyInOccasionalTrials() {
+  void rarelyLingersForAsynchronousTraffic() {
     int waits = 0;
     for (int round = 0; round < 160; round++) {
       linger.responded(6, 6, now - 2 * MILLIS);
@@ -54,7 +54,7 @@ class LingerTest {
   }
 
   @Test
-  void lingersNoLongerThanPreviousEntryTook() {
+  void capsLingerAtPreviousCommitLatency() {
     linger.responded(8, 2, now - 2 * MILLIS);
     now += 2 * MILLIS - 1;
     assertThat(linger.shouldLinger(4, 1_200)).isTrue();

@@ -111,7 +111,8 @@ final class OtherReplicasTest {
     assertThat(replicas.exist()).isFalse();
   }
 
-  /** Asks the replicas, and returns the ID of the node that responded. */
+  /**  Runs a query and returns the ID of the node that responded.
+ */
   private String ask() {
     List<String> responded = new ArrayList<>();
     return replicas

@@ -15,7 +15,7 @@ final class RefreshingCacheTest {
       new RefreshingCache<>(SystemScheduler.create("timer", 1), 2, -1, this::ask);
 
   @Test
-  void returnsPlaceholderAndSendsOneRequestUntilFirstResponse() {
+  void returnsPlaceholderWhileFirstRequestIsInFlight() {
     assertThat(responses.get("a")).isEqualTo(-1);
     assertThat(responses.get("a")).isEqualTo(-1);
     assertThat(asked).containsExactly("a");

@@ -89,17 +89,12 @@ public final class Applier {
    */
   static final long ORIGIN_MEMORY_MILLIS = Duration.ofHours(1).toMillis();
 
-  /**
-   * Maximum size of unreadable messages that one entry removes; reading the messages is the only
-   * way to learn their sizes. Every replica must stop at the same message, so this limit must be
-   * identical on all replicas.
-   */
+  /**  Maximum total size of the logically deleted messages that one entry removes from the store. The limit is needed because each message must be read to determine its size. Every replica must stop at the same message, so this limit must be identical on all replicas.
+ */
   private static final long MAX_REMOVED_BYTES = 8 * 1024 * 1024;
 
-  /**
-   * Maximum number of IDs in the outcomes retained for deduplication: the full windows of 16 nodes,
-   * or 4 MiB.
-   */
+  /**  Maximum number of IDs in the outcomes retained for deduplication: enough for the full deduplication windows of 16 nodes (4 MiB).
+ */
   private static final long MAX_ORIGIN_IDS = 512 * 1024;
 
   /**
@@ -109,7 +104,8 @@ public final class Applier {
 
   private static final long MICROS_PER_MILLI = 1_000;
 
-  /** Scatters log indexes, whatever their stride (Fibonacci hashing). */
+  /**  The multiplier for Fibonacci hashing, which distributes log indexes evenly regardless of their stride.
+ */
   private static final long GOLDEN_RATIO = 0x9E3779B97F4A7C15L;
 
   /** The outcome of a command that had no effect. */
@@ -157,7 +153,8 @@ public final class Applier {
     this.view = view;
     this.entry = entry;
     this.range = view.split().range();
-    // A new leader's clock may be behind the old one's, but a subject's time must not go backwards.
+    // Keep the log time monotonic, because a new leader's clock may be behind the previous leader's
+    // clock.
     this.nowMillis = Math.max(entry.leaderTimeMillis(), view.lastTimeMillis());
     this.lastSubjectNumber = view.lastSubjectNumber();
     this.nextLevel = view.level();
@@ -243,7 +240,8 @@ public final class Applier {
 
   private SplitState split(HashRange before, boolean isChild) {
     if (isChild) {
-      // The parent keeps the totals, so that the sums across shards stay the same.
+      // Reset the groups' counters in the child shard. The parent keeps the totals, so the sums
+      // across shards do not change.
       for (Group stored : view.groups("", Integer.MAX_VALUE)) {
         Optional.ofNullable(groupEdits.group(stored.name())).ifPresent(groupEdits::resetTotals);
       }
@@ -255,7 +253,8 @@ public final class Applier {
         SplitState.Pruned.NOTHING);
   }
 
-  /** Deletes a foreign subject from the store only, and returns its last state. */
+  /**  Deletes a subject that a split moved to another shard, and returns its last state. Affects only the local store.
+ */
   private SubjectState prune(Subject subject) {
     SubjectState state = subject(subject);
     if (state.kept().removedId() < state.lastId()) {
@@ -278,7 +277,8 @@ public final class Applier {
 
   /** Returns the updates to an index of subjects with pending removals. */
   private Map<Subject, Boolean> removals(Predicate<SubjectState> hasRemoval) {
-    // The rows of a removal from before feature level 3 do not match its converted state.
+    // Always rewrite the index rows of subjects whose messages this entry removed. Rows written
+    // before feature level 3 do not match the converted subject state.
     Set<Subject> rewritten =
         isTiered
             ? removed.stream().map(RemovedRange::subject).collect(Collectors.toSet())
@@ -315,8 +315,8 @@ public final class Applier {
     if (submission.sequence() > origin.lastSequence() + 1) {
       return Outcome.OUT_OF_ORDER;
     }
-    // Checked after deduplication, because a submission that was applied before the split must keep
-    // its outcome.
+    // Check the hash range after deduplication, because a submission that was applied before the
+    // split must keep its outcome.
     if (!submission.command().isWithin(range)) {
       return Outcome.MOVED;
     }
@@ -326,10 +326,8 @@ public final class Applier {
     return outcome;
   }
 
-  /**
-   * Bounds the deduplication state of abandoned origins (producer sessions). Each rejected
-   * submission abandons its origin.
-   */
+  /**  Retires old producer sessions (origins) to bound the deduplication state. Sessions accumulate, because a sender abandons its session whenever a submission is rejected.
+ */
   private void retireOldOrigins() {
     List<Map.Entry<Long, OriginState>> newestFirst =
         new ArrayList<>(new TreeMap<>(view.origins()).entrySet());
@@ -534,7 +532,8 @@ public final class Applier {
     return id;
   }
 
-  /** Returns whether the maximum age is enforced only by purges, so that it can still be raised. */
+  /**  Returns whether the maximum age is enforced by purges rather than by per-message expiration times, so that raising it also affects existing messages.
+ */
   private boolean sweepsMaxAge() {
     return view.level() >= FeatureLevel.ISOLATION;
   }
@@ -543,7 +542,8 @@ public final class Applier {
     return retention.isPaused() ? SubjectSettings.DEFAULT : settings;
   }
 
-  /** Stores a subject's new state, in which a purge or a limit may have removed messages. */
+  /**  Stores a subject's new state, and accounts for any messages that a purge or a limit has removed.
+ */
   private void keep(Subject subject, SubjectState before, SubjectState after) {
     subjects.put(subject, after);
     if (after.firstId() > before.firstId()) {
@@ -552,14 +552,15 @@ public final class Applier {
   }
 
   private Outcome reserve(ReserveIds reserve) {
-    // Nodes also check this limit, but a hundred in-flight reservations would exceed the number of
-    // IDs that a recovery skips.
+    // Enforce the limit on unarchived IDs here as well as on the submitting node. Otherwise, a
+    // hundred in-flight reservations could exceed the number of IDs that a recovery skips.
     return backlog.state().hasTooManyIds()
         ? NOT_DONE
         : response(reserve(reserve.subject(), reserve.count()));
   }
 
-  /** Returns the last reserved ID. */
+  /**  Reserves {@code count} IDs and returns the last reserved ID.
+ */
   private long reserve(Subject subject, int count) {
     SubjectState state = beforeNextId(subject);
     long lastId = reserveUpTo(subject, state, Math.addExact(state.lastId(), count)).lastId();
@@ -582,7 +583,9 @@ public final class Applier {
     if (state.lastId() >= floor) {
       return state;
     }
-    if (!isTiered) { // this many IDs would fill the backlog
+    // With tiered storage, keep the skipped IDs out of the archive backlog, because they would fill
+    // it.
+    if (!isTiered) {
       backlog.addReserved(subject, state, floor);
     }
     return reserveUpTo(subject, state, floor);
@@ -602,12 +605,14 @@ public final class Applier {
 
   private Outcome expire(Expire expire) {
     if (expired) {
-      return Outcome.NO_IDS; // the view would return the same rows again
+      // Expire only once per entry, because the view would return the same rows again.
+      return Outcome.NO_IDS;
     }
     expired = true;
     expiredMessages = view.expiredMessages(nowMillis, expire.maxRows());
     for (ExpiringMessage message : expiredMessages) {
-      // Messages that a purge or a limit removed still have their row in the expiry index.
+      // Update the subject's totals only if the message still exists. Messages removed by a purge
+      // or a limit remain in the expiry index.
       Subject subject = message.subject();
       if (subject != null
           && !message.isEvictedRange()
@@ -621,8 +626,8 @@ public final class Applier {
     }
     List<Group> searches = new ArrayList<>(view.searchingGroups());
     if (view.level() >= FeatureLevel.ISOLATION) {
-      // The groups' scans share one budget, so rotate them to keep the first group from always
-      // consuming it.
+      // Rotate the order of the group scans. They share one budget, which the first group would
+      // otherwise always use up.
       Collections.rotate(searches, Long.hashCode(entry.logIndex() * GOLDEN_RATIO));
     }
     for (Group searching : searches) {
@@ -634,7 +639,8 @@ public final class Applier {
     return Outcome.NO_IDS;
   }
 
-  /** Returns whether the store removes unreadable messages without waiting for the archiver. */
+  /**  Returns whether the store removes logically deleted messages without waiting for the archiver.
+ */
   private boolean removesLocally() {
     return isTiered || !backlog.isOpen();
   }
@@ -724,7 +730,8 @@ public final class Applier {
     if (state == null || policy == null || retention.isPaused()) {
       return;
     }
-    // A bulk delete requires all affected rows to be in the store already.
+    // A bulk delete is possible only if this entry has not changed the subject, because all
+    // affected rows must already be in the store.
     boolean isStored = !subjects.containsKey(subject);
     SubjectSettings own = settings(subject);
     RetentionPlan plan =
@@ -780,7 +787,8 @@ public final class Applier {
         getsOwnFloor ? SubjectPattern.only(subject) : policy.subjects(), prefix, id);
   }
 
-  /** Removes all messages of a subject from the store. The subject state provides their totals. */
+  /**  Removes all of a subject's messages from the store, taking their count and size from the subject state.
+ */
   private void removeAll(Subject subject, SubjectState state) {
     SubjectState.Stored stored = state.stored();
     removed.add(
@@ -898,7 +906,8 @@ public final class Applier {
 
   private Outcome open(OpenArchive open) {
     if (isEmbedded()) {
-      // Takes effect at the end of the entry, so that all of its commands follow the same rules.
+      // Enable archiving only at the end of the entry, so that all commands in the entry follow the
+      // same rules.
       enablesArchive = backlog.hasIncarnation();
     } else if (isUntouched()) {
       backlog.open(open.incarnation());
@@ -906,10 +915,8 @@ public final class Applier {
     return Outcome.NO_IDS;
   }
 
-  /**
-   * Returns whether the shard has run without an archive. A shard with an archive initializes it at
-   * feature level 1.
-   */
+  /**  Returns whether the shard has been running without an archive. A shard that is created with an archive initializes the archive while still at feature level 1.
+ */
   private boolean isEmbedded() {
     return !backlog.isOpen() && view.level() >= FeatureLevel.ISOLATION;
   }

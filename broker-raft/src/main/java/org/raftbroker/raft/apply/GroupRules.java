@@ -30,7 +30,8 @@ import org.raftbroker.storage.SubjectState;
 record GroupRules(
     GroupEdits edits, PendingWork work, Subjects subjects, HashRange range, long nowMillis) {
 
-  /** The subjects, with the changes that the entry has made. */
+  /**  A view of the subjects that includes the current entry's changes.
+ */
   interface Subjects {
     /**
      * Returns a subject's state, or an initial state with number 0 for a new subject. Has no side
@@ -48,7 +49,8 @@ record GroupRules(
     Group before = edits.group(replace.name());
     Group after = replace.group();
     if (Group.revisionOf(before) != replace.basedOnRevision()) {
-      return Group.revisionOf(before) == Group.revisionOf(after); // a retry succeeds
+      // Report success if this is a retry of a change that was already applied.
+      return Group.revisionOf(before) == Group.revisionOf(after);
     }
     if (before != null && after != null && after.epoch() == before.epoch()) {
       edits.replace(
@@ -68,7 +70,8 @@ record GroupRules(
       edits.replace(replace.name(), null);
       return true;
     }
-    // A clock that is ahead of the log time must not make the group miss new messages.
+    // Cap the start time at the log time, so that a fast clock cannot make the group skip new
+    // messages.
     Group begun =
         after.inShard(
             Math.min(after.startMillis(), nowMillis),
@@ -103,7 +106,9 @@ record GroupRules(
   private StepResult apply(Group group, Step step) {
     Subject subject = step.subject();
     if (!range.contains(subject)) {
-      return StepResult.REJECTED; // the leader ends its term; the worker goes to the new shard
+      // A split has moved the subject. The leader ends its dispatch term, and the worker switches
+      // to the new shard.
+      return StepResult.REJECTED;
     }
     Cursor cursor = edits.cursor(group, subject);
     SubjectState state = subjects.state(subject);
@@ -131,15 +136,15 @@ record GroupRules(
     } else if (cursor.isStopped()) {
       edits.schedule(group, subject, Pending.NEVER);
     } else if (backlog == 0 || step.attempt() == 0 || (open != null && open.dueMillis() > 0)) {
-      // Only a regular settlement guarantees that the subject is already due.
+      // Mark the subject as due. Only after a regular settlement is the subject known to be due
+      // already.
       work.makeDue(group, subject);
     }
     return result;
   }
 
-  /**
-   * Sets the due time, unless a purge or publish has invalidated it since the leader computed it.
-   */
+  /**  Sets the subject's due time to the value that the leader computed, unless a later purge or publish has invalidated that value.
+ */
   private StepResult schedule(Group group, Step step, Cursor cursor, SubjectState state) {
     boolean isCurrent =
         !cursor.isRemoved(cursor.firstId(), state.firstId())
@@ -166,8 +171,8 @@ record GroupRules(
     }
     long firstId = cursor.firstId();
     boolean mayBeResent = cursor.mayBeResent(step.kind() == Step.Kind.SEEK ? firstId : step.id());
-    // For a group with a later start time, the first skip covers messages that were never meant for
-    // the group.
+    // Do not count the first skip of a group that has a start time, because that skip covers
+    // messages from before the group's start.
     boolean countsSkip =
         step.kind() == Step.Kind.SKIP && (cursor.isStarted() || group.startMillis() == 0);
     long skipped =

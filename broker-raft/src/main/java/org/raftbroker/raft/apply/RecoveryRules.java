@@ -37,10 +37,8 @@ import org.raftbroker.storage.VersionedMap;
  * changes never pass through a log. Free of side effects; each instance computes one write.
  */
 public final class RecoveryRules {
-  /**
-   * Minimum size of a gap. The catalog does not distinguish gaps from reservations, so shorter ID
-   * ranges count as reserved.
-   */
+  /**  Minimum length of an ID range that is treated as a recovery gap. The catalog does not distinguish gaps from reservations, so shorter ranges are treated as reservations.
+ */
   private static final long MIN_GAP_IDS = 1_000;
 
   private static final int MAX_GAPS = 64;
@@ -92,7 +90,8 @@ public final class RecoveryRules {
       split = new SplitState(range, logIndex, true, SplitState.Pruned.NOTHING);
     }
     if (newMap != null) {
-      // Other nodes and shards may know later versions from the lost history.
+      // Raise the version to at least the recovery timestamp, because other nodes and shards may
+      // have seen later versions in the lost history.
       clusterMap =
           new VersionedMap(
               Math.max(view.clusterMap().version() + 1, recovery.timeMillis()),
@@ -109,7 +108,8 @@ public final class RecoveryRules {
   }
 
   private static Group paused(Group group) {
-    // The copies of a group in all shards must keep equal revisions, and none may become 0.
+    // Increment the revision deterministically, so that the group's copies in all shards still
+    // match. Skip 0, which means that the group does not exist.
     long revision = group.revision() == -1 ? 1 : group.revision() + 1;
     return group.withSettings(group.settings().toBuilder().setPaused(true).build(), revision);
   }
@@ -125,18 +125,15 @@ public final class RecoveryRules {
       clusterMap = new VersionedMap(1, header.getClusterMap().asReadOnlyByteBuffer());
     }
     for (LogGroup saved : header.getGroupsList()) {
-      // The group's scan for pending work recomputes its backlog.
+      // Start with a backlog of 0. The group's scan for pending work recomputes the backlog.
       Progress progress = new Progress(0, saved.getSettled(), saved.getRemoved(), 0, 0, "");
       groups.replace(saved.getName(), Group.of(saved).inShard(saved.getStartMillis(), progress));
     }
     return changes();
   }
 
-  /**
-   * Returns the subjects of a page that a dead letter has stopped, but that never reached the
-   * catalog. They must be imported without messages, or new messages would overtake the dead
-   * letter.
-   */
+  /**  Returns the subjects in a metadata page that are halted by a dead letter and missing from the catalog. These subjects must be imported without messages, or new messages would overtake the dead letter.
+ */
   public static List<AdoptedSubject> missingStoppedSubjects(
       ShardView view, LogMetadataPage page, HashRange range) {
     Map<Subject, AdoptedSubject> missing = new LinkedHashMap<>();

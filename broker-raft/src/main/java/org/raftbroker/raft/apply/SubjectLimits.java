@@ -21,7 +21,8 @@ final class SubjectLimits {
   private final ShardView view;
   private final Function<Subject, List<ReservedRange>> newRuns;
 
-  // The size marks that the entry adds, and the subjects whose first ID it advances.
+  // The size marks (cumulative size checkpoints) added by this entry, and the subjects whose first
+  // ID this entry advances.
   final List<SizeMark> marks = new ArrayList<>();
   final Set<Subject> moved = new LinkedHashSet<>();
 
@@ -49,7 +50,8 @@ final class SubjectLimits {
       mark(subject, state.lastId(), bytes);
     }
     SubjectState kept = withoutExcess(subject, limits, state);
-    // The byte limit can only truncate at a size mark.
+    // Enforce the byte limit only when a size mark was added, because a subject can be truncated
+    // only at a mark.
     return isMarked ? withinBytes(subject, limits, kept) : kept;
   }
 
@@ -58,7 +60,8 @@ final class SubjectLimits {
     return withinBytes(subject, limits, withoutExcess(subject, limits, state));
   }
 
-  /** Returns the state without the messages up to an ID. */
+  /**  Returns the subject's state after purging the messages up to the given ID.
+ */
   SubjectState purged(Subject subject, SubjectState state, long upToId) {
     long toId = Math.min(upToId, state.lastId());
     if (toId < state.firstId()) {
@@ -87,7 +90,8 @@ final class SubjectLimits {
         limits.maxMessages());
   }
 
-  /** Returns the ID after the first {@code messages} messages at or after {@code fromId}. */
+  /**  Skips the given number of messages, starting at {@code fromId}, and returns the next ID.
+ */
   private long afterMessages(Subject subject, long fromId, long messages) {
     long id = fromId;
     long left = messages;
@@ -102,7 +106,8 @@ final class SubjectLimits {
     }
   }
 
-  /** Removes messages up to the last size mark that still retains at least the byte limit. */
+  /**  Enforces the byte limit by removing the oldest messages. Truncates at the latest size mark that leaves at least the configured number of bytes.
+ */
   private SubjectState withinBytes(Subject subject, SubjectSettings limits, SubjectState state) {
     if (limits.maxBytes() == 0) {
       return state;
@@ -131,8 +136,8 @@ final class SubjectLimits {
     long headBefore = before == null ? 0 : before.lastId();
     long ids = view.reservedIds(subject, fromId, Math.min(toId, headBefore));
     for (ReservedRange run : newRuns.apply(subject)) {
-      // A range that this entry extended started in an earlier entry; the view has already counted
-      // its first part.
+      // Count only the IDs that this entry added. If the entry extended an existing range, the view
+      // has already counted the earlier part.
       long newFrom = Math.max(Math.max(run.fromId(), headBefore + 1), fromId);
       ids += Math.max(0, Math.min(run.toId(), toId) - newFrom + 1);
     }

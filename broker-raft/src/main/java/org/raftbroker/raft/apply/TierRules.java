@@ -24,14 +24,14 @@ final class TierRules {
   private final ShardView view;
   private final Map<Subject, SubjectState> subjects;
   private final long nowMillis;
-  // The view does not include this entry's ranges, so only one command per entry may change a
-  // subject's ranges.
+  // The evicted ranges changed by this entry. The view does not include these changes, so only one
+  // command per entry may change a subject's ranges.
   private final Map<Subject, List<EvictedRange>> evicted = new LinkedHashMap<>();
   private final List<RemovedRange> removed = new ArrayList<>();
 
-  /**
-   * @param subjects the states that the entry changes; these rules add to them
-   */
+  /** 
+ * @param subjects the subject states changed by this entry; this class adds its own changes to the map
+ */
   TierRules(ShardView view, Map<Subject, SubjectState> subjects, long nowMillis) {
     this.view = view;
     this.subjects = subjects;
@@ -43,7 +43,8 @@ final class TierRules {
     boolean isUnchecked = evict.fromId() <= state.uncheckedToId();
     long lastId = isUnchecked ? state.uncheckedToId() : state.archivedId();
     long nextId = isUnchecked ? state.uncheckedFromId() : state.removableId() + 1;
-    // A purge may have overtaken the command; any other mismatch is a duplicate.
+    // An eviction must start where the previous eviction ended, unless a purge has since advanced
+    // the first ID. Any other mismatch indicates a duplicate command.
     boolean continues =
         evict.fromId() == nextId || (evict.fromId() < nextId && nextId == state.firstId());
     if (!continues
@@ -66,7 +67,8 @@ final class TierRules {
     subjects.put(subject, state.evictedUpTo(evict.toId(), expiresBy));
   }
 
-  /** Returns how many messages were skipped. */
+  /**  Skips messages that the archive has lost, and returns their count.
+ */
   long skip(SkipLost skip, SubjectState state) {
     Subject subject = skip.subject();
     long fromId = Math.max(skip.fromId(), state.firstId());
@@ -91,7 +93,8 @@ final class TierRules {
     return skipped;
   }
 
-  /** Records that the archive has no messages up to an ID, or that they belong to another shard. */
+  /**  Records that the messages up to the given ID have been removed from the archive, or now belong to another shard.
+ */
   void remove(Subject subject, SubjectState state, long toId) {
     long fromId = state.archiveRemovedId() + 1;
     if (toId >= fromId) {
@@ -100,9 +103,9 @@ final class TierRules {
     }
   }
 
-  /**
-   * @param removals whether each of these subjects has unreadable messages in the archive
-   */
+  /** 
+ * @param removals for each changed subject, whether it has deleted messages that must still be removed from the archive
+ */
   Changes.Tier changes(Map<Subject, Boolean> removals) {
     return new Changes.Tier(evicted, removals, removed);
   }

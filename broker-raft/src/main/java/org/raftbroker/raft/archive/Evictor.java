@@ -27,7 +27,8 @@ import org.raftbroker.storage.SubjectState;
 final class Evictor {
   private static final int SUBJECTS_PER_STEP = 1_000;
 
-  /** The pause after a pass, as a multiple of the time that the pass spent looking for work. */
+  /**  The delay between eviction passes, as a multiple of the time that the previous pass spent scanning for messages to evict.
+ */
   private static final int PAUSE_FACTOR = 30;
 
   private final ReplicatedShard shard;
@@ -104,10 +105,8 @@ final class Evictor {
     return batch;
   }
 
-  /**
-   * Estimates the size of the messages starting at an ID; the store may still have earlier
-   * messages.
-   */
+  /**  Estimates the total size of the messages from the given ID onwards, excluding earlier messages that are still in the store.
+ */
   private static long remainingBytes(SubjectState state, long fromId) {
     SubjectState.Stored stored = state.stored();
     long messages = Math.min(stored.messages(), state.lastId() - fromId + 1);

@@ -50,11 +50,9 @@ final class LocalBatch {
     return bytes;
   }
 
-  /**
-   * Adds as much of a non-empty range as fits.
-   *
-   * @return the last ID that was added; less than {@code toId} only if the batch is full
-   */
+  /**  Adds messages from a non-empty ID range until the batch is full.
+ * @return the last ID that was added; less than {@code toId} only if the batch is full
+ */
   long add(Subject subject, long fromId, long toId) {
     List<StoredMessage> messages = new ArrayList<>();
     long nextId = fromId;
@@ -89,7 +87,8 @@ final class LocalBatch {
         .toList();
   }
 
-  /** Splits an ID range at its gaps, where the archive may have any number of other messages. */
+  /**  Returns the unexpired messages of an ID range, split at ID gaps, because the archive may hold any number of unrelated messages within a gap.
+ */
   private Collection<List<StoredMessage>> unexpiredBetweenGaps(Run run, long nowMillis) {
     Optional<SubjectState> state = Optional.ofNullable(reader.subject(run.subject));
     return run.messages.stream()
@@ -105,7 +104,8 @@ final class LocalBatch {
   private static CompletableFuture<List<StoredMessage>> compare(
       Archive archive, List<StoredMessage> local) {
     StoredMessage first = local.get(0);
-    // The archive may still have messages that have expired here.
+    // Allow for more than the local size, because the archive may still hold messages that have
+    // expired locally.
     int maxBytes = size(local) + MAX_BYTES;
     return archive
         .readIntact(first.subject(), first.id(), local.get(local.size() - 1).id(), maxBytes)

@@ -11,10 +11,7 @@ import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.SubjectState;
 
-/**
- * Makes one pass over a shard's subjects, and removes messages from the archive that the log
- * records as removed already. They reappear when the archive is restored from its own backup.
- * Blocks.
+/**  Makes one pass over a shard's subjects, and deletes archived messages that the log already records as removed. Such messages reappear when the archive is restored from its own backup. Its methods block.
  */
 final class RemovalRepair {
   private static final int SUBJECTS_PER_STEP = 1_000;
@@ -59,10 +56,8 @@ final class RemovalRepair {
     return !ranges.isEmpty() || subjects.current() != null;
   }
 
-  /**
-   * The oldest rows have no index entry, so a search starts at each position where such rows are
-   * likely to exist.
-   */
+  /**  Queues the ID ranges to check for a subject. The oldest rows have no index entry, so a separate range starts at each ID where such rows are likely to exist.
+ */
   private void addRanges(Subject subject, SubjectState state) {
     long toId = state.archiveRemovedId();
     long firstUsedId = state.archivedId() - state.archived().messages() + 1;
@@ -83,9 +78,8 @@ final class RemovalRepair {
         .anyMatch(recovery -> recovery.timeMillis() > windowStartMillis);
   }
 
-  /**
-   * Reads before deleting, because most ranges need no tombstones. Returns the rest of the range.
-   */
+  /**  Deletes leftover rows in a range, and returns the part that remains to be checked. Reads before deleting, to avoid writing tombstones for the many ranges that are already empty.
+ */
   private CompletableFuture<Range> repair(Range range) {
     Archive archive = context.archive();
     long nowMillis = Math.max(reader.lastTimeMillis(), context.nowMillis());

@@ -79,10 +79,10 @@ final class Resynchronizer {
 
   private long nextCheckNanos;
   private long writtenIndex = -1;
-  // A sample message that the archive has acknowledged. It detects a truncated table, which the
-  // checkpoint would survive.
+  // A sample message that the archive has acknowledged. Reading it back detects a truncated message
+  // table, which the checkpoint alone would not reveal.
   private @Nullable MessageId sample;
-  // The oldest and the newest repair that may not be durable yet.
+  // The receipts of the oldest and newest repair writes that may not be durable yet.
   private @Nullable Receipt firstRepair;
   private @Nullable Receipt lastRepair;
 
@@ -136,9 +136,8 @@ final class Resynchronizer {
         && isLive(reader.message(expected.subject, expected.id));
   }
 
-  /**
-   * Chooses a sample for an idle shard: an archived message of the next subject with a local copy.
-   */
+  /**  Chooses the sample message with which an idle shard checks the archive. Uses the next subject that still has a local copy of an archived message.
+ */
   private void chooseSample() {
     if (subjects.current() == null) {
       subjects = new SubjectCursor(reader);
@@ -198,11 +197,9 @@ final class Resynchronizer {
     }
   }
 
-  /**
-   * Compares local copies with the archive, and rewrites the missing messages.
-   *
-   * @return whether the archive had all of them
-   */
+  /**  Compares local copies with the archive, and rewrites the missing messages.
+ * @return whether the archive already contained all messages in the batch
+ */
   boolean verify(LocalBatch batch) {
     // Take the timestamp before reading the first IDs, so that a later purge's delete overrides the
     // repair.
@@ -237,11 +234,9 @@ final class Resynchronizer {
     return archive.durability(lastRepair) == Durability.DURABLE;
   }
 
-  /**
-   * Runs one resynchronization step.
-   *
-   * @param mayRemove false unless it is certain that no restored cluster needs the removed messages
-   */
+  /**  Runs one resynchronization step.
+ * @param mayRemove whether messages may be deleted from the archive; true only if no restored cluster can still need them
+ */
   StepResult step(boolean mayRemove) throws InterruptedException {
     return switch (phase) {
       case IN_SYNC -> {
@@ -343,10 +338,8 @@ final class Resynchronizer {
         : archive.readIntact(query.subject(), query.fromId(), query.toId(), READ_BYTES);
   }
 
-  /**
-   * Returns the command that records which of the unchecked IDs exist in the archive. A gap may be
-   * expired or lost, so it stays readable in case a repair brings it back.
-   */
+  /**  Returns the command that records which of the unchecked IDs exist in the archive. Missing messages may be either expired or lost, so their IDs stay readable in case a repair restores them.
+ */
   private static Evict record(ArchiveQuery query, MessageRange response) {
     List<EvictedRange> ranges = new ArrayList<>();
     long id = query.fromId();
@@ -367,7 +360,8 @@ final class Resynchronizer {
     verifiedBytes += LocalBatch.size(response.messages());
     for (LostRange range : query.lost(response, context.nowMillis())) {
       if (query.followsGap(range.fromId())) {
-        reading.put(query.subject(), range.fromId()); // a read from this ID needs no index row
+        // Read again from this exact ID, because such a read does not depend on an index row.
+        reading.put(query.subject(), range.fromId());
         return;
       }
       if (lost.size() < MAX_LOST_RANGES) {
@@ -394,7 +388,9 @@ final class Resynchronizer {
       return StepResult.IDLE;
     }
     if (hadLosses) {
-      start(); // other losses may be unlisted, or have occurred without a checkpoint
+      // Scan again, because other losses may not have been listed, or may have occurred while there
+      // was no checkpoint.
+      start();
       return StepResult.MORE;
     }
     setCheckpoint(OptionalLong.of(Math.max(writtenIndex, reader.archive().archivedIndex())));
@@ -407,7 +403,8 @@ final class Resynchronizer {
     return StepResult.IDLE;
   }
 
-  /** Drops the losses that were repaired, purged or skipped, and returns whether none is left. */
+  /**  Removes the lost ranges that have since been repaired, purged or skipped. Returns true if no lost ranges remain.
+ */
   private boolean isNothingLost() {
     if (!lost.isEmpty() && context.nanoTime() - nextCheckNanos >= 0) {
       List<LostRange> left = lost.stream().map(this::stillLost).flatMap(Optional::stream).toList();
@@ -418,7 +415,8 @@ final class Resynchronizer {
     return lost.isEmpty();
   }
 
-  /** Returns the part of a range from its first message that is still lost. */
+  /**  Trims a lost range so that it starts at the first message that is still missing. Returns empty if no message is missing.
+ */
   private Optional<LostRange> stillLost(LostRange range) {
     Subject subject = range.subject();
     long id = Math.max(range.fromId(), reader.firstId(subject));

@@ -38,16 +38,8 @@ import org.raftbroker.storage.TakeoverException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Copies one shard's backlog to the archive, oldest first. It writes messages to the archive and,
- * once they are durable there, subjects to the catalog. Then it records that in the log; below
- * feature level 3, this entry also deletes the local copies. It also removes messages from the
- * archive that a purge or a limit made unreadable. An instance is used for one leadership term, on
- * one thread. Its methods block.
- *
- * <p>Its in-memory state is disposable. The starting point is part of the shard's state, and what a
- * step writes depends only on the log, so any node can repeat it, any number of times. A step may
- * therefore stop anywhere, and two leaders may briefly run concurrently.
+/**  Copies one shard's backlog to the archive, oldest first. It writes messages to the archive and, once they are durable, writes the subject metadata to the catalog. It then records its progress in the log; below feature level 3, this entry also deletes the local copies. It also removes messages from the archive that a purge or a limit made unreadable. An instance is used for one leadership term, on one thread. Its methods block. 
+ * <p>Its in-memory state is disposable. The starting point is part of the shard's state, and what a step writes depends only on the log, so any node can repeat it, any number of times. A step may therefore stop anywhere, and two leaders may briefly run concurrently.
  */
 final class ShardArchiver {
   /**
@@ -68,15 +60,18 @@ final class ShardArchiver {
    */
   private static final long REMOVAL_STEP_NANOS = TimeUnit.SECONDS.toNanos(3);
 
-  /** Each removal scans a partition, so higher concurrency would delay reads. */
+  /**  Maximum number of concurrent removals. Each removal scans a partition, so higher concurrency would delay reads.
+ */
   private static final int CONCURRENT_REMOVALS = 16;
 
-  /** How soon an idle shard notices that the catalog has lost transactions. */
+  /**  The interval at which an idle shard checks whether the catalog has lost transactions.
+ */
   private static final long CATALOG_CHECK_NANOS = TimeUnit.SECONDS.toNanos(10);
 
   private static final Logger log = LoggerFactory.getLogger(ShardArchiver.class);
 
-  /** Maximum number of bytes that one read of the store holds in addition to the current batch. */
+  /**  Maximum size of one store read, which is held in memory in addition to the current batch.
+ */
   private static final long MAX_READ_BYTES = 1024 * 1024;
 
   private final ReplicatedShard shard;
@@ -97,8 +92,8 @@ final class ShardArchiver {
   private boolean protectsBackups;
   private boolean isTakenOver;
 
-  // The subject after which removals resume. Needed for fairness, because busy subjects are always
-  // due.
+  // The subject after which the next removal batch starts. Without this cursor, busy subjects,
+  // which always have removals pending, would starve the other subjects.
   private @Nullable SubjectState removalCursor;
 
   /** A subject's newest message in a batch. */
@@ -143,7 +138,9 @@ final class ShardArchiver {
       return open();
     }
     if (state.archivedIndex() < 0 && !isTiered() && shard.isRaisingTo(FeatureLevel.ISOLATION)) {
-      return StepResult.IDLE; // a new cluster is about to reach the level that keeps local copies
+      // Wait, because this new cluster is about to reach the feature level at which archived
+      // messages keep their local copies.
+      return StepResult.IDLE;
     }
     try {
       checkCatalog(state);
@@ -281,7 +278,9 @@ final class ShardArchiver {
     }
     Durability durability = archive.durability(step.receipt);
     if (durability == Durability.LOST || step.afterIndex != state.archivedIndex()) {
-      written.clear(); // write again, unless another leader has done it
+      // Discard the batches so that they are rewritten, unless another leader has already archived
+      // them.
+      written.clear();
       return true;
     }
     if (durability == Durability.PENDING) {
@@ -305,10 +304,8 @@ final class ShardArchiver {
     return true;
   }
 
-  /**
-   * Returns, for each subject of the given messages, the lowest ID at which reads and removals can
-   * start.
-   */
+  /**  Returns a function that maps each subject in the given messages to the lowest ID at which archive reads and removals can start.
+ */
   static ToLongFunction<Subject> startIds(ShardReader reader, List<StoredMessage> messages) {
     Map<Subject, Long> startIds = new HashMap<>();
     for (StoredMessage message : messages) {
@@ -326,7 +323,8 @@ final class ShardArchiver {
     return message.id() >= reader.firstId(message.subject());
   }
 
-  /** Removes a batch of unreadable messages from the archive; returns whether more are waiting. */
+  /**  Removes a batch of logically deleted messages from the archive. Returns whether more removals are pending.
+ */
   private boolean remove() throws InterruptedException {
     if (context.nanoTime() - nextRemovalNanos < 0) {
       return false;
@@ -362,7 +360,7 @@ final class ShardArchiver {
     }
     context.proposals(shard).proposeAll(marks);
     removalCursor = nextCursor;
-    // The pause lets one tombstone cover many messages of a busy subject.
+    // Pause between removal batches, so that one tombstone covers many messages of a busy subject.
     nextRemovalNanos = context.nanoTime() + (hasMore ? 0 : config.interval().toNanos());
     return hasMore;
   }
@@ -388,10 +386,8 @@ final class ShardArchiver {
         : lastId;
   }
 
-  /**
-   * Reads the messages of a backlog range; returns false if another leader has moved them
-   * meanwhile.
-   */
+  /**  Reads the messages in a backlog range. Returns false if another leader has archived and evicted them in the meantime.
+ */
   private boolean read(BacklogRange run, List<StoredMessage> messages) {
     long nextId = run.fromId();
     long bytesLeft = run.bytes();
@@ -408,7 +404,8 @@ final class ShardArchiver {
       bytesLeft -= LocalBatch.size(page);
       nextId = page.get(page.size() - 1).id() + 1;
     }
-    // From feature level 3 on, messages in the backlog may also expire or be purged.
+    // Tolerate missing messages at feature level 3 and above, where messages can expire or be
+    // purged while still in the backlog.
     if (bytesLeft == 0 || isTiered()) {
       return true;
     }
@@ -451,9 +448,11 @@ final class ShardArchiver {
         recoveryPointMillis(step.upToIndex));
   }
 
-  /** Returns the log time just before the oldest message that follows a log index. */
+  /**  Returns the archive's recovery point: the log time just before the first message after the given log index.
+ */
   private long recoveryPointMillis(long archivedIndex) {
-    long lastTimeMillis = reader.lastTimeMillis(); // read first, as the backlog keeps growing
+    // Read the log time before the backlog, because the backlog keeps growing.
+    long lastTimeMillis = reader.lastTimeMillis();
     return reader.backlog(archivedIndex, config.maxStepMessages(), config.maxStepBytes()).stream()
         .filter(run -> run.messages() > 0 && range.contains(run.subject()))
         .flatMap(

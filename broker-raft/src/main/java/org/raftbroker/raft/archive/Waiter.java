@@ -6,9 +6,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
-/**
- * The archiver thread's clock and its means of waiting for the log. The simulator provides its own
- * implementation.
+/**  Provides the archiver thread with a clock and with blocking waits for log operations. The simulator supplies its own implementation.
  */
 public interface Waiter {
   Waiter SYSTEM =

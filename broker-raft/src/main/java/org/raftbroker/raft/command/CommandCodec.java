@@ -78,7 +78,8 @@ import org.raftbroker.storage.Outcome;
 public final class CommandCodec {
   private CommandCodec() {}
 
-  /** Returns the bytes of a log entry; the log itself stores its term and index. */
+  /**  Encodes a log entry. The term and index are omitted, because the Raft log stores them separately.
+ */
   public static byte[] encodeEntry(long leaderTimeMillis, List<Submission> submissions) {
     return LogEntry.newBuilder()
         .setLeaderTimeMillis(leaderTimeMillis)
@@ -110,7 +111,8 @@ public final class CommandCodec {
   }
 
   private static LogEntry parse(ByteBuffer bytes) throws IOException {
-    // The input stream avoids copies only if it reads from an immutable ByteString.
+    // Wrap the buffer in an immutable ByteString, because only then does the input stream avoid
+    // copying.
     CodedInputStream in = UnsafeByteOperations.unsafeWrap(bytes).newCodedInput();
     in.enableAliasing(true);
     return LogEntry.parseFrom(in);
@@ -539,7 +541,8 @@ public final class CommandCodec {
     return subjects.computeIfAbsent(name, Subject::accepted);
   }
 
-  /** Returns the message itself; throws if it has fields that this version does not know. */
+  /**  Checks that a protobuf message has no unknown fields, and returns the message. Throws otherwise.
+ */
   private static <T extends Message> T known(T proto) {
     if (!proto.getUnknownFields().isEmpty()) {
       throw ofNewerVersion();

@@ -17,19 +17,16 @@ import org.slf4j.LoggerFactory;
 final class Ballast {
   private static final Logger log = LoggerFactory.getLogger(Ballast.class);
 
-  /** The file grows in steps, so that it does not delay the log's fsyncs. */
+  /**  The amount by which the ballast file grows at a time. Small writes avoid delaying the log's fsyncs.
+ */
   private static final int STEP_BYTES = 1 << 20;
 
-  /**
-   * The delay before deleting the ballast. A program that is filling the disk would also consume
-   * the freed space, but soon gives up.
-   */
+  /**  How long the disk must stay full before the ballast is deleted. The delay lets a program that is filling the disk fail first, instead of consuming the freed space.
+ */
   static final long TIMEOUT_MILLIS = 2_000;
 
-  /**
-   * The delay before creating the ballast on a disk with plenty of space. Many nodes exit before
-   * then.
-   */
+  /**  The delay before creating the ballast on a disk with plenty of space. Short-lived nodes therefore never write the file.
+ */
   private static final long DELAY_MILLIS = 5 * 60_000;
 
   private static final long MUCH_ROOM_RESERVES = 10;
@@ -44,7 +41,8 @@ final class Ballast {
     this.budget = budget;
   }
 
-  /** Deletes the file if the disk stays full, and lets it grow while the disk has room. */
+  /**  Deletes the ballast file if the disk stays full, and grows the file while there is enough free space.
+ */
   void adjust(long freeBytes, long millisSinceLast) throws IOException {
     fullMillis = freeBytes < budget.ballastBytes() / 2 ? fullMillis + millisSinceLast : 0;
     if (fullMillis >= TIMEOUT_MILLIS && Files.deleteIfExists(file.toPath())) {
@@ -55,7 +53,8 @@ final class Ballast {
         && (freeBytes < MUCH_ROOM_RESERVES * budget.reserveBytes() || ageMillis > DELAY_MILLIS)
         && file.length() < budget.ballastBytes()) {
       byte[] step = new byte[STEP_BYTES];
-      ThreadLocalRandom.current().nextBytes(step); // a file system may compress zeros
+      // Write random bytes, because a file system may compress zeros.
+      ThreadLocalRandom.current().nextBytes(step);
       Files.write(file.toPath(), step, StandardOpenOption.CREATE, StandardOpenOption.APPEND);
     }
   }

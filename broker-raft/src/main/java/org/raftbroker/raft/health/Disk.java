@@ -27,13 +27,15 @@ public final class Disk implements AutoCloseable {
 
   private static final long PERIOD_MILLIS = 1_000;
 
-  /** The interval for measuring free space when it is close to the reserve. */
+  /**  The interval between free space checks when the disk is close to its reserve.
+ */
   private static final long MIN_PERIOD_MILLIS = 50;
 
   /** An upper bound on the rate at which a node fills its disk: 2 GB per second. */
   private static final long MAX_BYTES_PER_MILLI = 2_000_000;
 
-  /** The number of recent probes to keep. A disk or process pause delays only a few of them. */
+  /**  The number of recent probe latencies to keep, chosen so that a single disk or process pause affects only some of the samples.
+ */
   private static final int PROBES = 5;
 
   private final Path probeFile;
@@ -51,7 +53,8 @@ public final class Disk implements AutoCloseable {
   private volatile long fastestMillis;
   private volatile long probeSteps; // the count is odd while a probe is running
 
-  /** Measures the disk of an existing directory. If it is full, deletes the ballast immediately. */
+  /**  Creates a monitor for the disk that holds an existing directory. Deletes the ballast immediately if the disk is full.
+ */
   public Disk(Path directory, DiskConfig config) throws IOException {
     this.probeFile = directory.resolve("probe");
     this.store = Files.getFileStore(directory);
@@ -119,7 +122,8 @@ public final class Disk implements AutoCloseable {
     return budget;
   }
 
-  /** Returns the bytes that this node may still write. */
+  /**  Returns the free disk space available to this node, in bytes.
+ */
   public long freeBytes() {
     return freeBytes;
   }
@@ -139,10 +143,8 @@ public final class Disk implements AutoCloseable {
     return fastestMillis;
   }
 
-  /**
-   * Reports to a stall detector whether a probe is in progress, and whether it is still the same
-   * probe.
-   */
+  /**  Reports the disk probe's progress to a stall detector, so that a hung probe is detected.
+ */
   public void report(StallTimer stall) {
     long step = probeSteps;
     stall.observe(step % 2 == 1, step);

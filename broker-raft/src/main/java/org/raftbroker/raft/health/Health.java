@@ -17,7 +17,8 @@ public record Health(
     long delayMillis,
     boolean reachesLeader,
     boolean wantsToLead) {
-  /** The latencies of identical disks differ by less than this factor, even under load. */
+  /**  The latency ratio at which one disk counts as much slower than another. Identical disks stay below this ratio, even under load.
+ */
   private static final long MUCH_SLOWER = 5;
 
   /** Returns whether this replica's write latency is much lower than {@code millis}. */
@@ -25,15 +26,14 @@ public record Health(
     return MUCH_SLOWER * delayMillis < millis;
   }
 
-  /**
-   * Returns whether the disk is well above its reserve. The margin matters because identical disks
-   * reach the reserve at the same time.
-   */
+  /**  Returns whether the free space is well above the reserve. A margin is required because identical disks fill up at about the same time.
+ */
   boolean hasRoom() {
     return freeBytes > reserveBytes + reserveBytes / 2;
   }
 
-  /** Returns whether half of the reserve is used. */
+  /**  Returns whether half of the disk's reserved space has been consumed.
+ */
   public boolean isNearlyFull() {
     return freeBytes < reserveBytes / 2;
   }

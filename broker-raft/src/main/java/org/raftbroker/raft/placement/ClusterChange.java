@@ -21,7 +21,8 @@ public final class ClusterChange {
     return decommission(map, memberId, State.DRAINING, "drained");
   }
 
-  /** Allows a member that was drained, or was leaving, to have replicas again. */
+  /**  Makes a drained or leaving member eligible to host replicas again.
+ */
   public static ClusterMap activate(ClusterMap map, String memberId) {
     return map.withMember(known(map, memberId).withState(State.ACTIVE));
   }

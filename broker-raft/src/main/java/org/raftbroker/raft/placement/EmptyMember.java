@@ -7,7 +7,8 @@ public final class EmptyMember {
 
   private EmptyMember() {}
 
-  /** Returns the reason, and the remedy if one is needed. The member must have no replica now. */
+  /**  Returns why a member has no replica, and how to fix that if action is needed. Must be called only for a member without replicas.
+ */
   public static String reason(ClusterMap map, String memberId) {
     ClusterMember member = map.member(memberId);
     if (member == null) {

@@ -12,13 +12,8 @@ import java.util.NavigableSet;
 import java.util.Objects;
 import java.util.TreeSet;
 
-/**
- * Computes the replica placement of all shards. Deterministic: the same map gives the same result
- * on every node.
- *
- * <p>Any two active members differ by at most one in their number of replicas, and also in the
- * number of shards that they should lead, if the replicas allow it. Existing replicas move only as
- * much as that requires. Each instance computes one placement.
+/**  Computes the replica placement of all shards. Deterministic: the same map gives the same result on every node. 
+ * <p>Any two active members differ by at most one in their number of replicas, and also in the number of shards that they should lead, as far as the replica locations allow. Existing replicas move only as much as this balance requires. Each instance computes one placement.
  */
 public final class Placement {
   private final Map<String, NavigableSet<Integer>> shardsByMember = new HashMap<>();
@@ -49,10 +44,8 @@ public final class Placement {
     }
   }
 
-  /**
-   * Returns the placements that a cluster map should have. Without active members they stay as they
-   * are, because no member could take a replica.
-   */
+  /**  Returns the desired placements for a cluster map. If there are no active members to host replicas, returns the current placements.
+ */
   public static List<List<String>> of(ClusterMap map) {
     List<String> active = map.activeMembers();
     if (active.isEmpty()) {
@@ -162,7 +155,8 @@ public final class Placement {
     }
   }
 
-  /** Moves leadership from members that lead many shards to others, along chains of shards. */
+  /**  Balances the preferred leaders across members. If no direct transfer is possible, shifts leadership through a chain of intermediate members.
+ */
   private void balanceLeaders() {
     boolean shifted = true;
     while (shifted) {
@@ -175,7 +169,8 @@ public final class Placement {
       int fewest = led(shardsByLeader, fullestFirst.get(fullestFirst.size() - 1)).size();
       for (String from : fullestFirst) {
         if (led(shardsByLeader, from).size() - fewest <= 1) {
-          return; // no remaining member leads few enough shards to take another
+          // No further transfer would improve the balance.
+          return;
         }
         if (shiftFrom(from, shardsByLeader)) {
           shifted = true;
@@ -185,7 +180,8 @@ public final class Placement {
     }
   }
 
-  /** Searches breadth first, so that as few shards as possible change their leader. */
+  /**  Tries to move one leadership away from a member through a chain of transfers. Uses breadth-first search to minimize the number of leader changes.
+ */
   private boolean shiftFrom(String from, Map<String, List<Integer>> shardsByLeader) {
     Map<String, Shift> shiftByTarget = new HashMap<>();
     Deque<String> reached = new ArrayDeque<>(List.of(from));
@@ -212,7 +208,8 @@ public final class Placement {
     return false;
   }
 
-  /** One link of a chain: the shard gets a new leader. */
+  /**  One transfer in a chain of leadership transfers.
+ */
   private record Shift(int shard, String from, String to) {}
 
   private Map<String, List<Integer>> shardsByLeader() {

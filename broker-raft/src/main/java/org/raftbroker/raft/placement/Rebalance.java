@@ -58,7 +58,8 @@ public final class Rebalance {
             .map(ClusterMember::id)
             .filter(id -> !map.isUsed(id))
             .toList();
-    // Until all shards have settled, a leaving member may still belong to a Raft group.
+    // Remove leaving members only after all replica moves have finished, because until then they
+    // may still belong to a Raft group.
     if (leaving.isEmpty() || !IntStream.range(0, map.placements().size()).allMatch(isSettled)) {
       return map;
     }

@@ -68,7 +68,8 @@ final class BackupReader implements BackupSource, AutoCloseable {
   private final Scheduler fileThread;
   private final Scheduler logThread;
 
-  // Keyed by ID, least recently read first. Confined to fileThread.
+  // The leases on open checkpoints, by checkpoint ID, least recently read first. Confined to
+  // fileThread.
   private final Map<String, Lease> leases = new LinkedHashMap<>();
 
   private record Lease(RatisReplica replica, List<File> files, long readNanos) {}
@@ -101,7 +102,8 @@ final class BackupReader implements BackupSource, AutoCloseable {
     return caughtUp(shard).thenCompose(replica -> on(fileThread, () -> take(replica, count)));
   }
 
-  /** Returns the hash range that a backup with the given shard count expects of a replica. */
+  /**  Returns the hash range that a replica must have in a backup with the given shard count.
+ */
   private HashRange expected(RatisReplica replica, int count) {
     Layout layout = shards.layout();
     if (count == 0 && layout.count() > layout.first()) {
@@ -196,7 +198,8 @@ final class BackupReader implements BackupSource, AutoCloseable {
       for (Path file : all.sorted().toList()) {
         String name = file.getFileName().toString();
         long bytes = Files.size(file);
-        // SST files are immutable. The other files are small, and belong to one checkpoint.
+        // Identify SST files by modification time, because they are immutable. The other files are
+        // small, and are not shared between checkpoints.
         Object version = isTable(name) ? Files.getLastModifiedTime(file) : checkpoint.getFileName();
         String identity = List.of(data.disk(), shard, name, bytes, version).toString();
         String tag = UUID.nameUUIDFromBytes(identity.getBytes(UTF_8)).toString().replace("-", "");
@@ -227,7 +230,8 @@ final class BackupReader implements BackupSource, AutoCloseable {
     leases.put(id, new Lease(lease.replica, lease.files, System.nanoTime()));
     Path file = data.checkpoints().resolve(id).resolve(name);
     if (offset == 0 && isTable(name)) {
-      lease.replica.verify(file); // corruption must not reach a backup
+      // Verify the file, so that corrupt data is never backed up.
+      lease.replica.verify(file);
     }
     try (InputStream in = Files.newInputStream(file)) {
       in.skipNBytes(Math.min(offset, Files.size(file)));

@@ -51,7 +51,8 @@ final class BootstrapRecord {
   // Addresses of the initial voters of child shards, which may appear in neither the configuration
   // nor a log.
   private final SortedMap<String, String> raftAddressById = new TreeMap<>();
-  // Concurrent, because other threads read this set while shards are being bootstrapped.
+  // The shards whose bootstrap may be incomplete. The set is concurrent, because other threads read
+  // it during bootstrap.
   private final Set<Integer> pending = new ConcurrentSkipListSet<>();
 
   private BootstrapRecord(Path file, State state) {
@@ -110,7 +111,8 @@ final class BootstrapRecord {
     return clusterId;
   }
 
-  /** Returns the cluster's initial disks, or empty if this disk was added later. */
+  /**  Returns the disk names of the cluster's initial members, or an empty map if this disk joined later.
+ */
   SortedMap<String, String> firstDisks() {
     return firstDisks;
   }
@@ -127,12 +129,14 @@ final class BootstrapRecord {
     return new TreeMap<>(raftAddressById);
   }
 
-  /** Returns a layout with every shard that this disk has ever had. */
+  /**  Returns a layout that includes every shard that has ever had a replica on this disk.
+ */
   synchronized Layout layout(int firstShards) {
     return Layout.of(firstShards).atLeast(firstVoters.isEmpty() ? 0 : firstVoters.lastKey() + 1);
   }
 
-  /** Returns whether this disk has had a replica of the child shard, or is set to receive one. */
+  /**  Returns whether a replica of the child shard has ever been created on, or assigned to, this disk.
+ */
   synchronized boolean hasChildReplica(int child) {
     return firstVoters.containsKey(child);
   }
@@ -169,11 +173,9 @@ final class BootstrapRecord {
     return List.copyOf(pending);
   }
 
-  /**
-   * Records that the cluster is new, and that this disk is one of its initial disks.
-   *
-   * @param firstVotersByShard only those shards that have a replica here
-   */
+  /**  Records that the cluster is new, and that this disk is one of its initial disks.
+ * @param firstVotersByShard the initial voters of each shard that has a replica on this disk
+ */
   synchronized void bootstrap(
       SortedMap<String, String> disks,
       SortedMap<Integer, List<String>> firstVotersByShard,
@@ -183,7 +185,8 @@ final class BootstrapRecord {
     firstDisks = new TreeMap<>(disks);
     firstVoters.putAll(firstVotersByShard);
     pending.addAll(firstVotersByShard.keySet());
-    // A restored cluster may have a higher level, which the node learns when it registers.
+    // After a restore, record the minimum feature level. If the cluster's level is higher, the node
+    // learns that when it registers.
     int firstLevel = restored.isEmpty() ? FeatureLevel.supported() : FeatureLevel.ISOLATION;
     write(State.BOOTSTRAPPED, ClusterId.of(disks), firstLevel);
   }
@@ -196,12 +199,10 @@ final class BootstrapRecord {
     return restorePoint;
   }
 
-  /**
-   * Records that this disk continues under a new cluster ID.
-   *
-   * @param staged the shards that restart with this node as their only voter
-   * @param shards the number of shards in the cluster
-   */
+  /**  Records that this disk now belongs to a recovered cluster with a new ID.
+ * @param staged the shards that restart with this node as their only voter
+ * @param shards the number of shards in the cluster
+ */
   synchronized void recover(
       String newId, String plan, String selfId, Set<Integer> staged, int shards)
       throws IOException {
@@ -209,12 +210,14 @@ final class BootstrapRecord {
     firstDisks = new TreeMap<>();
     staged.forEach(shard -> firstVoters.put(shard, List.of(selfId)));
     pending.addAll(staged);
-    // A lagging parent must not recreate a shard that has restarted with other voters.
+    // Mark every shard as already created, so that a lagging parent that replays a split cannot
+    // recreate a shard that has restarted with different voters.
     IntStream.range(0, shards).forEach(shard -> firstVoters.putIfAbsent(shard, List.of()));
     write(State.BOOTSTRAPPED, newId, Math.max(level, FeatureLevel.ISOLATION));
   }
 
-  /** Records that the cluster exists, and that this disk joins it empty. */
+  /**  Records that this empty disk is joining an existing cluster.
+ */
   synchronized void join() throws IOException {
     write(State.JOINED, clusterId, level);
   }

@@ -17,7 +17,7 @@ final class CatchUpThrottle {
   private final Predicate<RaftGroupId> isArriving;
   private final LongSupplier nanoClock;
 
-  // The time until which the bytes admitted so far use up the rate limit. Guarded by "this".
+  // The earliest time at which the rate limit admits more bytes. Guarded by "this".
   private long paidUntilNanos;
 
   CatchUpThrottle(long bytesPerSecond, Predicate<RaftGroupId> isArriving) {

@@ -6,13 +6,8 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.concurrent.ThreadLocalRandom;
 
-/**
- * Hides runs of zeros in log entries. If power fails during an fsync, a sector that did not reach
- * the disk reads as zeros. Because a masked entry never contains an all-zero sector, {@link
- * LogScan} can distinguish such a hole from corruption of data that was fsynced.
- *
- * <p>A masked entry is an 8-byte seed, followed by the entry XORed with the sequence that the seed
- * generates (xorshift; Marsaglia 2003). This is not encryption.
+/**  Masks log entries so that they contain no long runs of zeros. If power fails during an fsync, a sector that did not reach the disk reads as zeros. Because a masked entry never contains an all-zero sector, {@link LogScan} can distinguish such a hole from corruption of data that was fsynced. 
+ * <p>A masked entry is an 8-byte seed, followed by the entry XORed with the sequence that the seed generates (xorshift; Marsaglia 2003). This is not encryption.
  */
 final class EntryMask {
   private static final VarHandle LONG =
@@ -29,7 +24,8 @@ final class EntryMask {
     return masked;
   }
 
-  /** Returns the entry that {@link #hide} masked; reuses the array. */
+  /**  Unmasks an entry that was masked by {@link #hide}. Modifies the array in place.
+ */
   static ByteBuffer show(byte[] masked) {
     if (masked.length < Long.BYTES) {
       throw new IllegalStateException("a log entry has " + masked.length + " bytes and no seed");

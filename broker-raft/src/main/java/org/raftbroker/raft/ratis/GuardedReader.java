@@ -32,12 +32,7 @@ import org.raftbroker.storage.SubjectState;
 import org.raftbroker.storage.VersionedMap;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 
-/**
- * Reads a replica's current store; installing a snapshot replaces the store. A read that is
- * interrupted by the replacement is retried on the new store. A read that finds corruption takes
- * the replica out of service, because the next read could miss the corruption and return incomplete
- * results. A read of a subject that a split has moved fails, because the store's copy is outdated
- * or gone.
+/**  Reads a replica's current store; installing a snapshot replaces the store. A read that is interrupted by the replacement is retried on the new store. A read that finds corruption takes the replica out of service, because the next read could miss the corruption and return incomplete results. A read of a subject that a split has moved fails, because the store's copy is stale or deleted.
  */
 final class GuardedReader implements ShardReader {
   private final int shard;
@@ -279,7 +274,7 @@ final class GuardedReader implements ShardReader {
     return read(
         reader -> {
           T response = action.apply(reader);
-          // Checked afterwards, because the split may be applied during the read.
+          // Check the hash range after the read, because a split may be applied during the read.
           if (!reader.split().range().contains(subject)) {
             throw new StoreException("a split has moved \"" + subject + "\" out of shard " + shard);
           }
@@ -288,7 +283,7 @@ final class GuardedReader implements ShardReader {
   }
 
   private <T extends @Nullable Object> T read(Function<ShardReader, T> action) {
-    // Wrapped in a list, because the action itself may return null.
+    // Wrap the result in a list to distinguish a null result from a replica that is not serving.
     List<T> response =
         readIfServed(current -> Collections.singletonList(action.apply(current.reader())));
     if (response == null) {

@@ -34,34 +34,26 @@ final class Leadership {
    */
   private static final long FOLLOW_MILLIS = 2_000;
 
-  /**
-   * How long a replica that had to step down must be healthy before it requests leadership again.
-   * Doubles each time.
-   */
+  /**  How long a replica that had to step down must be healthy before it requests leadership again. This backoff doubles after each step-down.
+ */
   private static final long FIRST_REST_MILLIS = 10_000;
 
   private static final long MAX_REST_MILLIS = 16 * 60_000;
 
   private static final long RETRY_MILLIS = 1_000;
 
-  /**
-   * The backoff for non-urgent transfers after a timeout, because a timed-out transfer has delayed
-   * publishes.
-   */
+  /**  The backoff before a non-urgent leadership transfer is retried after a timeout. It is long, because each timed-out transfer delays publishes.
+ */
   private static final long RETRY_AFTER_TIMEOUT_MILLIS = 15_000;
 
-  /**
-   * How long a transfer may take before heartbeats are suspended. A transfer needs Ratis locks,
-   * which may be held by a thread that is blocked on a hung disk.
-   */
+  /**  How long a leadership transfer may take before the leader suspends heartbeats to force an election. A transfer needs Ratis locks, which may be held by a thread that is blocked on a hung disk.
+ */
   private static final long MUTE_AFTER_MILLIS = 1_500;
 
   private static final long REACH_MILLIS = 1_000;
 
-  /**
-   * Ratis aborts a transfer after one second. This timeout covers transfers whose completion it
-   * never reports.
-   */
+  /**  The fallback timeout for a leadership transfer. Ratis aborts a transfer after one second, but does not always report its completion.
+ */
   private static final long MAX_TRANSFER_SECONDS = 5;
 
   private final RatisReplica replica;
@@ -126,8 +118,9 @@ final class Leadership {
             && replica.health.impairment() == null
             && !health.leader().isLow();
     healthyMillis = isHealthy ? healthyMillis + PERIOD_MILLIS : 0;
-    // A new leader serves only after it has applied everything that was committed before. A newly
-    // added replica may have a complete log long before its store has caught up.
+    // Check the applied index rather than the log, because a new leader serves only after applying
+    // all committed entries. A newly added replica may have a complete log long before its store
+    // has caught up.
     boolean keepsUp = replica.appliedIndex() >= committedBefore;
     committedBefore = replica.group.committedIndex();
     replica.health.wantsToLead =
@@ -141,7 +134,9 @@ final class Leadership {
       stalledMillis = 0;
       replica.health.heartbeatsSuspended = false;
     }
-    if (nextNanos.isDone()) { // an ongoing transfer may succeed even if its cause is gone
+    // Keep the flag while a transfer is in progress, because the transfer may succeed even after
+    // its cause has cleared.
+    if (nextNanos.isDone()) {
       hasYielded = replica.health.heartbeatsSuspended;
     }
     health.handOver().ifPresent(this::begin);
@@ -174,8 +169,9 @@ final class Leadership {
         continue;
       }
       long beganNanos = System.nanoTime();
-      // Ratis transfers leadership only to a follower that has acknowledged the leader's newest
-      // entry. A follower that restarted with all entries never does so while the shard is idle.
+      // Write a no-op entry, because Ratis transfers leadership only to a follower that has
+      // acknowledged the newest entry. On an idle shard, a follower that restarted with a complete
+      // log would never send that acknowledgement.
       var unused = shard.writeEmptyEntry();
       Throwable failure =
           replica
@@ -183,7 +179,8 @@ final class Leadership {
               .orTimeout(MAX_TRANSFER_SECONDS, TimeUnit.SECONDS)
               .handle((leader, why) -> why)
               .join();
-      // With a hung disk, this replica steps down, but does not learn who won the election.
+      // Treat loss of leadership as success, because a replica with a hung disk steps down without
+      // learning who won the election.
       if (failure == null || !replica.group.isLeader()) {
         log.atLevel(wanted.cause() == Cause.NOT_PREFERRED ? Level.INFO : Level.WARN)
             .addKeyValue("shard", replica.number)

@@ -25,10 +25,8 @@ final class LogCompaction {
 
   private static final long MIN_BYTES_IF_LOW = 128L << 10;
 
-  /**
-   * A snapshot is replaced once the files that only it pins reach the store size divided by this
-   * value.
-   */
+  /**  A snapshot is replaced once the size of the obsolete files that it pins reaches the store size divided by this value.
+ */
   private static final long STORE_PER_PINNED = 16;
 
   /**
@@ -53,10 +51,8 @@ final class LogCompaction {
     this.disk = disk;
   }
 
-  /**
-   * Compacts part of the store, once no snapshot pins the files that the previous compaction
-   * replaced.
-   */
+  /**  Compacts part of the store. Does nothing while a snapshot still pins the files that the previous compaction replaced.
+ */
   void compactStore() {
     RocksShardStore store = replica.reader.store();
     if (store == null || !replica.isIntact() || holdsGarbage) {
@@ -99,7 +95,7 @@ final class LogCompaction {
         snapshot(machine, config);
       }
     } finally {
-      // Runs even after a failed snapshot, which may have run out of disk space.
+      // Purge the log even if the snapshot failed, because a full disk may have caused the failure.
       if (machine == snapshotted) {
         dropSome(machine, division.getRaftLog());
       }
@@ -154,11 +150,8 @@ final class LogCompaction {
     droppableIndex = firstKept(machine.snapshotIndex(), config);
   }
 
-  /**
-   * Returns the index of the first entry to keep. A limited number of entries is kept for returning
-   * followers, bounded by a quarter of the snapshot interval in bytes and by the snapshot's size.
-   * For a backup that tails the log, only the quarter-interval bound applies.
-   */
+  /**  Returns the index of the first entry to keep. Some entries before the snapshot are kept for followers that reconnect. Their total size is bounded by a quarter of the snapshot interval in bytes and by the snapshot's size. For a backup that tails the log, only the quarter-interval bound applies.
+ */
   private long firstKept(long snapshotIndex, RaftConfig config) throws IOException {
     long storeBytes = Math.max(MIN_BYTES, replica.reader.extent().diskBytes());
     long byBytes =

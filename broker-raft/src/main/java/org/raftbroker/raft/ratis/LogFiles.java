@@ -45,12 +45,10 @@ final class LogFiles {
     this.groupDirectory = groupDirectory;
   }
 
-  /**
-   * A log segment file.
-   *
-   * @param last index of its last entry; one before {@code first} if it has none
-   * @param lastTerm -1 if it was not read
-   */
+  /**  A log segment file.
+ * @param last index of its last entry; {@code first - 1} if the segment is empty
+ * @param lastTerm term of its last entry; -1 if the segment was not read
+ */
   record Segment(Path file, long first, long last, long lastTerm) {}
 
   /** The range of entries in the log. */
@@ -121,20 +119,16 @@ final class LogFiles {
     }
   }
 
-  /**
-   * Removes the oldest segments until the segments that end before the snapshot index total at most
-   * {@code keptBytes}.
-   */
+  /**  Deletes the oldest segments until at most {@code keptBytes} of segments remain before the snapshot index.
+ */
   void shorten(long snapshotIndex, long keptBytes) throws IOException {
     for (Segment old : endingBefore(firstWithin(snapshotIndex, keptBytes))) {
       Files.delete(old.file);
     }
   }
 
-  /**
-   * Returns the first entry to keep, so that the segments that end before the snapshot index total
-   * at most {@code keptBytes}.
-   */
+  /**  Returns the index of the first entry to keep, so that at most {@code keptBytes} of segments remain before the snapshot index.
+ */
   long firstWithin(long snapshotIndex, long keptBytes) throws IOException {
     List<Segment> old = endingBefore(snapshotIndex);
     long bytes = 0;
@@ -192,7 +186,8 @@ final class LogFiles {
     return open.matches() ? new Segment(file, Long.parseLong(open.group(1)), -1, -1) : null;
   }
 
-  /** Returns the segment without entries that were never fsynced, or null if it is corrupt. */
+  /**  Truncates a segment's torn tail, which was never fsynced. Returns the repaired segment, or null if the segment is corrupt.
+ */
   private static @Nullable Segment repaired(Segment open, boolean isLast) throws IOException {
     LogScan scan = LogScan.of(Files.readAllBytes(open.file));
     if (scan.ending() == Ending.DAMAGED) {
@@ -204,13 +199,15 @@ final class LogFiles {
           .addKeyValue("position", scan.end())
           .log("truncated incomplete log entries after a crash");
     }
-    // This also removes the preallocated space, which Ratis would read byte by byte.
+    // Truncation also removes the preallocated space, which Ratis would otherwise read byte by
+    // byte.
     cut(open.file, scan.entries() == 0 ? 0 : scan.end());
     long last = open.first + scan.entries() - 1;
     if (isLast || scan.entries() == 0) {
       return new Segment(open.file, open.first, last, scan.lastTerm());
     }
-    // A later segment exists, so this segment was complete; only its rename was lost.
+    // Redo the rename that was lost in the crash. This segment must be complete, because a later
+    // segment exists.
     Path closed = open.file.resolveSibling("log_" + open.first + "-" + last);
     Files.move(open.file, closed);
     return new Segment(closed, open.first, last, scan.lastTerm());
@@ -228,7 +225,8 @@ final class LogFiles {
     }
   }
 
-  /** Deletes the segments before a gap. A snapshot covers their entries and the gap itself. */
+  /**  Deletes the segments that precede a gap in the log, provided that the snapshot covers both those segments and the gap.
+ */
   private static void dropBeforeGap(List<Segment> segments, long snapshotIndex) throws IOException {
     for (int i = segments.size() - 1; i > 0; i--) {
       long first = segments.get(i).first;

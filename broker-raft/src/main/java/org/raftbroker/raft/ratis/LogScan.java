@@ -76,10 +76,8 @@ record LogScan(int entries, long lastTerm, int end, Ending ending) {
     return written;
   }
 
-  /**
-   * Returns whether a sector of a broken entry was never written, although later ones were. The
-   * part of the sector before the entry is still intact.
-   */
+  /**  Returns whether an invalid entry contains an unwritten sector followed by written sectors. In the entry's first sector, the bytes that precede the entry are still intact.
+ */
   private static boolean hasHole(byte[] file, int at, @Nullable Frame frame, int written) {
     long end = frame == null ? at + 1L : Math.min(frame.end, written);
     int from = at;
@@ -97,12 +95,8 @@ record LogScan(int entries, long lastTerm, int end, Ending ending) {
     return Arrays.equals(file, from, to, EMPTY_SECTOR, 0, to - from);
   }
 
-  /**
-   * Returns whether a broken entry is the last one and is truncated. A corrupt length can make a
-   * complete entry look the same, but then its checksum is present, or complete entries follow. A
-   * flipped bit that clears the very last byte cannot be distinguished from truncation. {@link
-   * LogFiles} detects that case if the store has applied the entry.
-   */
+  /**  Returns whether an invalid entry is a truncated final entry. A corrupt length can make a complete entry look truncated, but then its checksum is present, or complete entries follow. A flipped bit that clears the very last byte cannot be distinguished from truncation. {@link LogFiles} detects that case if the store has applied the entry.
+ */
   private static boolean isCutOff(byte[] file, int at, @Nullable Frame frame, int written) {
     return (frame == null || frame.end > written)
         && !isIntactExceptLength(file, at, written)
@@ -112,7 +106,7 @@ record LogScan(int entries, long lastTerm, int end, Ending ending) {
   private static boolean hasIntactEntryBetween(byte[] file, int from, int to) {
     for (int at = from; at < to; at++) {
       Frame frame = Frame.at(file, at);
-      // An entry begins with its term, field 1. Checking that first avoids most checksum
+      // Check for the term field (field 1), with which every entry begins, to avoid most checksum
       // computations.
       if (frame != null
           && frame.end <= to + CHECKSUM_BYTES
@@ -126,8 +120,8 @@ record LogScan(int entries, long lastTerm, int end, Ending ending) {
   }
 
   private static boolean isIntactExceptLength(byte[] file, int at, int written) {
-    // The checksum may end in zeros, so it can extend up to three bytes past the last non-zero
-    // byte.
+    // Try several end offsets, because a checksum that ends in zeros can extend up to three bytes
+    // past the last non-zero byte.
     for (int end = written; end <= Math.min(written + CHECKSUM_BYTES - 1, file.length); end++) {
       for (int lengthBytes = 1; lengthBytes <= Frame.MAX_LENGTH_BYTES; lengthBytes++) {
         int length = end - CHECKSUM_BYTES - at - lengthBytes;
@@ -188,17 +182,16 @@ record LogScan(int entries, long lastTerm, int end, Ending ending) {
     }
   }
 
-  /**
-   * The position of one entry in the file.
-   *
-   * @param from where its length begins
-   * @param bodyAt where the entry itself begins
-   * @param end where its checksum ends; may be beyond the end of the file
-   */
+  /**  The position of one entry in the file.
+ * @param from the offset of the length prefix
+ * @param bodyAt the offset of the entry's content
+ * @param end the offset just past the checksum; may be beyond the end of the file
+ */
   private record Frame(int from, int bodyAt, int length, long end) {
     static final int MAX_LENGTH_BYTES = 5;
 
-    /** Returns null if the file ends within the length, or if the length is invalid. */
+    /**  Parses the frame at an offset. Returns null if the length prefix is truncated or invalid.
+ */
     static @Nullable Frame at(byte[] file, int from) {
       long length = 0;
       for (int i = 0; i < MAX_LENGTH_BYTES; i++) {

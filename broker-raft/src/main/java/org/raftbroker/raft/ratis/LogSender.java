@@ -61,7 +61,7 @@ final class LogSender extends LogAppenderBase {
 
   private final PeerCalls calls;
 
-  // Closed by the thread that stops the sender.
+  // The connection to the follower. Volatile, because the thread that stops the sender closes it.
   private volatile @Nullable RpcConnection connection;
   private volatile @Nullable Thread thread;
 
@@ -87,7 +87,7 @@ final class LogSender extends LogAppenderBase {
       while (isRunning()) {
         try {
           if (health().heartbeatsSuspended) {
-            // Without heartbeats, the followers elect another leader.
+            // Send no heartbeats, so that the followers elect another leader.
             Thread.sleep(RETRY_MILLIS);
             continue;
           }
@@ -116,10 +116,8 @@ final class LogSender extends LogAppenderBase {
     return stateMachine().replica.health;
   }
 
-  /**
-   * Polls the follower's health if a poll is due. Polls are more frequent while entries are filling
-   * its disk.
-   */
+  /**  Polls the follower's health if a poll is due. Polls are more frequent while entries are filling the follower's disk.
+ */
   private void askForHealth() throws IOException {
     long period = lastWrittenNanos - askedNanos > 0 ? BUSY_HEALTH_NANOS : IDLE_HEALTH_NANOS;
     if (System.nanoTime() - askedNanos < period) {
@@ -142,11 +140,8 @@ final class LogSender extends LogAppenderBase {
     return !isHeldBack && super.hasAppendEntries();
   }
 
-  /**
-   * Returns the snapshot to send to a follower whose replication is paused, provided that the
-   * snapshot is new to the follower and fits on its disk twice. After a purge, the snapshot
-   * replaces the follower's larger store.
-   */
+  /**  Returns the snapshot to send to a follower whose replication is paused, provided that the snapshot is new to the follower, and the follower has free space for twice its size. After a purge, the snapshot replaces the follower's larger store.
+ */
   private @Nullable SnapshotInfo snapshotThatFits() {
     return stateMachine().getLatestSnapshot() instanceof VerifiedSnapshot latest
             && latest.getIndex() >= getFollower().getNextIndex()
@@ -194,7 +189,8 @@ final class LogSender extends LogAppenderBase {
     TermIndex previous = getPrevious(next);
     List<LogEntryProto> entries = List.of();
     if (!heartbeat) {
-      // The follower compares the previous entry with its own, except after a snapshot.
+      // Send entries only if the preceding entry is available for the follower's consistency check.
+      // That check is not needed at the start of the log or directly after a snapshot.
       boolean isKnown =
           previous != null
               || next == RaftLog.LEAST_VALID_LOG_INDEX
@@ -238,7 +234,8 @@ final class LogSender extends LogAppenderBase {
     getLeaderState().onFollowerCommitIndex(follower, reply.getFollowerCommit());
     switch (reply.getResult()) {
       case SUCCESS -> {
-        // A heartbeat does not prove that the entries in the follower's log are on its disk.
+        // Do not advance the match index for a heartbeat, because its response does not prove that
+        // the follower's entries are durable.
         if (firstIndex != RaftLog.INVALID_LOG_INDEX) {
           follower.updateMatchIndex(reply.getNextIndex() - 1);
           follower.increaseNextIndex(reply.getNextIndex());
@@ -256,7 +253,8 @@ final class LogSender extends LogAppenderBase {
   }
 
   private void install(SnapshotInfo snapshot) throws IOException {
-    connection(); // connect first, because the whole snapshot is read before it is sent
+    // Connect first, to avoid reading the whole snapshot for a follower that is unreachable.
+    connection();
     AtomicInteger sending = stateMachine().snapshotsBeingSent;
     sending.incrementAndGet();
     try {
@@ -325,10 +323,8 @@ final class LogSender extends LogAppenderBase {
     }
   }
 
-  /**
-   * Sets how long to wait for another entry on which to piggyback the commit index: twice the gap
-   * before the previous entry. Under load, the next entry arrives soon.
-   */
+  /**  Sets how long to wait for another entry on which to piggyback the commit index: twice the idle time that preceded the last entry. Under load, the next entry arrives soon.
+ */
   private void expectNextEntry(long pauseNanos) {
     long wanted = pauseNanos > MAX_TIMEOUT_NANOS ? 0 : 2 * pauseNanos;
     lastWrittenNanos = System.nanoTime();
@@ -336,7 +332,8 @@ final class LogSender extends LogAppenderBase {
         lastWrittenNanos + Math.min(Math.max(wanted, MIN_TIMEOUT_NANOS), MAX_TIMEOUT_NANOS);
   }
 
-  /** Returns whether the commit index should be reported without an entry. */
+  /**  Returns whether the commit index should be sent on its own, without waiting for another entry.
+ */
   private boolean isReportDue() {
     return !isHeldBack
         && getRaftLog().getLastCommittedIndex() > notifiedIndex
@@ -346,7 +343,8 @@ final class LogSender extends LogAppenderBase {
   /** Waits until there is something to send. A wake-up before the wait begins is not lost. */
   private void rest() {
     while (isRunning() && !shouldSendAppendEntries()) {
-      // Read this first: a commit wakes the sender only after the piggyback delay has expired.
+      // Compute the timeout before checking for a due report, because a commit wakes the sender
+      // only after the piggyback delay has expired.
       long timeout = graceUntilNanos - System.nanoTime();
       if (isReportDue()) {
         return;

@@ -32,12 +32,14 @@ final class MaxAgeTask {
   private static final long SEARCH_WAIT_MILLIS = 200;
   private static final long PURGE_TIMEOUT_MILLIS = 10_000;
 
-  // The pause after a pass grows with its cost. A search may query the archive dozens of times.
+  // The delay between passes grows with the number of subjects and searches in the last pass.
+  // Searches add more delay, because each may query the archive dozens of times.
   private static final Duration PAUSE_PER_SUBJECT = Duration.ofNanos(200_000);
   private static final Duration PAUSE_PER_SEARCH = Duration.ofMillis(20);
   private static final Duration MAX_PAUSE = Duration.ofHours(1);
 
-  // The cutoff advances in steps, so that one purge covers many messages of a busy subject.
+  // The age cutoff advances in increments of the maximum age divided by this value, so that one
+  // purge covers many messages of a busy subject.
   private static final int STEPS_PER_MAX_AGE = 16;
   private static final long MAX_STEP_MILLIS = 60_000;
 
@@ -49,14 +51,15 @@ final class MaxAgeTask {
   private long lastNumber;
   private long pauseNanos;
   private long nextPassNanos = System.nanoTime();
-  // A failed search does not stop its pass. It is reported until a whole pass has succeeded.
+  // A search failure in the current pass. The pass continues, but the failure is reported until a
+  // complete pass succeeds.
   private @Nullable ExecutionException passFailure;
   private @Nullable ExecutionException lastFailure;
 
-  /**
-   * @param maxAgeSeconds the limit at the start; the result is ignored if it has changed since
-   * @param firstId the first message that is not too old
-   */
+  /** 
+ * @param maxAgeSeconds the maximum age when the search started; the result is ignored if the setting has changed since
+ * @param firstId the ID of the oldest message that is within the maximum age
+ */
   private record Search(Subject subject, int maxAgeSeconds, CompletableFuture<Long> firstId) {}
 
   MaxAgeTask(ReplicatedShard shard, LongSupplier clockMillis) {
@@ -99,7 +102,8 @@ final class MaxAgeTask {
     return true;
   }
 
-  /** Returns false if searches are still running. */
+  /**  Starts cutoff searches for the current page of subjects, and proposes purges for the completed searches. Returns false if searches are still running.
+ */
   private boolean sweep() throws InterruptedException, ExecutionException, TimeoutException {
     List<PurgeSubject> purges = new ArrayList<>();
     while (!page.isEmpty() && searches.size() < CONCURRENT_SEARCHES) {

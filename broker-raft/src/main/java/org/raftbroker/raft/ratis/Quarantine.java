@@ -22,10 +22,8 @@ record Quarantine(Path file) {
     REJOINING
   }
 
-  /**
-   * The marker's content. {@code isNew} is true for a new replica, which had no data that could be
-   * corrupt.
-   */
+  /**  The marker's content. {@code isNew} distinguishes a newly added replica from a corrupt replica.
+ */
   record Mark(Step step, String why, boolean isNew) {}
 
   /** Returns the marker, or null if the replica is not quarantined. */

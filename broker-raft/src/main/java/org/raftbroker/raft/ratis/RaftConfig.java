@@ -57,7 +57,8 @@ public record RaftConfig(
         catchUpBytesPerSecond);
   }
 
-  /** Reads the section; problems are collected in {@code yaml}. */
+  /**  Reads the configuration section. Validation errors are recorded in {@code yaml}.
+ */
   public static RaftConfig read(ConfigSection yaml) {
     Duration electionTimeout =
         yaml.duration(

@@ -47,15 +47,12 @@ final class RaftGroupHandle {
    */
   private static final long TRANSFER_MILLIS = 1_000;
 
-  /**
-   * How long to wait for a new leader. Longer than an election takes with the default election
-   * timeout.
-   */
+  /**  How long to wait for a new leader. Exceeds the duration of an election with the default election timeout.
+ */
   private static final long ELECTION_MILLIS = 5_000;
 
-  /**
-   * How long a follower may be silent before it counts as unresponsive. Longer than a JVM pause.
-   */
+  /**  The time without a response after which a follower is considered unresponsive. Long enough to tolerate a JVM pause.
+ */
   private static final long CONTACT_TIMEOUT_MILLIS = 5_000;
 
   private static final long POLL_NANOS = 5_000_000;
@@ -107,12 +104,14 @@ final class RaftGroupHandle {
     }
   }
 
-  /** Returns whether the group accepts entries, which happens some time after it is created. */
+  /**  Returns whether the Raft group has finished starting and accepts entries.
+ */
   boolean isStarted() {
     return started;
   }
 
-  /** Returns whether the server has the group, running or closed. */
+  /**  Returns whether the Raft group exists in the Ratis server, even if the group is closed.
+ */
   boolean exists() {
     return division() != null;
   }
@@ -179,7 +178,8 @@ final class RaftGroupHandle {
             .toList();
   }
 
-  /** Proposes an entry; completes when it has been applied here. */
+  /**  Proposes an entry. The future completes when the local replica has applied the entry.
+ */
   CompletableFuture<Message> propose(Message entry) {
     RaftClientRequest request =
         RaftClientRequest.newBuilder()
@@ -191,7 +191,8 @@ final class RaftGroupHandle {
             .setType(RaftClientRequest.writeRequestType())
             .build();
     try {
-      // Bypass the server, which hands the entry to another thread and waits for it.
+      // Submit directly to the division, because the server would hand the entry to another thread
+      // and wait for that thread.
       var division = (RaftClientAsynchronousProtocol) server.getDivision(id);
       return division.submitClientRequestAsync(request).thenApply(RaftGroupHandle::content);
     } catch (IOException | RuntimeException e) {
@@ -206,12 +207,10 @@ final class RaftGroupHandle {
     return reply.getMessage();
   }
 
-  /**
-   * Transfers leadership to another replica.
-   *
-   * @param toMemberId null for the follower that responded most recently
-   * @return the new leader's ID; fails with {@link Reason#TRANSFER_FAILED}
-   */
+  /**  Transfers leadership to another replica.
+ * @param toMemberId the successor, or null to choose the follower that responded most recently
+ * @return the new leader's ID; fails with {@link Reason#TRANSFER_FAILED}
+ */
   CompletableFuture<String> transferLeadership(@Nullable String toMemberId) {
     if (!leads()) {
       String leader = leaderId();
@@ -275,17 +274,15 @@ final class RaftGroupHandle {
     return new BrokerException(Reason.TRANSFER_FAILED, why);
   }
 
-  /**
-   * Gives up leadership, even during a membership change. Blocks for at most a few seconds. Check
-   * the group's leader afterwards to see whether it succeeded.
-   */
+  /**  Gives up leadership, even during a membership change. Blocks for at most a few seconds. The attempt may fail, so callers must check the leader afterwards.
+ */
   void stepDown() throws IOException {
     if (handOver(mostResponsiveFollower())) {
       return;
     }
     // During a membership change, Ratis rejects transfers to a specific successor. A request
     // without a successor also cancels the change, but then this node usually wins the next
-    // election itself, because other followers notice later that the leader is gone.
+    // election itself, because the other replicas take longer to detect that there is no leader.
     if (handOver(null) && await(this::knowsLeader, ELECTION_MILLIS) && leads()) {
       handOver(mostResponsiveFollower());
     }
@@ -323,7 +320,8 @@ final class RaftGroupHandle {
         .orElse(null);
   }
 
-  /** Returns whether a follower has responded recently; only the leader knows. */
+  /**  Returns whether a follower has responded recently. Valid only on the leader.
+ */
   boolean hasContactWith(String memberId) {
     return followers().stream().anyMatch(f -> id(f).equals(memberId) && hasLeaderContact(f));
   }

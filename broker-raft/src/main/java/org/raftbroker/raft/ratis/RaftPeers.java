@@ -21,7 +21,8 @@ final class RaftPeers {
     addressById.forEach(this::learn);
   }
 
-  /** Adds a cluster map's addresses; removed members stay known, as groups may still have them. */
+  /**  Adds the addresses from a cluster map. Addresses of removed members are kept, because those members may still belong to Raft groups.
+ */
   void learn(ClusterMap map) {
     map.members().forEach((id, member) -> learn(id, member.raft()));
   }

@@ -55,12 +55,8 @@ final class RaftRequestHandler implements RpcServer.Responses {
   private final Function<HealthRequest, HealthReport> health;
   private final ClientId clientId = ClientId.randomId();
 
-  /**
-   * One lock per running group. A request from an old leader must be written completely before a
-   * request from the new leader is checked: if it were written later, it would overwrite entries
-   * that the new leader believes to be stored here. Installing a snapshot makes the log lose track
-   * of its pending writes.
-   */
+  /**  One lock per running group, which serializes log writes and snapshot installations. A request from an old leader must be written completely before a request from the new leader is checked: if it were written later, it would overwrite entries that the new leader believes to be stored here. Snapshots need the lock because installing a snapshot makes the log lose track of its pending writes.
+ */
   private final Map<RaftServer.Division, Object> writes =
       Collections.synchronizedMap(new WeakHashMap<>());
 
@@ -113,7 +109,7 @@ final class RaftRequestHandler implements RpcServer.Responses {
   }
 
   private MessageLite append(String from, byte[] bytes) throws IOException {
-    // The entries stay in memory as slices of the request, not as copies.
+    // Parse without copying, so that the entries are slices of the request buffer.
     CodedInputStream in = UnsafeByteOperations.unsafeWrap(bytes).newCodedInput();
     in.enableAliasing(true);
     AppendEntriesRequestProto request = AppendEntriesRequestProto.parseFrom(in);
@@ -128,10 +124,8 @@ final class RaftRequestHandler implements RpcServer.Responses {
     }
   }
 
-  /**
-   * Rejects a request for a group that has not started. Ratis would log a stack trace for entries,
-   * and a snapshot would make the start fail.
-   */
+  /**  Rejects a request for a group that has not started. Otherwise, an append would make Ratis log a stack trace, and a snapshot would make the group's startup fail.
+ */
   private RaftGroupId startedGroup(RaftRpcRequestProto header) throws IOException {
     RaftGroupId group = ProtoUtils.toRaftGroupId(header.getRaftGroupId());
     if (!started.test(group)) {
@@ -144,10 +138,8 @@ final class RaftRequestHandler implements RpcServer.Responses {
     return writes.computeIfAbsent(division, key -> new Object());
   }
 
-  /**
-   * Waits until entries are written. After a failure, and when it closes, the log does not complete
-   * all pending writes. The leader would wait forever, and send nothing to the restarted replica.
-   */
+  /**  Waits until the entries are written, and fails if the log closes first. A failed or closed log leaves some writes pending, so the leader would otherwise wait forever and send nothing to the restarted replica.
+ */
   private static MessageLite written(
       RaftServer.Division division, CompletableFuture<AppendEntriesReplyProto> reply)
       throws IOException {
@@ -199,7 +191,8 @@ final class RaftRequestHandler implements RpcServer.Responses {
     if (info.getRoleInfoProto().getRole() != RaftPeerRole.LEADER || info.getConf().isEmpty()) {
       throw new IOException(server.getId() + " is not the leader");
     }
-    // A read succeeds only on a leader that a majority still follows.
+    // Confirm leadership with an empty read, which succeeds only if a majority still follows this
+    // leader.
     done(
         server.submitClientRequest(
             RaftClientRequest.newBuilder()

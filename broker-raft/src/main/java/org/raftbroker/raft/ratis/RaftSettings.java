@@ -35,16 +35,16 @@ final class RaftSettings {
 
   private static final int CLOSED_SEGMENTS_IN_MEMORY = 1;
 
-  /**
-   * Heap bytes per byte on disk for the smallest entries, each of which needs a few hundred bytes
-   * of objects. A limit based only on file size caused a node to run out of memory.
-   */
+  /**  The ratio of heap usage to on-disk size for the smallest entries, each of which needs a few hundred bytes of objects. Ignoring this overhead can exhaust the heap.
+ */
   private static final int HEAP_BYTES_PER_FILE_BYTE = 3;
 
-  /** Heap bytes that Ratis needs for each entry, even if its file is no longer in memory. */
+  /**  Ratis' heap overhead per log entry, which remains even after the entry's segment is evicted from the cache.
+ */
   private static final int HEAP_BYTES_PER_ENTRY = 110;
 
-  /** Smaller segments would roll over too often. */
+  /**  Minimum log segment size. Smaller segments would roll over too often.
+ */
   private static final int MIN_SEGMENT_BYTES = 256 << 10;
 
   /**
@@ -59,9 +59,9 @@ final class RaftSettings {
 
   private RaftSettings() {}
 
-  /**
-   * @param shards how many shards this node may have replicas of
-   */
+  /** 
+ * @param shards the maximum number of replicas on this node
+ */
   static RaftProperties of(RaftConfig config, int shards, Path storage) {
     RaftProperties properties = new RaftProperties();
     RaftServerConfigKeys.setStorageDir(properties, List.of(storage.toFile()));
@@ -75,46 +75,50 @@ final class RaftSettings {
     Log.setCorruptionPolicy(properties, Log.CorruptionPolicy.EXCEPTION);
     divideMemory(properties, config, shards);
     Log.setPreallocatedSize(properties, SizeInBytes.valueOf(PREALLOCATED_BYTES));
-    // Followers are sent entries from this cache; older entries are read from the file.
+    // Limit the segment cache. Replication reads recent entries from this cache, and older entries
+    // from disk.
     Log.setSegmentCacheNumMax(properties, CLOSED_SEGMENTS_IN_MEMORY);
     int bufferBytes = MAX_ENTRY_BYTES + FRAME_BYTES;
     Log.Appender.setBufferByteLimit(properties, SizeInBytes.valueOf(bufferBytes));
     Log.setWriteBufferSize(properties, SizeInBytes.valueOf(bufferBytes + FRAME_BYTES));
-    // RaftRequestHandler keeps requests in order; Ratis would switch threads twice per request to
-    // do so.
+    // Disable Ratis' request ordering, which costs two thread switches per request.
+    // RaftRequestHandler already keeps requests in order.
     Log.setAppendEntriesComposeEnabled(properties, false);
     Log.Appender.setSnapshotChunkSizeMax(properties, SizeInBytes.valueOf(SNAPSHOT_CHUNK_BYTES));
     Log.setQueueByteLimit(properties, SizeInBytes.valueOf(2L * bufferBytes));
     Log.setPurgeGap(properties, 1);
 
-    // ShardMaintenance takes snapshots and purges the log; Ratis would stop applying and writing
-    // meanwhile.
+    // Disable automatic snapshots, during which Ratis would stop applying and writing entries.
+    // ShardMaintenance takes snapshots and purges the log instead.
     Snapshot.setAutoTriggerEnabled(properties, false);
 
     Read.setOption(properties, Read.Option.LINEARIZABLE);
-    // With a lease, a leader serves reads without contacting a quorum. For a moment after an
-    // election, so does the old leader, which does not know yet that it was replaced.
+    // Disable leader leases, which allow reads without contacting a quorum. Just after an election,
+    // the deposed leader could otherwise serve stale reads.
     Read.setLeaderLeaseEnabled(properties, false);
 
-    // A follower checks at random intervals of one to two timeouts whether the leader was silent
-    // for the whole interval. So it starts an election 1 to 4 timeouts after the leader's last
-    // message. With two followers the median is 1.7 timeouts, and one election in ten takes more
-    // than 2.5. Less jitter would be faster, but followers that start elections simultaneously
-    // would collide again.
+    // A follower checks at random intervals of one to two timeouts whether the whole interval
+    // passed without a message from the leader. So it starts an election 1 to 4 timeouts after the
+    // leader's last message. With two followers the median is 1.7 timeouts, and one election in ten
+    // takes more than 2.5. Less jitter would be faster, but followers that start elections
+    // simultaneously would collide again.
     TimeDuration timeout =
         TimeDuration.valueOf(config.electionTimeout().toMillis(), TimeUnit.MILLISECONDS);
     RaftServerConfigKeys.Rpc.setTimeoutMin(properties, timeout);
     RaftServerConfigKeys.Rpc.setTimeoutMax(properties, timeout.multiply(2));
-    // How long a learner may make no progress. By default, this depends on the timeouts above.
+    // Set explicitly how long a learner may go without progress, because the default depends on the
+    // timeouts above.
     RaftServerConfigKeys.setStagingTimeout(properties, timeout.multiply(9));
     // A sender pauses between heartbeats once its follower has been unresponsive for this long. By
     // default, it retries in a tight loop for a minute.
     RaftServerConfigKeys.Rpc.setSlownessTimeout(properties, timeout);
-    // A node that was paused for minutes steps down and resumes; by default, it would close.
+    // Raise the threshold so that a node that was paused for minutes steps down and resumes. By
+    // default, Ratis would shut the server down.
     RaftServerConfigKeys.setCloseThreshold(properties, TimeDuration.valueOf(3650, TimeUnit.DAYS));
     RaftServerConfigKeys.LeaderElection.setLeaderStepDownWaitTime(properties, timeout.multiply(2));
     RaftServerConfigKeys.LeaderElection.setPreVote(properties, true);
-    // Our own sessions deduplicate submissions; to Ratis, every entry is a new request.
+    // Expire Ratis' retry cache quickly. It is unused, because producer sessions deduplicate
+    // submissions and Ratis sees every entry as a new request.
     RaftServerConfigKeys.RetryCache.setExpiryTime(properties, TimeDuration.ONE_SECOND);
     assertSafe(properties);
     return properties;

@@ -32,7 +32,8 @@ import org.raftbroker.raft.rpc.RpcServer;
  * {@link LogSender}; all other calls are rare. Thread-safe; blocks.
  */
 final class RaftTransport implements RaftServerRpc {
-  /** The response timeout. Elections time out sooner. */
+  /**  The response timeout, which is longer than the election timeout.
+ */
   private static final long TIMEOUT_MILLIS = 5_000;
 
   private final Settings settings;
@@ -52,7 +53,8 @@ final class RaftTransport implements RaftServerRpc {
     }
   }
 
-  /** Ratis creates this type from its class name. */
+  /**  The RPC type of this transport, which Ratis instantiates by class name.
+ */
   static final class Type implements RpcType {
     @Override
     public String name() {

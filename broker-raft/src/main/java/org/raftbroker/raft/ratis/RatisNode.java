@@ -248,8 +248,8 @@ public final class RatisNode implements AutoCloseable {
                     group -> !closing && has(group, replica -> replica.group.isStarted()),
                     group -> replica(group).term,
                     this::health));
-    // Ratis starts every group that it finds on disk, and starts none if any of them fails. So it
-    // is given an empty directory here, and the groups are added one by one.
+    // Give Ratis an empty directory, and add the groups one by one later. Ratis would otherwise
+    // start all groups on disk together, and one failure would prevent all of them from starting.
     RaftServerConfigKeys.setStorageDir(properties, List.of(data.raft().resolve("none").toFile()));
     RaftServer built =
         RaftServer.newBuilder()
@@ -286,10 +286,8 @@ public final class RatisNode implements AutoCloseable {
     shards.watch(shard -> scrub.start(shard.number()));
   }
 
-  /**
-   * Returns whether this disk has not become part of a cluster yet. If so, nothing runs until
-   * {@link #bootstrap} (the cluster is new) or {@link #join} (it exists) is called.
-   */
+  /**  Returns whether this disk has yet to bootstrap or join a cluster. No replica runs until {@link #bootstrap} is called for a new cluster, or {@link #join} for an existing cluster.
+ */
   public boolean isUndecided() {
     return bootstrap.isUndecided();
   }
@@ -299,10 +297,8 @@ public final class RatisNode implements AutoCloseable {
     return bootstrap.clusterId();
   }
 
-  /**
-   * Records the ID and the feature level of a map in which this node has registered. From then on,
-   * the node rejects other clusters, and older versions reject the disk.
-   */
+  /**  Persists the cluster ID and feature level from a cluster map in which this node has registered. From then on, the node rejects other clusters, and older versions reject the disk.
+ */
   public void belongsTo(ClusterMap map) throws IOException {
     bootstrap.belongsTo(map.id(), map.levels().target());
   }
@@ -312,19 +308,17 @@ public final class RatisNode implements AutoCloseable {
     return replicas.stream().noneMatch(RatisReplica::isOnDisk);
   }
 
-  /** Returns the cluster's initial disks, or empty if this disk was added later. */
+  /**  Returns the disk names of the cluster's initial members, or an empty map if this disk joined later.
+ */
   public SortedMap<String, String> firstDisks() {
     return bootstrap.firstDisks();
   }
 
-  /**
-   * Starts this node's initial replicas, as one of the initial members of a new cluster.
-   *
-   * @param firstDisks the disks of all initial members, as agreed among them
-   * @param placements by shard, the same on all initial members
-   * @param restorePoint the recovery plan by which the replicas were staged; empty if they start
-   *     empty
-   */
+  /**  Starts this node's initial replicas, as one of the initial members of a new cluster.
+ * @param firstDisks the disks of all initial members, as agreed among them
+ * @param placements the replica placement of each shard, which must be identical on all initial members
+ * @param restorePoint the recovery plan by which the replicas were staged; empty if they start empty
+ */
   public void bootstrap(
       SortedMap<String, String> firstDisks,
       List<List<String>> placements,
@@ -332,7 +326,8 @@ public final class RatisNode implements AutoCloseable {
       ApplyListener listener)
       throws IOException {
     if (restorePoint.isEmpty()) {
-      splits.clearStaging(); // a restore may have been abandoned
+      // Delete any files left by an abandoned restore.
+      splits.clearStaging();
     }
     SortedMap<Integer, List<String>> here = new TreeMap<>();
     for (int shard = 0; shard < placements.size(); shard++) {
@@ -360,7 +355,8 @@ public final class RatisNode implements AutoCloseable {
     return backups;
   }
 
-  /** Joins an existing cluster: this node waits for the cluster map to give it replicas. */
+  /**  Joins an existing cluster. This node hosts no replicas until the cluster map assigns some to it.
+ */
   public void join() throws IOException {
     bootstrap.join();
     splits.clearStaging();
@@ -392,7 +388,8 @@ public final class RatisNode implements AutoCloseable {
     return shards;
   }
 
-  /** Returns how many bytes of the disk are free beyond its reserve. */
+  /**  Returns the free disk space in excess of the reserve, in bytes.
+ */
   public long spareDiskBytes() {
     return Math.max(0, data.disk.freeBytes() - data.budget().reserveBytes());
   }
@@ -410,10 +407,8 @@ public final class RatisNode implements AutoCloseable {
                 new IllegalArgumentException("this node does not know shard " + shard));
   }
 
-  /**
-   * Transfers every shard that this node leads to another replica, and stops asking for leadership.
-   * Returns after a few seconds at most.
-   */
+  /**  Transfers leadership of every shard that this node leads to another replica, and stops requesting leadership. Returns after a few seconds at most.
+ */
   public void handOver() {
     maintenance.stopAskingForLeadership();
     List<CompletableFuture<String>> transfers =

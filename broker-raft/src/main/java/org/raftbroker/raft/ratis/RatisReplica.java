@@ -61,7 +61,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
 
   private volatile @Nullable ShardStateMachine stateMachine;
 
-  // Non-null while the replica is a learner and cannot be used yet.
+  // The catch-up marker. Non-null while the replica is a learner and cannot serve requests yet.
   private volatile Quarantine.@Nullable Mark arrival;
 
   RatisReplica(
@@ -109,7 +109,8 @@ final class RatisReplica implements ReplicatedShard.Replica {
     this.listener = observer;
   }
 
-  /** Starts the replica if there is one; if that fails, takes it out of service and reports why. */
+  /**  Starts the local replica, if it exists. On failure, takes the replica out of service and reports the cause.
+ */
   void start(ApplyListener observer) {
     listen(observer);
     try {
@@ -123,7 +124,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
           problem.report(String.valueOf(rebuilding()), null);
         }
       } else if (isOnDisk() || bootstrap.pending().contains(number)) {
-        // If the membership has changed since bootstrap, the log has the current members.
+        // Start with the initial voters. Any later membership change in the log overrides them.
         startGroup(peers.of(bootstrap.firstVoters(number)));
         bootstrap.started(number);
         observer.onReplicaChanged(number);
@@ -167,14 +168,14 @@ final class RatisReplica implements ReplicatedShard.Replica {
     return arrival != null;
   }
 
-  /** Returns whether the replica failed, or Ratis closed it, as it does after an error. */
+  /**  Returns whether the replica has failed or has been closed by Ratis after an error.
+ */
   boolean isOutOfService() {
     return problem.text() != null || group.isClosed();
   }
 
-  /**
-   * Returns whether the replica is complete but has not yet applied the split of the given range.
-   */
+  /**  Returns whether the replica is intact but has not yet applied the split of the given range.
+ */
   boolean isBefore(HashRange split) {
     RocksShardStore store = reader.store();
     return store != null
@@ -190,7 +191,8 @@ final class RatisReplica implements ReplicatedShard.Replica {
     logger.atInfo().addKeyValue("shard", number).log("adding a new replica on this node");
   }
 
-  /** Completes the catch-up, once the replica is up to date and has become a voter. */
+  /**  Marks the catch-up as complete. Called after the replica has caught up and become a voter.
+ */
   void arrived() throws IOException {
     quarantine.lift();
     arrival = null;
@@ -228,27 +230,30 @@ final class RatisReplica implements ReplicatedShard.Replica {
           logDirectory(),
           logFiles.repair(SnapshotDirectory.latestIndex(logDirectory().resolve("sm"))));
     } else if (Files.exists(home.root())) {
-      // Ratis would begin a new log, and vote as if it had never acknowledged anything.
+      // Refuse to start without the log. Ratis would create an empty log, and the replica would
+      // vote as if it had never acknowledged any entries.
       throw new CorruptedFileException(
           logDirectory().toFile(), "the log is missing, but the store exists");
     }
-    // After a failed start, Ratis holds its lock until the process exits. The data directory's own
-    // lock keeps other processes out.
+    // Delete Ratis' lock file, because after a failed start Ratis holds the lock until the process
+    // exits. This is safe, because the data directory's lock excludes other processes.
     Files.deleteIfExists(logDirectory().resolve("in_use.lock"));
     group.add(voters);
     logger.atInfo().addKeyValue("shard", number).log("replica started");
-    // Ratis does not fsync its directories.
+    // Fsync the log directories, because Ratis does not.
     DurableFiles.sync(logDirectory().resolve("current"));
     DurableFiles.sync(logDirectory());
     DurableFiles.sync(data.raft());
   }
 
-  /** Returns the size of the log and the snapshots, including one that is being received. */
+  /**  Returns the total size of the log and snapshots, including any snapshot that is still being received.
+ */
   long receivedBytes() {
     return sizeOf(logDirectory().toFile());
   }
 
-  /** Unlike {@link Files#walk}, tolerates files that Ratis moves or deletes meanwhile. */
+  /**  Returns the total size of a file tree. Unlike {@link Files#walk}, tolerates files that Ratis moves or deletes concurrently.
+ */
   private static long sizeOf(File file) {
     File[] children = file.listFiles();
     return children == null
@@ -265,7 +270,8 @@ final class RatisReplica implements ReplicatedShard.Replica {
     outOfService("shard " + number + " is corrupt", damage);
   }
 
-  /** Returns the files that {@link #verify} can read; they may be replaced at any time. */
+  /**  Returns the SST files to pass to {@link #verify}. The store may replace these files at any time.
+ */
   List<Path> tables() throws IOException {
     return isIntact() ? stores.tables(home.current()) : List.of();
   }
@@ -311,7 +317,8 @@ final class RatisReplica implements ReplicatedShard.Replica {
     return quarantine.mark() != null;
   }
 
-  /** Stops the replica, and moves its files to {@code kept}; deletes them if that is null. */
+  /**  Stops the replica and moves its files to {@code kept}, or deletes the files if {@code kept} is null.
+ */
   void setAsideFiles(@Nullable Path kept) throws IOException {
     removeGroup();
     Path where = kept == null ? quarantine.trash() : kept;
@@ -331,10 +338,8 @@ final class RatisReplica implements ReplicatedShard.Replica {
     }
   }
 
-  /**
-   * Starts without members: the replica learns them, and everything else, from the leader that adds
-   * it. Continues an earlier attempt that is still running, or that a crash interrupted.
-   */
+  /**  Starts an empty replica, which receives its membership and data from the leader. Resumes an earlier attempt that is still running or was interrupted by a crash.
+ */
   void ensureStartedEmpty(Quarantine.Mark mark) throws IOException {
     if (group.exists() && !isOutOfService()) {
       return;
@@ -378,7 +383,8 @@ final class RatisReplica implements ReplicatedShard.Replica {
     return isIntact() && !health.yieldsLeadership();
   }
 
-  /** Returns whether the replica is running and complete, although it may be behind. */
+  /**  Returns whether the replica is running with intact data. It may still lag behind the leader.
+ */
   boolean isIntact() {
     return reader.store() != null && problem.text() == null && arrival == null;
   }
@@ -438,7 +444,8 @@ final class RatisReplica implements ReplicatedShard.Replica {
     return impairment == null ? rebuilding() : "shard " + number + " " + impairment;
   }
 
-  /** Returns why the replica is not voting if it is being rebuilt, or null otherwise. */
+  /**  Returns the reason why the replica is being rebuilt and cannot vote, or null if it is not being rebuilt.
+ */
   private @Nullable String rebuilding() {
     Quarantine.Mark mark = arrival;
     return mark == null || mark.isNew()
@@ -465,7 +472,8 @@ final class RatisReplica implements ReplicatedShard.Replica {
     return machine != null && (machine.isApplying || appliedIndex() < group.committedIndex());
   }
 
-  /** Waits until the store has an entry; returns false if that takes longer than {@code millis}. */
+  /**  Waits until the entry at {@code index} has been applied. Returns false after a timeout of {@code millis}.
+ */
   boolean awaitApplied(long index, long millis) {
     return RaftGroupHandle.await(() -> appliedIndex() >= index, millis);
   }

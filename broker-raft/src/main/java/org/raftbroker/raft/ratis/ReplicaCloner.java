@@ -18,13 +18,8 @@ import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Creates the local replicas of child shards. Each replica of the parent copies its own store at
- * the split entry, so the new shard has all its replicas from the start, and nothing crosses the
- * network (as CockroachDB and YugabyteDB split ranges). The copy consists of hard links.
- *
- * <p>The new replica is durable before the parent's store has the entry. After a crash, the entry
- * is therefore applied again unless the new replica exists. Thread-safe.
+/**  Creates the local replicas of child shards. Each replica of the parent copies its own store at the split entry, so the new shard has all its replicas from the start, and nothing crosses the network (as CockroachDB and YugabyteDB split ranges). The copy consists of hard links. 
+ * <p>The new replica is durable before the split entry is written to the parent's store. After a crash, the entry is therefore applied again unless the new replica exists. Thread-safe.
  */
 final class ReplicaCloner {
   private static final Logger log = LoggerFactory.getLogger(ReplicaCloner.class);
@@ -68,15 +63,14 @@ final class ReplicaCloner {
     }
   }
 
-  /**
-   * Creates and starts the new replica, if this node should have it. Runs on the parent's apply
-   * thread, before its store has the entry.
-   */
+  /**  Creates and starts the child shard's replica, if this node should host it. Runs on the parent's apply thread, before the split entry is written to the parent's store.
+ */
   void makeChild(RatisReplica parent, RocksShardStore store, Entry entry, SplitShard split) {
     long beganNanos = System.nanoTime();
     int child = split.range().child().number();
     try {
-      // A learner may be on a new disk, whose predecessor has voted in the new shard.
+      // Do not clone from a learner. The learner may be on a replacement disk, and this node may
+      // already have voted in the child shard with its previous disk.
       if (parent.isArriving() || !split.voters().containsKey(shared.selfId())) {
         var unused = data.bootstrap().claim(child, Map.of());
       } else if (stageAndStart(parent, store, entry, split) && parent.log.leads()) {
@@ -107,7 +101,9 @@ final class ReplicaCloner {
       SnapshotDirectory.deleteTree(data.staged(child));
       return false;
     }
-    if (!isClosed) { // otherwise the child starts at node startup; Ratis would deadlock
+    // Starting a replica during shutdown would deadlock Ratis. In that case, the child replica
+    // starts when the node restarts.
+    if (!isClosed) {
       parent.peers.learnUnknown(split.voters());
       node.shards().prepare(child + 1);
       node.start(node.replica(child));
@@ -123,7 +119,8 @@ final class ReplicaCloner {
     return data.bootstrap().claim(child, Map.of()) || !node.replica(child).isPresent();
   }
 
-  /** Begins the first election as soon as it can be won, because publishes are waiting. */
+  /**  Triggers the child shard's first election as soon as this replica can win, because publishes are blocked until there is a leader.
+ */
   private void campaign(RatisReplica child, SplitShard split, Entry entry) {
     Set<String> running = new HashSet<>(Set.of(shared.selfId()));
     BooleanSupplier hasMajority =

@@ -16,11 +16,7 @@ import org.raftbroker.raft.health.StallTimer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Tracks a replica's health and the reports that it receives: a leader's from its followers, and a
- * follower's from its leader. Never accesses the disk or takes a Ratis lock, because it must keep
- * working when the disk hangs. {@link Leadership} calls {@link #check}; the other methods are
- * thread-safe.
+/**  Tracks a replica's health and the health reports exchanged between the leader and its followers. Never accesses the disk or takes a Ratis lock, because it must keep working when the disk hangs. {@link Leadership} calls {@link #check}; the other methods are thread-safe.
  */
 final class ReplicaHealth {
   private static final Logger log = LoggerFactory.getLogger(ReplicaHealth.class);
@@ -52,10 +48,8 @@ final class ReplicaHealth {
   /** Set by {@link Leadership}: whether this replica is requesting leadership. */
   volatile boolean wantsToLead;
 
-  /**
-   * Set by {@link Leadership}: whether this leader has suspended heartbeats and replication, so
-   * that it is replaced.
-   */
+  /**  Set by {@link Leadership}: whether this leader has suspended heartbeats and replication, to force the election of another leader.
+ */
   volatile boolean heartbeatsSuspended;
 
   private record Report(Health health, long receivedNanos) {}
@@ -68,7 +62,8 @@ final class ReplicaHealth {
     this.shard = new ShardHealth(selfId, own(true), 0, Map.of(), 1);
   }
 
-  /** Observes the replica; must be called once per period. Returns the shard's health. */
+  /**  Samples the replica's progress and returns the shard's health. Must be called once per check interval.
+ */
   ShardHealth check() {
     applying.observe(replica.isIntact() && replica.isApplying(), replica.appliedIndex());
     disk.report(writing);
@@ -172,10 +167,8 @@ final class ReplicaHealth {
     update();
   }
 
-  /**
-   * Returns whether all voters have recently reported that their disks have room. Valid only on the
-   * leader.
-   */
+  /**  Returns whether all voters have recently reported enough free disk space. Valid only on the leader.
+ */
   boolean areAllVotersHealthy() {
     ShardHealth known = shard;
     return known.followers().size() + 1 == known.voters()
@@ -191,7 +184,8 @@ final class ReplicaHealth {
   /** Implements {@link RatisReplica#diskFull}. */
   @Nullable BrokerException diskFull() {
     ShardHealth known = shard;
-    // A small disk can fill between two checks.
+    // Recompute the health if the disk state has changed, because a small disk can fill up between
+    // periodic checks.
     return (known.leader().isLow() == disk.isLow() ? known : update()).diskFull().orElse(null);
   }
 

@@ -27,16 +27,12 @@ import org.slf4j.LoggerFactory;
 final class ReplicaMoves {
   private static final Logger log = LoggerFactory.getLogger(ReplicaMoves.class);
 
-  /**
-   * After this long without a leader, a replica checks whether it is still a voter. Longer than an
-   * election.
-   */
+  /**  The time without a leader after which a replica checks whether it is still a voter. Exceeds the duration of an election.
+ */
   private static final long LEADERLESS_TIMEOUT_MILLIS = 10_000;
 
-  /**
-   * Maximum lag of a replica that counts as up to date. A busy shard commits this many entries very
-   * quickly.
-   */
+  /**  Maximum lag, in entries, at which a replica still counts as up to date. Some lag must be allowed, because a busy shard commits this many entries very quickly.
+ */
   private static final long MAX_LAG_ENTRIES = 1_000;
 
   /** The number of reconciliation steps between attempts to restart an out-of-service replica. */
@@ -97,7 +93,8 @@ final class ReplicaMoves {
       if (!replica.isArriving()) {
         throw e;
       }
-      // The request to become a voter times out repeatedly while a large replica is copied.
+      // Record the error without failing, because the promotion request is expected to time out
+      // repeatedly while a large replica is being copied.
       lastError = " (" + e.getMessage() + ")";
     }
     if (replica.isArriving()) {
@@ -132,8 +129,9 @@ final class ReplicaMoves {
     } else if (replica.isOutOfService()) {
       recover();
     } else if (map == null || isAboutToBeSplitOff() || replica.isBootstrapping()) {
-      // A replica that is being bootstrapped will start soon. Treating it as a new, empty one would
-      // prevent that; if two of three nodes did so, no voter would be left for them to join.
+      // Leave a bootstrapping replica alone, because it will start soon. Treating it as a new
+      // learner would prevent its start, and if two of three nodes did so, there would be no voter
+      // for them to join.
       return;
     } else if (isAssigned && !replica.isPresent()) {
       if (shard >= first.count() && !replica.splits.skipCloning(shard)) {
@@ -162,9 +160,8 @@ final class ReplicaMoves {
         && replicas.get(first.parentOf(shard).number()).isBefore(first.parentOf(shard));
   }
 
-  /**
-   * Periodically restarts the replica, because its failure, such as a full disk, may have cleared.
-   */
+  /**  Periodically restarts a failed replica, because the cause, such as a full disk, may have been resolved.
+ */
   private void recover() throws IOException {
     if (++stepsOutOfService % RECOVERY_STEPS == 0 && !deleteIfNotVoter()) {
       replica.restart();
@@ -192,8 +189,8 @@ final class ReplicaMoves {
     if (placement.isEmpty() || placement.containsAll(now) || !now.containsAll(placement)) {
       return;
     }
-    // If a desired replica is unresponsive or lagging, a removal would leave the shard on fewer
-    // disks.
+    // Keep the surplus voters while any desired replica is unresponsive or lagging, because
+    // removing them would reduce redundancy.
     if (!placement.stream()
         .allMatch(
             id ->

@@ -55,8 +55,8 @@ final class ReplicaProblem {
       whileReadingLog |= String.valueOf(cause.getMessage()).contains(LOG_UNREADABLE);
     }
     Throwable root = root(failure);
-    // An inconsistent log can cause many kinds of failures. A disk that cannot be read now may be
-    // readable later, so that is not corruption.
+    // Treat any failure to read the log as corruption, because an inconsistent log causes many
+    // exception types. File system errors are excluded, because they may be transient.
     return whileReadingLog
         && !(root instanceof FileSystemException)
         && !(root instanceof FileNotFoundException);

@@ -22,10 +22,8 @@ import org.slf4j.LoggerFactory;
 record ReplicaRecovery(RatisReplica replica, RaftPeerId self) {
   private static final Logger log = LoggerFactory.getLogger(ReplicaRecovery.class);
 
-  /**
-   * How long one attempt waits for the replica to apply the last entries before it is considered
-   * caught up.
-   */
+  /**  How long each attempt waits for the replica to apply the remaining committed entries.
+ */
   private static final long CATCH_UP_MILLIS = 2_000;
 
   /**
@@ -43,13 +41,15 @@ record ReplicaRecovery(RatisReplica replica, RaftPeerId self) {
       return;
     }
     if (replica.log.leads()) {
-      replica.group.stepDown(); // as leader it would spread corrupt data
+      // Step down, because a corrupt leader would spread its corrupt data.
+      replica.group.stepDown();
       return;
     }
     Voters.Known known = replica.voters.ask(self);
     if (known == null || known.isChanging()) {
       if (mark.step() == Step.REJOINING && replica.isOnDisk()) {
-        // There may be no leader because this replica, which may already be a voter, does not vote.
+        // Start the replica even without a leader. It may already be a voter, and its vote may be
+        // needed to elect a leader.
         replica.ensureStartedEmpty(mark);
       }
       return;
@@ -59,8 +59,8 @@ record ReplicaRecovery(RatisReplica replica, RaftPeerId self) {
       if (replica.group.running() != null
           && known.has(self)
           && known.voters().size() < placement.size()) {
-        // The store is corrupt, but the log still counts towards the quorum. The missing replica
-        // must catch up first.
+        // Postpone the rebuild until the missing voter has caught up. Although this replica's store
+        // is corrupt, its log still counts towards the quorum.
         return;
       }
       if (known.has(self)) {
@@ -105,8 +105,8 @@ record ReplicaRecovery(RatisReplica replica, RaftPeerId self) {
     if (known == null || !known.has(self)) {
       return;
     }
-    // Ratis promotes a learner if no sender reports it as lagging, which is also the case if its
-    // sender has died.
+    // Verify that the replica has really caught up. Ratis promotes a learner whenever no log sender
+    // reports it as lagging, even if the sender has died.
     if (replica.awaitApplied(known.committedIndex(), CATCH_UP_MILLIS)) {
       replica.arrived();
       log.atInfo().addKeyValue("shard", replica.number).log("replica has caught up and is a voter");

@@ -34,13 +34,16 @@ final class Scrubber implements AutoCloseable {
   private static final Duration PERIOD = Duration.ofDays(1);
   private static final Duration RETRY = Duration.ofMinutes(5);
 
-  /** The timeout of a full scrub, long enough to read 8 TB. */
+  /**  The timeout for a full scrub, long enough to read 8 TB.
+ */
   private static final Duration TIMEOUT = Duration.ofDays(7);
 
-  /** The initial delay, because the disk is busy right after startup. */
+  /**  The delay before the first scrub, which avoids the heavy disk load right after startup.
+ */
   private static final Duration FIRST_DELAY = Duration.ofHours(1);
 
-  /** A small fraction of any disk's read throughput; 1 TB takes 17 hours. */
+  /**  The scrub rate limit, a small fraction of any disk's read throughput. Scrubbing 1 TB takes 17 hours.
+ */
   private static final long BYTES_PER_SECOND = 16 << 20;
 
   private static final int PAGE_SUBJECTS = 500;
@@ -76,7 +79,8 @@ final class Scrubber implements AutoCloseable {
     thread.schedule(delay, () -> later(task, shard, task.run(() -> check(shard)) ? PERIOD : RETRY));
   }
 
-  /** Reads and compares one shard. */
+  /**  Verifies one shard's files, and compares its checksums with the other replicas.
+ */
   void check(int shard) throws IOException, InterruptedException {
     readTables(replicas.get(shard));
     compareSubjects(replicas.get(shard), shards.get(shard));
@@ -92,7 +96,9 @@ final class Scrubber implements AutoCloseable {
         replica.verify(table);
       } catch (StoreException e) {
         if (e.isDamage()) {
-          return; // the scrub has done its job: the replica is quarantined and reports why
+          // This is not a scrub failure. The replica is quarantined, and reports the corruption
+          // itself.
+          return;
         }
         throw e;
       }
@@ -151,7 +157,7 @@ final class Scrubber implements AutoCloseable {
     votes.put(own.checksum(), 1);
     for (Map<Subject, Head> heads : headsElsewhere) {
       Head other = heads.get(known.subject());
-      // A replica with a different head cannot be compared now.
+      // Compare checksums only with replicas that have the same head ID.
       if (other != null && other.id() == own.id() && other.messageId() == own.messageId()) {
         votes.merge(other.checksum(), 1, Integer::sum);
       }

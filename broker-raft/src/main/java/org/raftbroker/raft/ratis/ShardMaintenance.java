@@ -35,16 +35,16 @@ final class ShardMaintenance implements AutoCloseable {
 
   private static final long PERIOD_MILLIS = 1_000;
 
-  /** Timeout of the tasks that wait only for the log, for all shards in turn. */
+  /**  The timeout for tasks that block only on the Raft log. It covers one pass over all shards.
+ */
   private static final Duration STEP_TIMEOUT = Duration.ofMinutes(2);
 
-  /** Timeout of the tasks that write or copy large files. */
+  /**  The timeout for tasks that write or copy large files.
+ */
   private static final Duration FILE_TIMEOUT = Duration.ofMinutes(30);
 
-  /**
-   * Snapshots are checked more often than other tasks, because a snapshot pins the files that a
-   * compaction has replaced.
-   */
+  /**  The interval between snapshot checks. It is shorter than the other task intervals, because an old snapshot pins files that compaction has replaced.
+ */
   private static final long SNAPSHOT_PERIOD_MILLIS = 250;
 
   private static final int MAX_STEPS_AT_A_TIME = 4;
@@ -170,7 +170,9 @@ final class ShardMaintenance implements AutoCloseable {
   }
 
   private static void maintain(Parts parts) {
-    parts.replica.log.leaderlessMillis(); // measures the time only if called regularly
+    // Called for its side effect: the time without a leader is tracked only if it is polled
+    // regularly.
+    parts.replica.log.leaderlessMillis();
     parts.moves.reconcile();
   }
 
@@ -191,7 +193,8 @@ final class ShardMaintenance implements AutoCloseable {
     return parts.replica.removal.removeSome(parts.shard, shared.clockMillis().getAsLong());
   }
 
-  /** Runs steps round-robin across the shards until all have caught up. */
+  /**  Runs a task's steps round-robin across the shards until no shard has work left.
+ */
   private void runRoundRobin(List<BackgroundTask> tasks, Step step) {
     AtomicBoolean isBehind = new AtomicBoolean(true);
     while (isBehind.getAndSet(false)) {

@@ -54,10 +54,8 @@ import org.slf4j.LoggerFactory;
 final class ShardStateMachine extends BaseStateMachine {
   private static final Logger log = LoggerFactory.getLogger(ShardStateMachine.class);
 
-  /**
-   * The amount of log before the snapshot that is kept at startup for lagging followers. Ratis
-   * reads all of it.
-   */
+  /**  Maximum size of the pre-snapshot log that is kept at startup for lagging followers. It is limited because Ratis reads the entire log at startup.
+ */
   private static final long KEPT_AT_START_BYTES = 64L << 20;
 
   final RatisReplica replica;
@@ -70,10 +68,8 @@ final class ShardStateMachine extends BaseStateMachine {
   final AtomicLong bytesSinceSnapshot = new AtomicLong();
   final AtomicLong entriesSinceSnapshot = new AtomicLong();
 
-  /**
-   * Whether an entry is being applied. The applied index advances shortly before the work is
-   * finished.
-   */
+  /**  Whether an entry is being applied. The applied index does not show this, because it advances shortly before the work is finished.
+ */
   volatile boolean isApplying;
 
   /**
@@ -82,7 +78,8 @@ final class ShardStateMachine extends BaseStateMachine {
    */
   final AtomicInteger snapshotsBeingSent = new AtomicInteger();
 
-  /** Held while a snapshot is made, so that neither the store nor the directory is replaced. */
+  /**  Held while a snapshot is taken, to prevent the store and the snapshot directory from being replaced.
+ */
   private final Object snapshotLock = new Object();
 
   ShardStateMachine(RatisReplica replica, ApplyListener listener) {
@@ -109,8 +106,9 @@ final class ShardStateMachine extends BaseStateMachine {
     RocksShardStore store = newestStore();
     use(store);
     replica.logFiles.requireComplete(snapshotIndex(), store.appliedIndex());
-    // Ratis reads all entries since the snapshot, and keeps them in memory until it rolls the log
-    // segment. A new snapshot limits them to those that the store had not written yet.
+    // Take a snapshot now to reduce memory usage. Ratis loads all entries after the latest
+    // snapshot, and caches them until it rolls the log segment. With a new snapshot, it loads only
+    // the entries that are not in the store yet.
     if (store.appliedIndex() > snapshotIndex()) {
       publishSnapshot(store);
     }
@@ -123,7 +121,8 @@ final class ShardStateMachine extends BaseStateMachine {
       setLastAppliedTermIndex(snapshot.getTermIndex());
     }
     replica.progress.reached(snapshotIndex());
-    // After a restart, subscriptions may be waiting for these messages.
+    // Notify the listener, because after a replica restart, subscriptions may be waiting for
+    // messages that are already in the store.
     listener.onSkippedAhead(replica.number);
   }
 
@@ -170,7 +169,8 @@ final class ShardStateMachine extends BaseStateMachine {
     return CompletableFuture.completedFuture(Message.EMPTY);
   }
 
-  /** Accepts only entries that this process proposes, even if others can reach the port. */
+  /**  Accepts only entries proposed by this process, so that remote callers cannot write to the log through the Raft port.
+ */
   @Override
   public TransactionContext startTransaction(RaftClientRequest request) throws IOException {
     TransactionContext transaction = super.startTransaction(request);
@@ -180,7 +180,8 @@ final class ShardStateMachine extends BaseStateMachine {
     return transaction;
   }
 
-  /** Releases the entry from Ratis' memory; called on followers, and again when it is applied. */
+  /**  Releases the entry from Ratis' memory. Ratis calls this method when a follower receives the entry, and again when the entry is applied.
+ */
   @Override
   public TransactionContext startTransaction(LogEntryProto logEntry, RaftPeerRole role) {
     RaftServer.Division division = division();
@@ -190,10 +191,8 @@ final class ShardStateMachine extends BaseStateMachine {
     return super.startTransaction(logEntry, role);
   }
 
-  /**
-   * Returns the Ratis division, or null once the replica is being removed. Such a replica still
-   * applies committed entries, and Ratis would retry forever if that failed.
-   */
+  /**  Returns the Ratis division, or null once the replica is being removed. Such a replica still applies committed entries, and Ratis would retry forever if applying an entry threw an exception.
+ */
   private RaftServer.@Nullable Division division() {
     try {
       return getServer().join().getDivision(getGroupId());
@@ -204,7 +203,8 @@ final class ShardStateMachine extends BaseStateMachine {
     }
   }
 
-  /** Makes a membership change durable before the store has a later entry. */
+  /**  Makes a membership change durable before any later entry is written to the store.
+ */
   @Override
   public void notifyConfigurationChanged(long term, long index, RaftConfigurationProto members) {
     try {
@@ -276,7 +276,8 @@ final class ShardStateMachine extends BaseStateMachine {
     return new Outcomes(applied.outcomes());
   }
 
-  /** Records the progress. Ratis calls this for its own entries, and {@link #apply} for ours. */
+  /**  Records the applied index. Called by Ratis for its internal entries, and by {@link #apply} for broker entries.
+ */
   @Override
   protected boolean updateLastAppliedTermIndex(TermIndex applied) {
     boolean isNew = super.updateLastAppliedTermIndex(applied);
@@ -393,7 +394,8 @@ final class ShardStateMachine extends BaseStateMachine {
         .log("snapshot taken");
   }
 
-  /** Stops making snapshots. Ratis calls this before it replaces their directory. */
+  /**  Suspends snapshot creation. Ratis calls this method before it replaces the snapshot directory.
+ */
   @Override
   public void pause() {
     synchronized (snapshotLock) {
@@ -402,7 +404,8 @@ final class ShardStateMachine extends BaseStateMachine {
     }
   }
 
-  /** Loads a snapshot that the leader has sent in place of ours, even if it is older. */
+  /**  Loads a snapshot received from the leader. It replaces the local state even if the local state is newer.
+ */
   @Override
   public void reinitialize() throws IOException {
     try {
@@ -421,8 +424,8 @@ final class ShardStateMachine extends BaseStateMachine {
       setLastAppliedTermIndex(installed.getTermIndex());
       replica.progress.reached(installed.getIndex());
       listener.onSkippedAhead(replica.number);
-      // Done last, because Ratis fails to load a further snapshot that arrives between this call
-      // and its own state transition.
+      // Change the lifecycle state last, because Ratis fails to load another snapshot that arrives
+      // between this call and Ratis' own state transition.
       getLifeCycle().startAndTransition(() -> {}, IOException.class);
     } catch (IOException | RuntimeException e) {
       fail("the installed snapshot cannot be loaded", e);

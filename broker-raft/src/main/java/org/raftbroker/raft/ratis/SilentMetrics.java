@@ -13,10 +13,7 @@ import org.apache.ratis.metrics.RatisMetricRegistry;
 import org.apache.ratis.metrics.Timekeeper;
 import org.apache.ratis.util.TimeDuration;
 
-/**
- * Disables Ratis' own metrics. They are never read, because the broker has metrics of its own, and
- * the histograms that each log entry passes through cost as much as applying it. Ratis loads this
- * class as a service, because it has no setting for that.
+/**  Disables Ratis' own metrics. They are never read, because the broker has metrics of its own, and updating their histograms costs as much as applying a log entry. Ratis loads this class as a service, because it has no setting to disable metrics.
  */
 public final class SilentMetrics extends MetricRegistries {
   private static final Timekeeper TIMEKEEPER = () -> () -> 0;

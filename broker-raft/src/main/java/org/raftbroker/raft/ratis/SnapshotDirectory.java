@@ -20,21 +20,16 @@ import org.apache.ratis.statemachine.impl.FileListSnapshotInfo;
 import org.apache.ratis.util.function.CheckedConsumer;
 import org.jspecify.annotations.Nullable;
 
-/**
- * A replica's snapshots: checkpoints of its store, each a directory {@code
- * snapshot.<term>_<index>}. Ratis copies the directory that contains them to a lagging follower,
- * and replaces the follower's directory as a whole.
- *
- * <p>A snapshot of the same entry, after its store was compacted, has a suffix: .1, .2, …
- *
- * <p>A snapshot is created by a rename, so a directory with a matching name is complete. An
- * interrupted RocksDB checkpoint or Ratis transfer has a different name.
+/**  A replica's snapshots: checkpoints of its store, each a directory {@code snapshot.<term>_<index>}. Ratis copies the directory that contains them to a lagging follower, and replaces the follower's directory as a whole. 
+ * <p>Further snapshots at the same index, taken after the store was compacted, get a numeric suffix: .1, .2, … 
+ * <p>A snapshot is created by a rename, so a directory with a matching name is complete. An interrupted RocksDB checkpoint or Ratis transfer has a different name.
  */
 final class SnapshotDirectory implements StateMachineStorage {
   private static final Pattern NAME = Pattern.compile("snapshot\\.(\\d+)_(\\d+)(?:\\.(\\d+))?");
   private static final String UNFINISHED = "unfinished";
 
-  /** Suffix of the file that Ratis leaves beside each file that it received. */
+  /**  The suffix of the checksum file that Ratis writes next to each received snapshot file.
+ */
   private static final String DIGEST_SUFFIX = ".md5";
 
   private final CheckedConsumer<Path, IOException> verifier;
@@ -129,7 +124,8 @@ final class SnapshotDirectory implements StateMachineStorage {
 
   private VerifiedSnapshot info(Named snapshot) throws IOException {
     try (Stream<Path> files = Files.list(snapshot.path)) {
-      // Without a digest, Ratis computes one while it sends, and most snapshots are never sent.
+      // Omit the file digests. Most snapshots are never sent, and Ratis computes missing digests
+      // during a transfer.
       List<FileInfo> list =
           files
               .filter(file -> !file.getFileName().toString().endsWith(DIGEST_SUFFIX))
@@ -147,7 +143,7 @@ final class SnapshotDirectory implements StateMachineStorage {
   final class VerifiedSnapshot extends FileListSnapshotInfo {
     final Path path;
 
-    // Guarded by "this": two followers may be sent the same snapshot.
+    // Guarded by "this", because the snapshot may be sent to two followers concurrently.
     private boolean verified;
 
     VerifiedSnapshot(List<FileInfo> files, Named snapshot) {
@@ -179,10 +175,8 @@ final class SnapshotDirectory implements StateMachineStorage {
     }
   }
 
-  /**
-   * Deletes all snapshots but the latest, and returns a path to write a checkpoint to; {@link
-   * #publish} makes it a snapshot.
-   */
+  /**  Deletes all snapshots except the latest, and returns the path for a new checkpoint. {@link #publish} turns that checkpoint into a snapshot.
+ */
   Path makeRoom() throws IOException {
     deleteOld();
     Path unfinished = place().resolve(UNFINISHED);

@@ -22,10 +22,8 @@ import org.raftbroker.time.ProgressDeadline;
  * which blocks.
  */
 final class SplitController {
-  /**
-   * Maximum lag of a replica that counts as up to date. A busy shard commits this many entries very
-   * quickly.
-   */
+  /**  Maximum lag, in entries, at which a replica still counts as up to date. Some lag must be allowed, because a busy shard commits this many entries very quickly.
+ */
   private static final long MAX_LAG_ENTRIES = 1_000;
 
   /**
@@ -45,7 +43,8 @@ final class SplitController {
     this.splitter = splitter;
   }
 
-  /** Takes the next step, and returns whether another one can follow immediately. */
+  /**  Runs the next step of a split, and returns whether more work can be done immediately.
+ */
   boolean step(@Nullable ClusterMap map)
       throws InterruptedException, ExecutionException, TimeoutException {
     RocksShardStore store = replica.reader.store();

@@ -44,10 +44,8 @@ public final class StagedReplica implements AutoCloseable {
     this.store = stores.open(work.resolve("store"));
   }
 
-  /**
-   * Stages a replica from a copy of a checkpoint, or of a closed store, on the data directory's
-   * disk.
-   */
+  /**  Stages a replica by copying a checkpoint or a closed store. The source must be on the same disk as the data directory.
+ */
   static StagedReplica of(DataDirectory data, RocksStores stores, int shard, Path checkpoint)
       throws IOException {
     return new StagedReplica(data, stores, shard, copy -> stores.restore(checkpoint, copy));
@@ -57,7 +55,8 @@ public final class StagedReplica implements AutoCloseable {
     return new StagedReplica(data, stores, shard, directory -> {});
   }
 
-  /** Stages the child shard of a split entry, which must be the store's next entry. */
+  /**  Stages the child replica that a split entry creates. The entry must be the next entry to apply to the parent's store.
+ */
   static StagedReplica splitFrom(
       DataDirectory data, RocksStores stores, RocksShardStore parent, Entry entry)
       throws IOException {

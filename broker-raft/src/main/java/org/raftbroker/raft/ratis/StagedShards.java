@@ -34,7 +34,8 @@ public final class StagedShards implements AutoCloseable {
   // The hash ranges of all shards, including shards on other nodes.
   private final Map<Integer, HashRange> ranges = new TreeMap<>();
   private final Set<Integer> atEnd = new HashSet<>();
-  // The replicas that are not split off yet, each with the shard whose log it follows until then.
+  // Maps each shard that has not been split off yet to the ancestor shard whose log it replays
+  // until the split.
   private final Map<Integer, Integer> ancestors = new TreeMap<>();
 
   public StagedShards(DataDirectory data, RocksStores stores, Layout atCheckpoints) {
@@ -45,11 +46,9 @@ public final class StagedShards implements AutoCloseable {
         .forEach(shard -> ranges.put(shard, atCheckpoints.range(shard)));
   }
 
-  /**
-   * Stages a replica from a checkpoint, or a closed store, on the data directory's disk.
-   *
-   * @return the index of its last entry
-   */
+  /**  Stages a replica from a checkpoint or a closed store, which must be on the same disk as the data directory.
+ * @return the index of the replica's last applied entry
+ */
   public long add(int shard, Path checkpoint) throws IOException {
     StagedReplica replica = StagedReplica.of(data, stores, shard, checkpoint);
     here.put(shard, replica);
@@ -105,17 +104,17 @@ public final class StagedShards implements AutoCloseable {
     return replica;
   }
 
-  /** Returns a directory for a checkpoint. It stays until the node's replicas have started. */
+  /**  Returns a directory into which a checkpoint can be downloaded. The directory is kept until the node's replicas have started.
+ */
   public Path downloadDirectory(String name) throws IOException {
     return Files.createDirectories(data.staging().resolve(name));
   }
 
-  /**
-   * Applies a shard's next entry, unless that entry or an earlier entry of the shard is later than
-   * {@code untilMillis}.
-   */
+  /**  Applies a shard's next entry. Once an entry's timestamp exceeds {@code untilMillis}, that entry and all later entries of the shard are ignored.
+ */
   public void apply(int shard, EncodedEntry encoded, long untilMillis) throws IOException {
-    HashRange range = ranges.get(shard); // null if its split is after the cutoff
+    // The range is null if the shard was created by a split after the cutoff time.
+    HashRange range = ranges.get(shard);
     // Check the time first: a later entry may have a feature level that this binary cannot decode.
     if (range == null || atEnd.contains(shard) || timeMillis(encoded) > untilMillis) {
       atEnd.add(shard);
@@ -140,16 +139,15 @@ public final class StagedShards implements AutoCloseable {
     return CommandCodec.leaderTimeMillis(entry.content().asReadOnlyByteBuffer());
   }
 
-  /** Returns the layout after the entries so far. */
+  /**  Returns the shard layout that results from the entries applied so far.
+ */
   public Layout layout() {
     return atCheckpoints.atLeast(ranges.size());
   }
 
-  /**
-   * Returns this node's replicas by shard. A store may have more subjects than its shard keeps.
-   *
-   * @throws IOException if a subject would have no shard
-   */
+  /**  Returns this node's replicas by shard. A store may still contain subjects outside its shard's hash range.
+ * @throws IOException if the shards do not cover all subjects
+ */
   public Map<Integer, StagedReplica> replicas() throws IOException {
     for (int shard = 0; shard < ranges.size(); shard++) {
       HashRange expected = layout().range(shard);

@@ -32,7 +32,8 @@ final class TermRecord {
     this.file = file;
   }
 
-  /** Returns once this term, or a higher one, is recorded durably. */
+  /**  Durably records the given term, unless the same or a higher term is already recorded. Blocks until the record is durable.
+ */
   synchronized void atLeast(long term) throws IOException {
     if (term <= recorded) {
       return;
@@ -44,12 +45,10 @@ final class TermRecord {
     recorded = term;
   }
 
-  /**
-   * Restores the term in Ratis' own file if that is corrupt, missing, or too old.
-   *
-   * @param lastLogTerm term of the last entry in the replica's log; 0 if that is empty
-   * @throws CorruptedFileException if the term cannot be found anywhere
-   */
+  /**  Restores the term in Ratis' own file if that file is corrupt, missing, or too old.
+ * @param lastLogTerm term of the last entry in the replica's log; 0 if the log is empty
+ * @throws CorruptedFileException if the term cannot be found anywhere
+ */
   synchronized void restore(Path groupDirectory, long lastLogTerm) throws IOException {
     Path ratisFile = ratisFile(groupDirectory);
     long known = read(ratisFile, false);
@@ -58,7 +57,7 @@ final class TermRecord {
       throw new CorruptedFileException(
           ratisFile.toFile(), "the replica's persisted term is missing");
     }
-    // Without a record the replica has never voted.
+    // Treat a missing term record as term 0, because a replica without a record has never voted.
     long needed = Math.max(lastLogTerm, Math.max(term, 0));
     if (known < needed) {
       writeForRatis(groupDirectory, needed);

@@ -30,10 +30,8 @@ import org.slf4j.LoggerFactory;
 record Voters(RaftGroupId group, PeerCalls calls, Supplier<List<String>> likely) {
   private static final Logger log = LoggerFactory.getLogger(Voters.class);
 
-  /**
-   * The timeout for a membership change. The leader responds when the new voter has caught up. If
-   * that takes longer, the change continues, and the caller must ask again.
-   */
+  /**  The timeout for a membership change. The leader responds when the new voter has caught up. After a timeout, the change continues in the background, and the caller must check its result later.
+ */
   private static final long CHANGE_MILLIS = 30_000;
 
   private static final long QUESTION_MILLIS = 2_000;
@@ -94,7 +92,8 @@ record Voters(RaftGroupId group, PeerCalls calls, Supplier<List<String>> likely)
             .orElseThrow(() -> new IOException(leader + " did not report its commit index")));
   }
 
-  /** Adds a voter once it has caught up. Fails unless the promotion is confirmed. */
+  /**  Adds a voter, waiting for it to catch up. Throws if the leader does not confirm the promotion.
+ */
   void add(Known known, RaftPeer voter) throws IOException {
     change(
         known,

@@ -36,7 +36,7 @@ public final class AuthenticatedServerSocket extends ServerSocket {
   // Guarded by itself; oldest first.
   private final Deque<Socket> unauthenticated = new ArrayDeque<>();
 
-  // Guarded by "unproven".
+  // Guarded by "unauthenticated".
   private long nextWarningNanos = System.nanoTime();
 
   public AuthenticatedServerSocket(NodeCredentials credentials) throws IOException {
@@ -123,10 +123,12 @@ public final class AuthenticatedServerSocket extends ServerSocket {
   public void close() throws IOException {
     super.close();
     closeWaiting();
-    // The threads exit on their own; one of them may have accepted a connection just now.
+    // Do not shut down the threads, because a thread may have just accepted a connection. They exit
+    // on their own.
   }
 
-  /** Closes the connections that will never be accepted, so that their peers notice. */
+  /**  Closes the connections that are still waiting to be accepted, so that their peers detect the shutdown.
+ */
   private void closeWaiting() {
     List<Socket> waiting = new ArrayList<>();
     proven.drainTo(waiting);

@@ -26,10 +26,12 @@ import org.raftbroker.tls.PeerIdentity;
  * <p>Unlike an {@link SSLSocket}, it closes without waiting for a writing thread.
  */
 public final class AuthenticatedSocket extends Socket {
-  /** The timeout for each handshake step. The first handshake of a starting process is slow. */
+  /**  The timeout for each handshake step. It allows for the slow first handshake after process startup.
+ */
   private static final int AUTHENTICATION_TIMEOUT_MILLIS = 2_000;
 
-  /** Without a buffer, TLS needs two system calls per record. */
+  /**  The read buffer size. Without buffering, TLS needs two system calls per record.
+ */
   private static final int BUFFER_BYTES = 32 << 10;
 
   private static final int MAX_NAME_BYTES = 255;
@@ -82,7 +84,9 @@ public final class AuthenticatedSocket extends Socket {
     peerClusterId = readName();
     own.sightings().record(peerId, peerClusterId);
     if (!isClient) {
-      introduce(); // sent before rejecting, so that the peer can also report the reason
+      // Send this node's identity before rejecting the peer, so that the peer can also report the
+      // reason.
+      introduce();
     }
     requireSameCluster();
     setSoTimeout(timeoutBefore);
@@ -98,9 +102,8 @@ public final class AuthenticatedSocket extends Socket {
     }
   }
 
-  /**
-   * Rejects other protocols by their first bytes, so that a client at the wrong port need not wait.
-   */
+  /**  Reads the peer's name. Other protocols are rejected on their first bytes, so that a client that connects to the wrong port fails fast.
+ */
   private String readName() throws IOException {
     int length = new DataInputStream(getInputStream()).readUnsignedShort();
     if (length > MAX_NAME_BYTES) {
@@ -118,7 +121,8 @@ public final class AuthenticatedSocket extends Socket {
 
   private PeerIdentity encrypt(NodeCertificates certificates, boolean isClient) throws IOException {
     in = new BufferedInputStream(super.getInputStream(), BUFFER_BYTES);
-    // The TLS socket captures this socket's current streams.
+    // Create the TLS socket after installing the buffer, because it captures this socket's current
+    // streams.
     SSLSocket tls =
         (SSLSocket)
             certificates

@@ -113,7 +113,8 @@ public final class RpcServer implements AutoCloseable {
     Connection(AuthenticatedSocket peer) throws IOException {
       this.peer = peer;
 
-      peer.setKeepAlive(true); // a machine that has vanished does not close its connections
+      // Enable TCP keepalive to detect hosts that fail without closing their connections.
+      peer.setKeepAlive(true);
       this.in =
           new DataInputStream(
               new BufferedInputStream(peer.getInputStream(), RpcConnection.BUFFER_BYTES));
@@ -145,7 +146,8 @@ public final class RpcServer implements AutoCloseable {
     }
 
     private void answer(int method, byte[] request) throws IOException {
-      busySinceNanos = System.nanoTime() | 1; // never 0
+      // Set the lowest bit, because 0 means idle.
+      busySinceNanos = System.nanoTime() | 1;
       byte[] answer;
       int kind = RESPONSE;
       try {

@@ -102,7 +102,7 @@ final class ApplierTest {
   }
 
   @Test
-  void everyKindOfCommandHasARuleAndAnEncoding() {
+  void everyCommandTypeCanBeAppliedAndEncoded() {
     List<Command> oneOfEach =
         List.of(
             append(message(ORDERS, "a")),
@@ -158,7 +158,7 @@ final class ApplierTest {
     Set<Class<?>> kinds = new HashSet<>();
     oneOfEach.forEach(command -> kinds.add(command.getClass()));
 
-    // If this fails, add the new kind of command above. Then its rule and its encoding are tested.
+    // If this fails, add the new command type above, so that its rule and encoding are tested.
     Set<Class<?>> all = new HashSet<>(Arrays.asList(Command.class.getPermittedSubclasses()));
     all.remove(SingleCommand.class);
     all.addAll(Arrays.asList(SingleCommand.class.getPermittedSubclasses()));
@@ -195,7 +195,7 @@ final class ApplierTest {
   }
 
   @Test
-  void idsAfterRestoreExceedNextEntryTimestamp() {
+  void idsAfterRestoreStartAboveTimestampBasedFloor() {
     apply(1_000, append(message(ORDERS, "a"), message(ORDERS, "b")));
     apply(0, new Command.SkipIds());
 
@@ -294,7 +294,7 @@ final class ApplierTest {
   }
 
   @Test
-  void expiryIsFixedWhenTheMessageIsApplied() {
+  void computesExpirationTimeWhenMessageIsApplied() {
     apply(10_000, append(message(ORDERS, "a", 5), message(ORDERS, "b", 0)));
     apply(10_000, append(message(ORDERS, "c", Integer.MAX_VALUE)));
 
@@ -307,7 +307,7 @@ final class ApplierTest {
 
     Applied early = applyEntry(14_999, unremembered(new Expire(10)));
     assertThat(early.changes().expiredMessages()).isEmpty();
-    // The second Expire finds nothing, because the first one in this entry has removed the rows.
+    // The second Expire is a no-op, because the first Expire has already removed the rows.
     Applied due = applyEntry(15_000, unremembered(new Expire(10)), unremembered(new Expire(10)));
     assertThat(due.outcomes()).containsExactly(Outcome.NO_IDS, Outcome.NO_IDS);
     assertThat(due.changes().expiredMessages()).hasSize(1);
@@ -448,7 +448,7 @@ final class ApplierTest {
    * all new subjects beyond 32 bits.
    */
   @Test
-  void forgettingSubjectWithHighIdsRaisesOnlyItsOwnIdFloor() {
+  void deletingSubjectWithHighIdsDoesNotRaiseOtherIdFloors() {
     apply(1, new RaiseLevel(FeatureLevel.ISOLATION));
     apply(
         2,
@@ -465,7 +465,7 @@ final class ApplierTest {
   }
 
   @Test
-  void sessionReactivatedWhileExpiringStaysConsistentAcrossReplicas() {
+  void replicasAgreeOnSessionReactivatedDuringExpiry() {
     // Regression test: a store kept outcomes in memory but lost them on disk, so a restarted
     // replica returned a different outcome for a retry.
     Command command = append(message(ORDERS, "x"));
@@ -486,7 +486,7 @@ final class ApplierTest {
   void timeNeverGoesBackwards() {
     apply(5_000, append(message(ORDERS, "a")));
 
-    // The clock of the next leader is behind.
+    // Simulate a new leader whose clock is behind.
     Applied applied = applyEntry(3_000, unremembered(append(message(ORDERS, "b", 1))));
 
     assertThat(applied.changes().timeMillis()).isEqualTo(5_000);
@@ -549,7 +549,7 @@ final class ApplierTest {
   }
 
   @Test
-  void leavesExpiryOfBacklogMessagesToTheArchive() {
+  void doesNotExpireUnarchivedMessagesLocally() {
     apply(1, new OpenArchive(1));
     apply(2, append(message(ORDERS, "a", 1)));
 
@@ -559,7 +559,7 @@ final class ApplierTest {
   }
 
   @Test
-  void continuesIdsOfImportedSubjects() {
+  void importedSubjectsContinueTheirIdSequence() {
     ArchivedSubject known =
         new ArchivedSubject(ORDERS, 120, 120, 17, 99, 15, 1_500, 1, 1, SubjectSettings.DEFAULT);
     ReservedRange skipped = new ReservedRange(ORDERS, 21, 120);
@@ -597,7 +597,7 @@ final class ApplierTest {
             new ReservedRange(ORDERS, 6, 6),
             new ReservedRange(ORDERS, 9, 9));
 
-    for (int time : List.of(1, 5)) { // another leader starts again
+    for (int time : List.of(1, 5)) { // a new leader repeats the import
       apply(time, adopt(new AdoptedSubject(known, runs.subList(0, 1), false)));
       apply(time + 1, adopt(new AdoptedSubject(known, runs.subList(1, 2), true)));
       apply(time + 2, adopt(new AdoptedSubject(known, runs.subList(2, 3), true)));
@@ -724,7 +724,7 @@ final class ApplierTest {
   }
 
   @Test
-  void idsSkippedByRecoveryDoNotDisplaceRetainedMessages() {
+  void idsSkippedByRecoveryDoNotCountTowardsRetentionLimit() {
     SubjectSettings tenMessages = new SubjectSettings(0, 0, 10, 0, 0);
     ArchivedSubject archived =
         new ArchivedSubject(ORDERS, 1_020, 1_020, 20, 99, 20, 2_000, 11, 1, tenMessages);
@@ -765,7 +765,7 @@ final class ApplierTest {
   }
 
   @Test
-  void expectedLastIdZeroMatchesNewSubjectAboveIdFloor() {
+  void acceptsExpectedLastIdZeroForNewSubjectDespiteIdFloor() {
     long first = ArchiveState.SKIPPED_IDS + 1;
     apply(1, new OpenArchive(2));
     apply(2, new CreateSubject(ORDERS, new SettingsChange(null, null, null, null, null)));
@@ -779,7 +779,7 @@ final class ApplierTest {
    * times over.
    */
   @Test
-  void reservationsNeverExceedIdsSkippedByRecovery() {
+  void capsReservationsAtNumberOfIdsThatRecoverySkips() {
     apply(1, new OpenArchive(1));
 
     Outcome outcome =

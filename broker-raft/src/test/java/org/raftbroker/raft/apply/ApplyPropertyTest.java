@@ -48,7 +48,7 @@ final class ApplyPropertyTest {
   private final AtomicInteger directories = new AtomicInteger();
 
   @Test
-  void anyInterleavingGivesThePredictedState() {
+  void randomInterleavingsMatchReferenceModel() {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1)) {
       RandomCommands.forEachSeed(SEEDS, random -> check(stores, random, Applier::apply));
     }
@@ -190,7 +190,7 @@ final class ApplyPropertyTest {
     long clock = 1_000_000;
     RocksShardStore store = stores.open(home);
     try {
-      // Use all bits, because the first bits of neighbouring seeds are similar.
+      // Use all bits, because consecutive seeds produce similar leading bits.
       if (Long.bitCount(random.nextLong()) % 2 == 0) {
         appendEntry(
             store,
@@ -291,7 +291,7 @@ final class ApplyPropertyTest {
       long origin = random.nextInt(4); // origin 0 disables deduplication
       long sequence = model.nextSequence(origin);
       switch (random.nextInt(6)) {
-        case 0 -> sequence -= random.nextInt(12); // a duplicate, sometimes too old to be remembered
+        case 0 -> sequence -= random.nextInt(12); // a duplicate, possibly outside the window
         case 1 -> sequence += random.nextInt(3); // sometimes out of order
         default -> {}
       }

@@ -56,7 +56,7 @@ final class GroupRulesTest {
   }
 
   @Test
-  void randomHistoriesAgreeWithTheModel() {
+  void randomHistoriesMatchReferenceModel() {
     RandomCommands.forEachSeed(
         30,
         random -> {
@@ -109,7 +109,8 @@ final class GroupRulesTest {
     return group;
   }
 
-  /** Returns a step that is usually valid, but often narrowly invalid. */
+  /**  Returns a random cursor update that is either valid or only slightly invalid.
+ */
   private static Step randomStep(Random random, GroupModel model) {
     Subject subject = SUBJECTS.get(random.nextInt(SUBJECTS.size()));
     SubjectModel known = model.subject(subject);
@@ -257,7 +258,7 @@ final class GroupRulesTest {
   }
 
   @Test
-  void conditionalPublishSeesItsOwnBatchAndHasNoEffectIfRejected() {
+  void conditionalPublishIsEvaluatedAtomicallyWithinItsBatch() {
     Subject unknown = SUBJECTS.get(1);
 
     List<Outcome> outcomes =

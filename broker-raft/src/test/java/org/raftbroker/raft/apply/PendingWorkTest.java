@@ -148,7 +148,7 @@ final class PendingWorkTest {
   }
 
   @Test
-  void deletesFinishedJobWithoutReusingItsIds() {
+  void deletesFullySettledSubjectWithoutReusingItsIds() {
     Group group = group("g", false, 0);
     apply(new ReplaceRetention(1, List.of(CLEANS_UP)), new ReplaceGroup("g", 0, group));
     apply(publish(JOB, 60), new ReserveIds(JOB, 2));
@@ -198,7 +198,7 @@ final class PendingWorkTest {
   }
 
   @Test
-  void resentDeadLetterRetainsIdleSubjectInColdTier() {
+  void resentDeadLetterPreventsDeletionOfIdleArchivedSubject() {
     Group group = group("g", false, 0);
     apply(new OpenArchive(1));
     apply(new RaiseLevel(FeatureLevel.ISOLATION));
@@ -291,7 +291,7 @@ final class PendingWorkTest {
 
   /** Regression test: a purge kept an object for each failed message of each group. */
   @Test
-  void aPurgeDeletesManyFailureReasonsAsOneRange() {
+  void purgeUsesRangeDeleteForManyFailureReasons() {
     Group group = group("g", true, 0);
     apply(new ReplaceGroup("g", 0, group));
     apply(Stream.generate(() -> publish(JOB, 0)).limit(100).toArray(Command[]::new));

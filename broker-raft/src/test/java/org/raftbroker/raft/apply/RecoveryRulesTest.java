@@ -76,7 +76,7 @@ final class RecoveryRulesTest {
   }
 
   @Test
-  void skipsMoreIdsOnlyForBusySubject() {
+  void skipsAdditionalIdsOnlyForHighThroughputSubjects() {
     publish(INVOICES);
     apply(new Command.ReserveIds(ORDERS, 3_600_000));
     nowMillis += 100 * HOUR;
@@ -107,7 +107,7 @@ final class RecoveryRulesTest {
   }
 
   @Test
-  void skipsIdsEvenIfSubjectIsForgottenBeforeNextPublish() {
+  void skipsIdsEvenIfRetentionDeletesSubjectBeforeNextPublish() {
     apply(
         new Command.ReplaceRetention(
             1,
@@ -124,7 +124,7 @@ final class RecoveryRulesTest {
   }
 
   @Test
-  void retentionRemovesNothingUntilItIsResumed() {
+  void retentionStaysPausedAfterRecoveryUntilResumed() {
     apply(new Command.RaiseLevel(FeatureLevel.ISOLATION));
     var limits = new SubjectSettings(0, 0, 1, 60, 0);
     apply(
@@ -170,7 +170,7 @@ final class RecoveryRulesTest {
   }
 
   @Test
-  void archiveQueriesAvoidTheIdsOfTheLostHistory() {
+  void archiveQueriesExcludeIdsLostInRecovery() {
     apply(new Command.OpenArchive(1));
     publish(ORDERS);
     recover(DEFAULT);
@@ -188,7 +188,7 @@ final class RecoveryRulesTest {
   }
 
   @Test
-  void reportsOnlyLostIdsBeforeAndAfterTheNextPublish() {
+  void reportsRollbackOnlyForLostIds() {
     publish(ORDERS);
     apply(new Command.ReserveIds(ORDERS, 5_000));
     long point = recoverAnHourLater();
@@ -202,7 +202,7 @@ final class RecoveryRulesTest {
   }
 
   @Test
-  void reportsASubjectThatWasLostEntirely() {
+  void reportsRollbackForEntirelyLostSubject() {
     publish(INVOICES);
     long point = recoverAnHourLater();
 
@@ -241,7 +241,7 @@ final class RecoveryRulesTest {
   }
 
   @Test
-  void distinguishesAForgottenSubjectFromALostSubject() {
+  void distinguishesSubjectDeletedByRetentionFromLostSubject() {
     apply(
         new Command.ReplaceRetention(
             1,
@@ -261,7 +261,7 @@ final class RecoveryRulesTest {
 
   /** A restore from the databases reserves the IDs of unarchived messages. */
   @Test
-  void reportsAReceivedMessageThatBecameAReservedId() {
+  void reportsRollbackIfReceivedMessageWasRestoredAsReservedId() {
     publish(ORDERS);
     nowMillis += HOUR;
     apply(new Command.ReserveIds(ORDERS, 1));
@@ -273,7 +273,7 @@ final class RecoveryRulesTest {
   }
 
   @Test
-  void subjectMissingFromTheCatalogStaysStoppedByItsDeadLetter() {
+  void deadLetterStillBlocksSubjectMissingFromCatalog() {
     var settings = LogGroupSettings.newBuilder().addSubjects(">").setStopOnDeadLetter(true).build();
     apply(
         new Command.ReplaceGroup(
@@ -304,7 +304,8 @@ final class RecoveryRulesTest {
     assertThat(store.reader().cursor(group(), ORDERS).isStoppedBy(1)).isTrue();
   }
 
-  /** Returns the recovery point. */
+  /**  Runs a recovery one hour later, and returns the recovery point.
+ */
   private long recoverAnHourLater() {
     long point = store.reader().lastTimeMillis();
     nowMillis += HOUR;

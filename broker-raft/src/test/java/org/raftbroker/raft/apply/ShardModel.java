@@ -80,7 +80,8 @@ final class ShardModel {
     }
   }
 
-  /** Messages that were already unreadable before the entry. */
+  /**  Messages that were logically deleted before the current entry.
+ */
   private record Unreadable(long toId, List<Long> ids, boolean isAll) {}
 
   /**
@@ -118,7 +119,7 @@ final class ShardModel {
   List<Outcome> apply(Entry entry) {
     nowMillis = Math.max(nowMillis, entry.leaderTimeMillis());
     logIndex = entry.logIndex();
-    // Only origins that were idle before this entry, and stay idle in it, are forgotten.
+    // Expire only sessions that were already idle and have no submission in this entry.
     Set<Long> silent = new HashSet<>();
     origins.forEach(
         (id, origin) -> {
@@ -126,7 +127,7 @@ final class ShardModel {
             silent.add(id);
           }
         });
-    // Messages that an entry makes unreadable are removed only by later entries.
+    // Messages that an entry logically deletes are physically removed by later entries.
     unreadable.clear();
     subjects.forEach(
         (name, subject) -> {
@@ -370,7 +371,8 @@ final class ShardModel {
     return subjects.computeIfAbsent(name, n -> new SubjectModel());
   }
 
-  /** Compares everything that a replica can return with the prediction. */
+  /**  Asserts that the store's readable state matches the model.
+ */
   void assertHeldBy(RocksShardStore store, List<Subject> names) {
     assertThat(store.view().lastTimeMillis()).isEqualTo(nowMillis);
     assertThat(store.subjects())

@@ -104,7 +104,7 @@ final class CommandCodecTest {
   }
 
   @Test
-  void rejectsSubmissionWithoutKnownCommandAsNewerVersion() {
+  void rejectsUnknownCommandWithNewerVersionError() {
     byte[] bytes =
         LogEntry.newBuilder()
             .addSubmissions(LogSubmission.newBuilder().setOrigin(5).setSequence(1))
@@ -161,10 +161,8 @@ final class CommandCodecTest {
     return new Outcome(ids, random.ints(0, ids.length + 1).limit(3).distinct().sorted().toArray());
   }
 
-  /**
-   * Returns a buffer on the heap with an offset, off the heap, or read-only: Ratis may pass any of
-   * them.
-   */
+  /**  Wraps bytes in a random buffer type that Ratis may use: offset, direct or read-only.
+ */
   private static ByteBuffer inSomeBuffer(byte[] bytes, Random random) {
     ByteBuffer buffer =
         random.nextBoolean()

@@ -14,7 +14,7 @@ final class BallastTest {
   @TempDir Path directory;
 
   @Test
-  void growsToItsSizeButNeverIntoTheReserve() throws IOException {
+  void growsToTargetSizeWithoutUsingDiskReserve() throws IOException {
     Path file = directory.resolve("ballast");
     Ballast ballast = new Ballast(file, BUDGET);
 
@@ -27,7 +27,7 @@ final class BallastTest {
   }
 
   @Test
-  void isNotReleasedWhileDiskIsStillBeingFilled() throws IOException {
+  void keepsBallastWhileDiskIsStillFillingUp() throws IOException {
     Path file = directory.resolve("ballast");
     Ballast ballast = new Ballast(file, BUDGET);
     ballast.adjust(50 * MIB, 50);

@@ -45,7 +45,7 @@ final class ShardHealthTest {
   }
 
   @Test
-  void slowLeaderStaysIfFollowersLackQuorumWithoutIt() {
+  void keepsSlowLeaderThatIsNeededForQuorum() {
     assertThat(of(taking(400), taking(400), HEALTHY).handOver()).isEmpty();
     assertThat(new ShardHealth("n1", taking(400), 400, Map.of("n2", HEALTHY), 3).handOver())
         .isEmpty();

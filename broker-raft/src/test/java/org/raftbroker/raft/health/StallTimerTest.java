@@ -8,7 +8,7 @@ final class StallTimerTest {
   private final StallTimer stall = new StallTimer(100);
 
   @Test
-  void growsWhilePendingWorkMakesNoProgress() {
+  void stallTimeGrowsWhilePendingWorkMakesNoProgress() {
     stall.observe(false, 7);
     stall.observe(true, 7);
     stall.observe(true, 7);

@@ -15,7 +15,7 @@ class EmptyMemberTest {
   }
 
   @Test
-  void aSplitIsSuggestedOnlyWhileItIsPossible() {
+  void suggestsSplitOnlyIfSplitIsPossible() {
     assertThat(EmptyMember.reason(joined(32, 96), "new"))
         .contains("32 shards with 3 replicas each", "cluster split");
     assertThat(EmptyMember.reason(joined(33, 99), "new"))
@@ -33,7 +33,7 @@ class EmptyMemberTest {
   }
 
   @Test
-  void reportsPauseOnlyIfResumingWouldHelp() {
+  void reportsPausedRebalancingOnlyIfResumingWouldAssignReplica() {
     assertThat(EmptyMember.reason(joined(2, 3).withPaused(true), "new")).contains("cluster resume");
     assertThat(EmptyMember.reason(joined(1, 3).withPaused(true), "new")).contains("cluster split");
   }

@@ -87,7 +87,8 @@ final class PlacementSimulation {
         id, id + ".example.org:9091", id + ":9191", id + ":9391", "disk-" + id, State.ACTIVE);
   }
 
-  /** Prints a table. The first round is not shown, because newly loaded code is slow. */
+  /**  Prints the results as a table, omitting the first round, which warms up the JVM.
+ */
   public static void main(String[] args) {
     print(new PrintStream(PrintStream.nullOutputStream()));
     print(System.out);

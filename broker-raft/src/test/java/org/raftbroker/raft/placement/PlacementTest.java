@@ -23,13 +23,13 @@ class PlacementTest {
   }
 
   @Test
-  void placesReplicaOnEveryMemberWhenBelowReplicationFactor() {
+  void usesAllMembersIfFewerThanReplicationFactor() {
     assertThat(placed(clusterOf(2, 4, 3)).placements())
         .allSatisfy(p -> assertThat(p).containsExactlyInAnyOrder("n1", "n2"));
   }
 
   @Test
-  void withoutActiveMembersNothingMoves() {
+  void keepsPlacementIfNoMemberIsActive() {
     ClusterMap map = placed(clusterOf(1, 2, 3));
 
     ClusterMap drained = map.withMember(member("n1").withState(State.DRAINING));
@@ -48,7 +48,7 @@ class PlacementTest {
   }
 
   @Test
-  void drainEmptiesMemberWithFewExtraMoves() {
+  void drainingMemberMovesFewUnrelatedReplicas() {
     ClusterMap before = placed(clusterOf(5, 24, 3));
     int there = loads(before).getOrDefault("n2", 0);
 

@@ -44,7 +44,7 @@ class RebalanceTest {
   }
 
   @Test
-  void retargetsUnsettledShardWhenItsNewMemberIsAbandoned() {
+  void retargetsInProgressMoveWhenDestinationIsAbandoned() {
     ClusterMap map = placed(3, 6).withMember(member("n4"));
     ClusterMap moving = Rebalance.next(map, 1, settled -> true);
     int shard = changed(map, moving).iterator().next();
@@ -164,7 +164,7 @@ class RebalanceTest {
   }
 
   @Test
-  void splitRequiresFeatureLevelAndDoublesUpToTheLimit() {
+  void validatesFeatureLevelAndShardCountForSplit() {
     ClusterMap old = ClusterMap.of(3, 24, List.of()).withLevels(new Levels(1, 1, 0, 0));
     ClusterMap finalized = old.withLevels(new Levels(2, 2, 0, 0));
     ClusterMap splitting = ClusterChange.split(finalized, 24, 48).withShards(new Layout(24, 30));

@@ -52,14 +52,14 @@ class UpgradeTest {
   }
 
   @Test
-  void aRunningTimerCanBeTurnedOff() {
+  void runningFinalizationTimerCanBeDisabled() {
     ClusterMap timed = Upgrade.timed(UPGRADED, WEEK, NOW);
 
     assertThat(Upgrade.timed(timed, Duration.ZERO, DUE).levels()).isEqualTo(UPGRADED.levels());
   }
 
   @Test
-  void leaderWithShorterSettingRestartsTimer() {
+  void shorterFinalizationDelayRestartsTimer() {
     Levels again = new Levels(1, 1, DUE, DUE + WEEK.toMillis());
 
     for (Duration announced : List.of(Duration.ZERO, WEEK.multipliedBy(4))) {
@@ -77,7 +77,7 @@ class UpgradeTest {
   }
 
   @Test
-  void restoredClusterRaisesShardLevelsAgain() {
+  void restoredClusterReappliesFeatureLevelToShards() {
     assertThat(new Levels(2, 2, NOW, DUE).recovered()).isEqualTo(new Levels(1, 3, 0, 0));
   }
 

@@ -465,7 +465,7 @@ final class ArchivingTest {
    */
   @Test
   void retainsAndRewritesMessagesThatArchiveHasNotFsynced() throws Exception {
-    level = FeatureLevel.FIRST; // later levels also read each message back before they evict it
+    level = FeatureLevel.FIRST; // higher levels verify messages before eviction
     try (ThreeReplicas cluster = start("unsynced")) {
       durability.set(Durability.PENDING);
       publish(cluster.node("n1"), orders, 1, 100);
@@ -474,7 +474,7 @@ final class ArchivingTest {
         each.shard(0).readBarrier().join();
         assertThat(each.shard(0).reader().stored(orders, 1, 1 << 20)).hasSize(100);
       }
-      archive.remove(orders, 1, 100, false, Long.MAX_VALUE).join(); // the power failure
+      archive.remove(orders, 1, 100, false, Long.MAX_VALUE).join(); // simulates data loss
 
       durability.set(Durability.LOST);
       awaitAllArchived(cluster);
@@ -759,7 +759,8 @@ final class ArchivingTest {
     return read.messages().stream().map(StoredMessage::id).toList();
   }
 
-  /** Deletes rows of the first bucket behind the broker's back. */
+  /**  Deletes rows in the first bucket directly from Cassandra, bypassing the broker.
+ */
   private void deleteRows(String condition) {
     try (CqlSession session =
         CqlSession.builder()

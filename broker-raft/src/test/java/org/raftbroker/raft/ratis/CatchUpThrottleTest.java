@@ -9,12 +9,12 @@ import org.junit.jupiter.api.Test;
 class CatchUpThrottleTest {
   private static final long BYTES_PER_SECOND = 10_000;
 
-  private final AtomicLong nanos = new AtomicLong(Long.MAX_VALUE - 5); // clocks may overflow
+  private final AtomicLong nanos = new AtomicLong(Long.MAX_VALUE - 5); // tests overflow
   private final CatchUpThrottle pace =
       new CatchUpThrottle(BYTES_PER_SECOND, group -> true, nanos::get);
 
   @Test
-  void delaysEachRequestByCostOfEarlierRequests() {
+  void delaysRequestInProportionToPreviouslyAdmittedBytes() {
     assertThat(millisToWait(10_000)).isZero();
     assertThat(millisToWait(5_000)).isEqualTo(1_000);
     assertThat(millisToWait(1)).isEqualTo(1_500);

@@ -65,7 +65,7 @@ class DamageTest {
       cluster.awaitSameHead(ORDERS, id);
       cluster.stop("n3");
       for (Path group : children(directory.resolve("n3/raft"))) {
-        // A full disk can leave this file empty.
+        // Simulate a full disk, which can leave the Raft metadata file empty.
         write(group.resolve("current").resolve("raft-meta"), new byte[0]);
       }
       cluster.start("n3");
@@ -158,13 +158,15 @@ class DamageTest {
     }
   }
 
-  /** Returns all nodes, with the corrupt one last. */
+  /**  Returns all node IDs, with the given corrupt node last.
+ */
   private static List<String> inTurn(String last) {
     return Stream.concat(ThreeReplicas.IDS.stream().filter(id -> !id.equals(last)), Stream.of(last))
         .toList();
   }
 
-  /** Publishes until the latest snapshot of every node has all messages. */
+  /**  Publishes until every node's latest snapshot contains all messages.
+ */
   private static void publishUntilSnapshots(ThreeReplicas cluster) {
     Random random = new Random(11);
     long before = 0;
@@ -205,10 +207,8 @@ class DamageTest {
         .toList();
   }
 
-  /**
-   * Flips a bit in the largest SST file, which has the messages. The other files are read at each
-   * start.
-   */
+  /**  Flips a bit in the largest SST file, which holds messages and is not read at startup.
+ */
   private static void flipABitInTheMessages(Path data) {
     Path largest =
         children(data.resolve("store/0")).stream()
@@ -249,7 +249,7 @@ class DamageTest {
           .as("the damaged files are kept")
           .isNotEmpty();
 
-      // The replica votes again: without n2, it forms a majority with n1.
+      // Verify that the rebuilt replica votes: with n2 stopped, n1 needs it for a quorum.
       cluster.stop("n2");
       cluster.awaitLeader(0);
       assertThat(cluster.node("n3").publish(ORDERS, "again").id(0)).isEqualTo(MESSAGES + 2);

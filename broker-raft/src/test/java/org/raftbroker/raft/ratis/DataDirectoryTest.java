@@ -52,7 +52,7 @@ class DataDirectoryTest {
         .isInstanceOf(IOException.class)
         .hasMessageContaining("cluster finalize");
     DataDirectory.open(root, "c", "n1", 3, false, DiskConfig.DEFAULT)
-        .close(); // a rejection releases the directory
+        .close(); // the failed open released the lock
   }
 
   @Test
@@ -104,7 +104,7 @@ class DataDirectoryTest {
   }
 
   @Test
-  void aQuarantineLastsUntilItIsLifted() throws Exception {
+  void quarantinePersistsUntilCleared() throws Exception {
     Quarantine quarantine = new Quarantine(root.resolve("quarantine").resolve("0"));
     assertThat(quarantine.mark()).isNull();
 

@@ -12,7 +12,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.message.Subject;
 
-/** Does not run concurrently with other tests, because it measures the process. */
+/**  Runs in isolation, because it measures CPU usage within the test JVM.
+ */
 @Tag("slow")
 class FollowerDownTest {
   private static final Subject ORDERS = new Subject("orders");
@@ -24,7 +25,7 @@ class FollowerDownTest {
    * shards, these threads took the CPU time that publishers needed.
    */
   @Test
-  void downFollowerCostsLeaderLittleCpu() throws Exception {
+  void unreachableFollowerDoesNotCauseHighLeaderCpuUsage() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, RaftConfig.DEFAULT)) {
       String before = cluster.awaitLeader(0);
       cluster.stop(before.equals("n1") ? "n2" : "n1");
@@ -33,7 +34,7 @@ class FollowerDownTest {
       Thread.sleep(RaftConfig.DEFAULT.electionTimeout().multipliedBy(4).toMillis());
 
       long begun = senderNanos();
-      Thread.sleep(3_000); // measures the work during a fixed time
+      Thread.sleep(3_000); // the measurement interval
 
       assertThat(Duration.ofNanos(senderNanos() - begun)).isLessThan(Duration.ofMillis(75));
     }

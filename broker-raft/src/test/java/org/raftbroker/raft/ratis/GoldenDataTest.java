@@ -53,7 +53,7 @@ final class GoldenDataTest {
     Path root = scratch.resolve("node");
     try (GoldenDirectory node = new GoldenDirectory(root, STORES)) {
       node.commit(log.entries());
-      // The store has not flushed its write buffers yet, so this is what a crash would leave.
+      // Capture the files before the store flushes its write buffers, to simulate a crash.
       Files.write(log.beside("killed"), GoldenDirectory.pack(root));
     }
     Files.write(log.beside("stopped"), GoldenDirectory.pack(root));
@@ -65,7 +65,7 @@ final class GoldenDataTest {
   }
 
   @Test
-  void eachLogReproducesRecordedOutcomesRowsAndResponses() throws IOException {
+  void replayingGoldenLogsReproducesRecordedResults() throws IOException {
     for (int level : levels()) {
       for (GoldenLog log : logs(level)) {
         try (RocksShardStore store = STORES.open(Files.createTempDirectory(directory, "store"))) {
@@ -80,7 +80,7 @@ final class GoldenDataTest {
 
   @Test
   @Tag("integration")
-  void eachDirectoryOpensAndReturnsRecordedResponses() throws IOException {
+  void goldenDirectoriesReturnRecordedResponses() throws IOException {
     for (int level : levels()) {
       GoldenLog log = embedded(level);
       for (String end : List.of("stopped", "killed")) {
@@ -95,7 +95,7 @@ final class GoldenDataTest {
   }
 
   @Test
-  void newestLevelCoversAllCommandAndStepTypes() throws IOException {
+  void newestGoldenDataCoversAllCommandAndStepTypes() throws IOException {
     Set<CommandCase> commands = EnumSet.of(CommandCase.COMMAND_NOT_SET);
     Set<LogStep.Kind> steps = EnumSet.of(LogStep.Kind.UNRECOGNIZED);
     for (GoldenLog log : logs(FeatureLevel.supported())) {
@@ -112,7 +112,7 @@ final class GoldenDataTest {
   }
 
   @Test
-  void newestLevelCoversAllRowTypes() throws Exception {
+  void newestGoldenDataCoversAllRowTypes() throws Exception {
     Set<Character> kinds = new HashSet<>();
     for (GoldenLog log : logs(FeatureLevel.supported())) {
       Files.readAllLines(log.beside("rows")).forEach(row -> kinds.add(row.charAt(0)));

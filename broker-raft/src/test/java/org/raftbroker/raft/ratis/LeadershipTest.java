@@ -44,7 +44,7 @@ class LeadershipTest {
   }
 
   @Test
-  void leaderThatCannotApplyStepsDownUntilItRecovers() {
+  void stalledLeaderStepsDownUntilItRecovers() {
     ThreeReplicas.Node stuck = cluster.node("n1");
     stuck.applying.lock();
     try {
@@ -63,7 +63,7 @@ class LeadershipTest {
   }
 
   @Test
-  void theLeaderStaysIfNoReplicaCanApply() {
+  void keepsLeaderIfAllReplicasAreStalled() {
     long term = shard("n1").status().term();
     cluster.running().forEach(node -> node.applying.lock());
     try {
@@ -83,7 +83,7 @@ class LeadershipTest {
     assertThat(cluster.node("n2").publish(ORDERS, "a").id(0)).isEqualTo(2);
     assertThat(cluster.node("n1").publish(ORDERS, "b").id(0)).isEqualTo(3);
     await()
-        .during(Duration.ofSeconds(12)) // longer than its backoff
+        .during(Duration.ofSeconds(12)) // longer than n1's leadership backoff
         .atMost(TIMEOUT)
         .until(() -> !shard("n1").leads());
 
@@ -92,7 +92,7 @@ class LeadershipTest {
   }
 
   @Test
-  void nodesThatCannotReachAnyLeaderReportItAndKeepCurrentLeader() {
+  void keepsLeaderIfForwardingFailsBetweenAllNodes() {
     long term = shard("n1").status().term();
     cluster.unreachable.addAll(ThreeReplicas.IDS);
 

@@ -62,7 +62,7 @@ class LogCompactionTest {
 
   /** Regression test: 2,000 entries were retained regardless of their size. */
   @Test
-  void theLogBeforeASnapshotIsBoundedInBytes() throws IOException {
+  void limitsSizeOfLogRetainedBeforeSnapshot() throws IOException {
     RaftConfig often =
         new RaftConfig(
             Duration.ofMillis(700), 2 * MIB, 96 * MIB, 4 * MIB, 200_000, 2_000, 64 * MIB);
@@ -73,7 +73,8 @@ class LogCompactionTest {
     }
   }
 
-  /** Regression test: a replica took snapshots more often the more shards other nodes had. */
+  /**  Regression test: shards hosted only on other nodes made local snapshots more frequent.
+ */
   @Test
   void remoteShardsDoNotReduceLogBudget() throws IOException {
     RaftConfig tight =

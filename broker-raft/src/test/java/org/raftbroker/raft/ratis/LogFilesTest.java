@@ -26,7 +26,7 @@ final class LogFilesTest {
   }
 
   @Test
-  void aReplicaWithoutALogHasNothingToRepair() throws IOException {
+  void repairIsNoOpWithoutLog() throws IOException {
     LogFiles files = new LogFiles(group.resolve("new"));
 
     assertThat(files.repair(NO_SNAPSHOT)).isZero();
@@ -106,7 +106,7 @@ final class LogFilesTest {
   }
 
   @Test
-  void logBehindStoreIsCorrupt() throws IOException {
+  void treatsLogBehindStoreAsCorrupt() throws IOException {
     closed(0, 5);
     LogFiles files = new LogFiles(group);
     files.repair(NO_SNAPSHOT);
@@ -118,7 +118,7 @@ final class LogFilesTest {
   }
 
   @Test
-  void gapBetweenStoreAndLogIsCorruption() throws IOException {
+  void treatsGapBetweenStoreAndLogAsCorruption() throws IOException {
     closed(10, 5);
     LogFiles files = new LogFiles(group);
     files.repair(5);
@@ -130,7 +130,7 @@ final class LogFilesTest {
   }
 
   @Test
-  void aLogThatEndsBeforeItsSnapshotIsDropped() throws IOException {
+  void deletesLogThatEndsBeforeSnapshot() throws IOException {
     closed(0, 5);
     LogFiles files = new LogFiles(group);
     files.repair(4);
@@ -143,7 +143,7 @@ final class LogFilesTest {
   }
 
   @Test
-  void shorteningRemovesOnlyTheOldestFilesBeforeTheSnapshot() throws IOException {
+  void trimmingDeletesOnlyOldestSegmentsBeforeSnapshot() throws IOException {
     for (int first = 10; first < 30; first += 5) {
       closed(first, 5);
     }

@@ -19,13 +19,13 @@ class LogScanTest {
   }
 
   @Test
-  void unwrittenFileIsTorn() {
+  void treatsUnwrittenFileAsTornWrite() {
     assertThat(LogScan.of(new byte[0])).isEqualTo(new LogScan(0, 0, 0, Ending.TORN));
     assertThat(LogScan.of(new byte[32 * SECTOR])).isEqualTo(new LogScan(0, 0, 0, Ending.TORN));
   }
 
   @Test
-  void entryTruncatedAtAnyOffsetIsTorn() {
+  void treatsTruncationAtAnyOffsetAsTornWrite() {
     LogSegment whole = new LogSegment(7, 3, 100);
     for (int entry = 0; entry < 3; entry++) {
       int start = whole.starts.get(entry);
@@ -33,7 +33,7 @@ class LogScanTest {
       for (int cut = start + 1; cut < next; cut++) {
         byte[] torn = whole.bytes.clone();
         Arrays.fill(torn, cut, torn.length, (byte) 0);
-        // The entry itself may end with zeros. If only zeros are missing, it is complete.
+        // An entry that ends in zeros is still complete if only those zeros were cut off.
         boolean isComplete = Arrays.equals(torn, 0, next, whole.bytes, 0, next);
         LogScan scan = LogScan.of(torn);
         assertThat(scan.ending())
@@ -57,7 +57,7 @@ class LogScanTest {
         flipped[at] ^= (byte) (1 << bit);
         assertThat(LogScan.of(flipped).ending())
             .as("bit %d of byte %d", bit, at)
-            // Without its last byte, an entry looks as if it had not been written completely.
+            // A flip that zeroes the last byte is indistinguishable from a torn write.
             .isEqualTo(at == last && flipped[at] == 0 ? Ending.TORN : Ending.DAMAGED);
       }
     }

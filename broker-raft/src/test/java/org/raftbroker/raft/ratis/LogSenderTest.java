@@ -51,7 +51,7 @@ class LogSenderTest {
       assertThat(leader.shard(0).status().commitIndex() - before)
           .isBetween((long) PUBLISHES, PUBLISHES + 5L); // includes a few internal entries
       Collections.sort(delays);
-      // Heartbeats come every 350 ms, so waiting for one would take half of that on average.
+      // Waiting for the next heartbeat (every 350 ms) would add 175 ms on average.
       assertThat(delays.get(PUBLISHES / 2)).isLessThan(Duration.ofMillis(100));
     }
   }
@@ -74,7 +74,7 @@ class LogSenderTest {
       cluster.start("n3");
       ReplicatedShard follower = cluster.node("n3").shard(0);
       await().atMost(ThreeReplicas.TIMEOUT).until(() -> "n1".equals(follower.status().leaderId()));
-      // Meanwhile the leader tries to read the file several times.
+      // Wait long enough for the leader to retry reading the file several times.
       await()
           .during(Duration.ofMillis(500))
           .atMost(ThreeReplicas.TIMEOUT)
@@ -86,7 +86,8 @@ class LogSenderTest {
     }
   }
 
-  /** Returns a segment from the middle of the log of a node that has one Raft group. */
+  /**  Returns a middle segment of a node's log. The node must host only one Raft group.
+ */
   private static Path middleOfTheLog(Path node) throws IOException {
     try (Stream<Path> groups = Files.list(node.resolve("raft"))) {
       List<LogFiles.Segment> segments = new LogFiles(groups.findFirst().orElseThrow()).segments();

@@ -75,7 +75,7 @@ final class RaftRequestHandlerTest {
    * Regression test: a snapshot that arrived while a replica was starting made the startup fail.
    */
   @Test
-  void startingGroupRejectsEntriesAndSnapshots() {
+  void rejectsEntriesAndSnapshotsWhileGroupIsStarting() {
     started = false;
 
     for (RaftMethod method : List.of(RaftMethod.APPEND, RaftMethod.INSTALL)) {

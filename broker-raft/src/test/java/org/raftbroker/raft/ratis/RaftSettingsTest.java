@@ -24,12 +24,12 @@ class RaftSettingsTest {
           RaftServerConfigKeys.LeaderElection.PRE_VOTE_KEY, "false");
 
   @Test
-  void ourOwnSettingsAreSafe() {
+  void generatedSettingsPassSafetyCheck() {
     assertThatCode(() -> RaftSettings.assertSafe(settings())).doesNotThrowAnyException();
   }
 
   @Test
-  void rejectsEachUnsafeSettingByName() {
+  void rejectsUnsafeSettingWithErrorNamingIt() {
     for (Entry<String, String> unsafe : UNSAFE.entrySet()) {
       RaftProperties properties = settings();
       properties.set(unsafe.getKey(), unsafe.getValue());
@@ -53,13 +53,13 @@ class RaftSettingsTest {
   void shrinksSegmentsToBoundMemoryWithManyShards() {
     assertThat(segmentBytes(16)).isEqualTo(1 << 20);
     assertThat(segmentBytes(64)).isEqualTo(256 << 10);
-    // Each shard has an open and a closed file in memory, and small entries take three times their
-    // size.
+    // Each shard caches two segments, and small entries use three times their size in heap.
     assertThat(64L * 2 * 3 * segmentBytes(64))
         .isLessThanOrEqualTo(RaftConfig.DEFAULT.logMemoryBytes());
   }
 
-  /** Regression test: 200,000 small entries of each of nine shards filled the heap of a node. */
+  /**  Regression test: nine shards with 200,000 small entries each exhausted a node's heap.
+ */
   @Test
   void boundsTotalLogEntriesWithManyShards() {
     assertThat(RaftSettings.snapshotEveryEntries(RaftConfig.DEFAULT, 1)).isEqualTo(200_000);

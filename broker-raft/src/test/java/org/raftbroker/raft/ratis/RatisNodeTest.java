@@ -39,7 +39,7 @@ class RatisNodeTest {
   @TempDir Path directory;
 
   @Test
-  void publishesOnAnyNodeGetConsecutiveIdsAndAreReadableOnOthers() throws Exception {
+  void messagesPublishedOnAnyNodeAreReadableOnOtherNodes() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 2, QUICK)) {
       assertThat(cluster.node("n1").publish(ORDERS, "a", "b").id(1)).isEqualTo(2);
       assertThat(cluster.node("n2").publish(ORDERS, "c").id(0)).isEqualTo(3);
@@ -213,7 +213,7 @@ class RatisNodeTest {
   }
 
   @Test
-  void rejectsPublishesWithoutQuorumAndResumesAfterwards() throws Exception {
+  void rejectsPublishesUntilQuorumIsRestored() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, QUICK)) {
       cluster.node("n1").publish(ORDERS, "a");
       cluster.stop("n2");
@@ -231,7 +231,7 @@ class RatisNodeTest {
   }
 
   @Test
-  void leadersSpreadOverTheNodes() throws Exception {
+  void balancesLeadersAcrossNodes() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 3, QUICK)) {
       await()
           .atMost(ThreeReplicas.TIMEOUT)
@@ -245,7 +245,7 @@ class RatisNodeTest {
   }
 
   @Test
-  void concurrentPublishesOfAllNodesGetDenseIdsInOrderOnEveryNode() throws Exception {
+  void concurrentPublishesGetSameConsecutiveIdsOnAllNodes() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, QUICK)) {
       cluster.awaitLeader(0);
       List<CompletableFuture<Outcome>> all = new ArrayList<>();

@@ -72,7 +72,7 @@ class ReplicaClonerTest {
   }
 
   @Test
-  void laggingFollowerClonesChildLocallyAndKeepsItAcrossRestarts() throws IOException {
+  void childReplicaClonedByLaggingFollowerSurvivesRestart() throws IOException {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, RaftConfig.DEFAULT)) {
       publish(cluster, "n3");
       cluster.stop("n3");
@@ -97,7 +97,7 @@ class ReplicaClonerTest {
   @Test
   void retainsSplitEntryUntilChildShardIsRunning() throws IOException {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, SHORT_LOG)) {
-      // Only n1 makes a copy, as if the others had failed first. The parent still has a majority.
+      // Only n1 clones the shard, as if the other nodes had crashed. The parent keeps its quorum.
       cluster.propose(
           0, new SplitShard(HashRange.ALL, Map.of("n1", "127.0.0.1:1", "n4", "127.0.0.1:2")));
       ReplicatedShard parent = cluster.node(cluster.awaitLeader(0)).shard(0);
@@ -119,7 +119,7 @@ class ReplicaClonerTest {
   }
 
   @Test
-  void replacedDiskDoesNotCloneChildWithoutItsEarlierVotes() throws IOException {
+  void nodeWithReplacedDiskDoesNotCloneChildReplica() throws IOException {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, RaftConfig.DEFAULT)) {
       publish(cluster, "n3");
       cluster.split(HashRange.ALL);
@@ -127,7 +127,7 @@ class ReplicaClonerTest {
       cluster.stop("n3");
       SnapshotDirectory.deleteTree(directory.resolve("n3"));
 
-      // The parent's log still has the split, with n3 among the voters.
+      // The parent's log still contains the split entry, which lists n3 as a voter.
       cluster.place(List.of(ThreeReplicas.IDS, List.of("n1", "n2")));
       cluster.start("n3");
 

@@ -91,7 +91,7 @@ class ReplicaMovesTest {
           ThreeReplicas.IDS.stream().filter(id -> !id.equals(leader)).findFirst().orElseThrow();
       cluster.stop(lost);
       SnapshotDirectory.deleteTree(directory.resolve(lost));
-      // Only the leader still runs. The replica that lost its disk must not complete a majority.
+      // Stop all but the leader. The replica that lost its disk must not count towards a quorum.
       for (String other : ThreeReplicas.IDS) {
         if (!other.equals(lost) && !other.equals(leader)) {
           cluster.stop(other);
@@ -144,7 +144,7 @@ class ReplicaMovesTest {
    * removed from the voters while it was down.
    */
   @Test
-  void memberDrainedAndReactivatedWhileDownRejoins() throws Exception {
+  void memberRejoinsAfterBeingDrainedAndReactivatedWhileDown() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, QUICK)) {
       publish(cluster, "before");
       cluster.stop("n2");
@@ -231,7 +231,7 @@ class ReplicaMovesTest {
 
       cluster.start("n3");
 
-      // The marker is removed first. Until the replica is serving, its head is 0.
+      // Wait until the replica serves; its head is still 0 just after the marker is removed.
       var shard = cluster.node("n3").ratis.shards().of(ORDERS);
       await().atMost(ThreeReplicas.TIMEOUT).until(shard::servesLocally);
       assertThat(shard.localHead(ORDERS)).isEqualTo(20);
@@ -248,7 +248,7 @@ class ReplicaMovesTest {
               .orElseThrow();
       LogScan scan = LogScan.of(Files.readAllBytes(open));
       try (FileChannel log = FileChannel.open(open, StandardOpenOption.WRITE)) {
-        // The start of a 300-byte entry.
+        // Simulate a torn write with the first bytes of a 300-byte entry.
         log.write(ByteBuffer.wrap(new byte[] {(byte) 0xac, 2, 8, 1, 16, 7, 26, 9}), scan.end());
       }
     }
@@ -312,7 +312,7 @@ class ReplicaMovesTest {
   }
 
   @Test
-  void aReplicaIsRemovedEvenIfItHasNotAppliedEverything() throws Exception {
+  void removesReplicaThatHasUnappliedEntries() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, QUICK)) {
       String leader = cluster.awaitLeader(0);
       List<String> others = new ArrayList<>(ThreeReplicas.IDS);
@@ -325,7 +325,7 @@ class ReplicaMovesTest {
           cluster.node(leader).publish(ORDERS, "behind-" + i);
         }
         cluster.place(List.of(List.of(leader, others.get(1), "n4")));
-        // Ratis no longer knows the replica, but waits until its last entries are applied.
+        // Ratis has deregistered the replica, but waits for its last entries to be applied.
         await().atMost(ThreeReplicas.TIMEOUT).until(() -> removed.shard(0).status().term() == 0);
       } finally {
         removed.applying.unlock();

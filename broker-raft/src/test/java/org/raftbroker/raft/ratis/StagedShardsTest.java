@@ -27,7 +27,7 @@ class StagedShardsTest {
   @TempDir Path directory;
 
   @Test
-  void olderVersionCanRestoreUpToUpgradeFinalization() throws IOException {
+  void olderVersionCanRestoreToPointBeforeUpgradeFinalization() throws IOException {
     try (DataDirectory data =
             DataDirectory.open(
                 directory.resolve("data"), "test", "n1", 1, false, DiskConfig.DEFAULT);

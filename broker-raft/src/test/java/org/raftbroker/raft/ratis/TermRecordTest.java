@@ -31,7 +31,7 @@ class TermRecordTest {
   }
 
   @Test
-  void restoresRegressedTermWithoutAVote() throws IOException {
+  void restoresRegressedTermAndClearsVote() throws IOException {
     assertThat(restored("#\nterm=11\nvotedFor=n2\n", 0))
         .contains("term=12")
         .contains("votedFor=\n");
@@ -46,7 +46,7 @@ class TermRecordTest {
   }
 
   @Test
-  void anEmptyFileIsRestoredFromTheRecordOrTheLog() throws IOException {
+  void restoresEmptyTermFileFromTermRecordOrLog() throws IOException {
     assertThat(restored("", 0)).contains("term=12");
     assertThat(restored("", 15)).contains("term=15");
   }

@@ -230,7 +230,8 @@ final class ThreeReplicas implements AutoCloseable {
     final ConcurrentLinkedQueue<Long> appliedIds = new ConcurrentLinkedQueue<>();
     final AtomicInteger skipsAhead = new AtomicInteger();
 
-    /** While a test holds this lock, the node's replicas wait before their next entry. */
+    /**  Tests hold this lock to block the node's replicas from applying entries.
+ */
     final ReentrantLock applying = new ReentrantLock();
 
     Node(String id) throws IOException {

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
  */
 class CommitSignalTest {
   @Test
-  void earlySignalsWakeOnlyTheNextWait() throws InterruptedException {
+  void signalsSentBeforeWaitingCauseExactlyOneWakeup() throws InterruptedException {
     AwaitForSignal commits = new CommitSignal();
 
     commits.signal();
@@ -23,7 +23,7 @@ class CommitSignalTest {
   }
 
   @Test
-  void ratisStillLosesASignalBeforeAWait() throws InterruptedException {
+  void upstreamRatisSignalStillHasLostWakeupBug() throws InterruptedException {
     AwaitForSignal commits = new AwaitForSignal("Ratis");
 
     commits.signal();
