@@ -8,10 +8,10 @@ import java.util.List;
 /**
  * The settings that all workloads have in common.
  *
- * @param servers host:port of each node to load; the load is spread evenly over them
- * @param credentials for all servers, with or without TLS
- * @param clientsPerNode how many clients start at each node, at least 1
- * @param warmUp load before the measurement
+ * @param servers host:port of each target node; the load is spread evenly over them
+ * @param credentials the TLS or plaintext credentials for all servers
+ * @param clientsPerNode number of clients that initially connect to each node, at least 1
+ * @param warmUp how long the load runs before the measurement
  * @param duration how long to measure
  * @param bodyBytes size of each body, at least {@link #MIN_BODY_BYTES}
  * @param subjects number of subjects, which receive messages round-robin; 1 to {@link
@@ -35,10 +35,16 @@ public record BenchSettings(
     Duration timeout,
     Path probeDir) {
 
-  /** Room for the scheduled send time (8 bytes) and the publisher's number (4 bytes). */
+  /**
+   * The minimum body size. A body holds the scheduled send time (8 bytes) and the publisher's
+   * number (4 bytes).
+   */
   public static final int MIN_BODY_BYTES = 12;
 
-  /** Limited because each subject keeps a ledger of its IDs in memory. */
+  /**
+   * The maximum number of subjects. Limits memory use, because the benchmark tracks every subject's
+   * IDs.
+   */
   public static final int MAX_SUBJECTS = 10_000;
 
   public BenchSettings {

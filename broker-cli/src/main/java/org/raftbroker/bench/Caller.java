@@ -25,7 +25,10 @@ final class Caller {
     void begin(Caller caller, long number, long intendedNanos) throws InterruptedException;
   }
 
-  /** Makes {@code calls} calls, numbered from 0, with at most {@code window} in flight. */
+  /**
+   * Creates a caller that makes {@code calls} calls, numbered from 0, with at most {@code window}
+   * in flight.
+   */
   Caller(Pacer pace, int window, long calls, Call call) {
     this.pace = pace;
     this.window = window;
@@ -39,13 +42,13 @@ final class Caller {
     thread.start();
   }
 
-  /** Starts no further calls. */
+  /** Stops issuing new calls. */
   void stop() {
     stopped = true;
     LockSupport.unpark(thread);
   }
 
-  /** Returns a future that completes when the last call is settled. */
+  /** Returns a future that completes when the last call has completed. */
   CompletableFuture<Void> finished() {
     return finished;
   }

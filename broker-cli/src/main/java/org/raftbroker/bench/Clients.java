@@ -23,7 +23,7 @@ final class Clients implements AutoCloseable {
 
   private Clients() {}
 
-  /** Connects to every server. Fails if one does not respond within the timeout. */
+  /** Connects to every server. Fails if any server does not respond within the timeout. */
   static Clients open(BenchSettings settings) {
     settings.servers().forEach(server -> requireResponse(server, settings));
     Clients clients = new Clients();
@@ -48,7 +48,7 @@ final class Clients implements AutoCloseable {
     return client.broker().channel(client.server());
   }
 
-  /** Returns the code under which a failed call is counted. */
+  /** Returns the gRPC status code to record for a failed call. */
   static Status.Code code(@Nullable Throwable failure) {
     Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
     return cause instanceof BrokerClientException rejection
@@ -71,7 +71,7 @@ final class Clients implements AutoCloseable {
       client.fetch("bench", 1).join();
     } catch (CompletionException e) {
       if (e.getCause() instanceof BrokerClientException response && !response.isOutage()) {
-        return; // the server responded, with NOT_FOUND
+        return; // NOT_FOUND proves that the server is reachable
       }
       throw new BenchException(
           "cannot measure " + server + " (is the node running? see --server): " + e.getCause(), e);

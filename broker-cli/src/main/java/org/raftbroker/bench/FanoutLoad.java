@@ -24,11 +24,15 @@ final class FanoutLoad implements Load {
   private final byte[] randomBytes;
 
   /**
-   * The delivery count per ID. Large enough that IDs sharing a slot are never in flight together.
+   * Delivery counts, indexed by ID modulo the array length. The array is large enough that two
+   * in-flight messages never share a slot.
    */
   private final AtomicIntegerArray deliveriesById;
 
-  /** Over all publishers, at most {@code outstanding} messages wait for their last subscriber. */
+  /**
+   * Creates the load. At most {@code outstanding} messages in total may be published but not yet
+   * received by every subscriber.
+   */
   FanoutLoad(
       Clients clients,
       BenchSettings settings,

@@ -9,9 +9,9 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.proto.MessageResponse;
 
-/** Fetches existing messages from every node, by random IDs. */
+/** Fetches existing messages with randomly chosen IDs from all nodes. */
 final class FetchLoad implements Load {
-  /** Fixed, so that each run uses the same IDs. */
+  /** A fixed random seed, so that every benchmark run fetches the same IDs. */
   private static final long ID_SEED = 11;
 
   private final List<Caller> callers = new ArrayList<>();

@@ -3,8 +3,8 @@ package org.raftbroker.bench;
 import java.util.BitSet;
 
 /**
- * Records the IDs of one new subject, which must be 1, 2, 3 … once each. Thread-safe. IDs are at
- * most 2^31-1, far more than a measurement publishes.
+ * Records the IDs of one new subject, which must be unique and consecutive, starting at 1.
+ * Thread-safe. IDs are at most 2^31-1, far more than a measurement publishes.
  */
 final class IdLedger {
   private final BitSet seen = new BitSet();

@@ -1,6 +1,6 @@
 package org.raftbroker.bench;
 
-/** A load that a {@link Measurement} measures. */
+/** A traffic generator that a {@link Measurement} starts, measures and stops. */
 interface Load {
   /** Starts the load and returns once it is running. */
   void start();

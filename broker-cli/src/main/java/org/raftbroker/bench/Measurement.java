@@ -25,7 +25,8 @@ record Measurement(BenchSettings settings, PrintStream progress) {
     WarmUp warmUp = settings.warmUp();
     Phase warming = phase("warm-up", warmUp.atMost(), warmUp::isEnough, meter);
     Phase measured = phase("measure", settings.duration(), never -> false, meter);
-    // Messages that are in flight when the time ends count for neither phase, but must succeed.
+    // Messages still in flight at the end of the measurement are not counted in either phase, but
+    // they must succeed.
     load.stop();
     long failedOutside = warming.failed + meter.nextInterval().failed();
     load.check(measured.failed + failedOutside);

@@ -20,7 +20,7 @@ final class Meter {
   private final Map<String, LongAdder> failures = new ConcurrentHashMap<>();
   private final Map<String, LongAdder> violations = new ConcurrentHashMap<>();
 
-  /** The events since the previous interval. */
+  /** The completions, latencies and failures recorded during one reporting interval. */
   record Interval(long done, Histogram micros, SortedMap<String, Long> failures) {
     long failed() {
       return failures.values().stream().mapToLong(Long::longValue).sum();
@@ -49,7 +49,9 @@ final class Meter {
     violations.computeIfAbsent(rule, r -> new LongAdder()).add(times);
   }
 
-  /** Returns the events since the previous call. Must be called from a single thread. */
+  /**
+   * Returns the statistics recorded since the previous call. Must be called from a single thread.
+   */
   Interval nextInterval() {
     SortedMap<String, Long> failed = new TreeMap<>();
     failures.forEach(

@@ -12,10 +12,16 @@ import org.raftbroker.client.Publisher;
 
 /** Publishes from all clients, with a limited number of in-flight messages in total. */
 final class PublishLoad implements Load {
-  /** Bodies are random, so that compression gains nothing, and the same in each run. */
+  /**
+   * The seed for message bodies. Random bodies are incompressible, and a fixed seed makes them
+   * reproducible.
+   */
   private static final long BODY_SEED = 7;
 
-  /** The size of the random data from which bodies are cut. It far exceeds a compression block. */
+  /**
+   * The size of the random buffer from which bodies are sliced. It is much larger than a
+   * compression block, so that bodies do not compress.
+   */
   private static final int NOISE_BYTES = 1 << 20;
 
   private final List<Caller> callers = new ArrayList<>();
@@ -25,7 +31,7 @@ final class PublishLoad implements Load {
   private final int bodyBytes;
   private final ByteString randomBytes;
 
-  /** A publish method of the client. */
+  /** Publishes a message through either the streaming or the unary client API. */
   interface Mode {
     CompletableFuture<Long> publish(String subject, ByteString body) throws InterruptedException;
   }

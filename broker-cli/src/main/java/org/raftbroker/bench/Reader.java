@@ -53,7 +53,10 @@ final class Reader {
     return lastId;
   }
 
-  /** Reads from the first ID. On an empty subject, this is the same as reading new messages. */
+  /**
+   * Subscribes from the subject's first ID. For an empty subject, this is equivalent to subscribing
+   * to new messages only.
+   */
   synchronized void open() {
     if (closed) {
       return;
@@ -62,16 +65,15 @@ final class Reader {
         channel.newCall(method, CallOptions.DEFAULT);
     call = opened;
     opened.start(new Deliveries(opened), new Metadata());
-    // Messages are processed immediately on the transport's thread, so the flow-control window is
-    // the
-    // only limit.
+    // Request unlimited messages: they are processed immediately on the transport thread, so the
+    // flow-control window provides enough backpressure.
     opened.request(Integer.MAX_VALUE);
     opened.sendMessage(
         SubscribeRequest.newBuilder().setSubject(subject).setFromId(lastId + 1).build());
     opened.halfClose();
   }
 
-  /** Starts again at the first ID. */
+  /** Restarts the subscription from the first ID. */
   synchronized void restart() {
     cancel();
     lastId = 0;
@@ -125,7 +127,7 @@ final class Reader {
       synchronized (Reader.this) {
         for (Delivered message : messages) {
           if (call != own) {
-            return; // the reader was restarted: the rest belongs to the previous run
+            return; // the reader was restarted, so discard the old stream's messages
           }
           check(message);
           listener.delivered(Reader.this, message);

@@ -5,8 +5,8 @@ import java.util.UUID;
 import java.util.stream.IntStream;
 
 /**
- * The new subjects of one measurement, with the IDs that they assigned. A sender's message number
- * {@code n} goes to subject {@code n % count}. Thread-safe.
+ * The subjects created for one measurement, and the message IDs assigned in each subject. A
+ * sender's message number {@code n} goes to subject {@code n % count}. Thread-safe.
  */
 final class Subjects {
   private final List<String> names;

@@ -14,9 +14,9 @@ import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.SubscribeRequest;
 
 /**
- * The API's subscribe methods, with a decoder that reads only the needed fields. A hundred
- * subscribers share the CPU with the nodes that they measure, so their own cost must be small.
- * {@code SubscribeMethodsTest} compares the decoder with the generated classes.
+ * The API's subscribe methods, with a decoder that reads only the needed fields. Decoding must be
+ * cheap, because a hundred subscribers may share the CPU with the nodes under test. {@code
+ * SubscribeMethodsTest} compares the decoder with the generated classes.
  */
 final class SubscribeMethods {
   static final MethodDescriptor<SubscribeRequest, List<Delivered>> SINGLE =

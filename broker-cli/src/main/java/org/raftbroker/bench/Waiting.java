@@ -7,7 +7,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
-/** Waits for futures with a time limit. The error names what was waited for. */
+/** Waits for futures with a timeout, and reports which operation timed out. */
 final class Waiting {
   private Waiting() {}
 

@@ -15,7 +15,10 @@ public record WarmUp(Duration atLeast, Duration atMost) {
   public static final WarmUp UNTIL_STEADY =
       new WarmUp(Duration.ofSeconds(40), Duration.ofMinutes(3));
 
-  /** Long enough to distinguish a rising rate from the noise of a shared machine. */
+  /**
+   * The window over which rates are compared. It is long enough to distinguish a rising rate from
+   * noise on a shared machine.
+   */
   private static final int WINDOW_SECONDS = 20;
 
   private static final double RISING = 1.05;

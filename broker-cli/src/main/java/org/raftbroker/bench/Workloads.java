@@ -9,9 +9,10 @@ import java.util.Locale;
 import java.util.Map;
 
 /**
- * The workloads that can be measured. Each call connects, measures, checks and disconnects.
+ * The benchmark workloads. Each method connects to the cluster, runs a measurement, verifies the
+ * results and disconnects.
  *
- * @param progress receives a line each second
+ * @param progress the stream that receives one progress line per second
  */
 public record Workloads(BenchSettings settings, PrintStream progress) {
   /**
@@ -20,7 +21,10 @@ public record Workloads(BenchSettings settings, PrintStream progress) {
    */
   private static final int FILL_OUTSTANDING = 4096;
 
-  /** The timeout for publishing these messages; a healthy node needs much less. */
+  /**
+   * The timeout for publishing the messages that a read workload needs. A healthy node finishes
+   * much sooner.
+   */
   private static final Duration FILL_TIMEOUT = Duration.ofMinutes(10);
 
   public BenchResult publish(PublishMode mode, int outstanding) {

@@ -119,7 +119,7 @@ public final class Brokerctl extends CommandContext {
 
   /** Runs a command and exits with its exit code. */
   public static void main(String[] args) {
-    // The libraries would log, with stack traces, the same failures that this tool reports.
+    // Disable library logging, which would repeat this tool's error messages with stack traces.
     ROOT_LOGGER.setLevel(Level.OFF);
     System.setProperty("slf4j.internal.verbosity", "ERROR"); // SLF4J deliberately has no provider
     Terminal terminal = Terminal.ofProcess();
@@ -134,8 +134,8 @@ public final class Brokerctl extends CommandContext {
   /** Runs one command in this process and returns its exit code. */
   static int run(Terminal terminal, String... args) {
     for (int i = 0; i < args.length; i++) {
-      // The JVM has already replaced undecodable bytes, so the command would use different bytes
-      // than the user passed.
+      // Reject arguments in which the JVM replaced undecodable bytes, because the command would not
+      // use the bytes that the user passed.
       if (args[i].indexOf(REPLACEMENT_CHARACTER) >= 0) {
         String text = "argument %d is not valid UTF-8; pass a binary body with --file";
         terminal.note(Failure.usage(text.formatted(i + 1)).line());
@@ -161,7 +161,10 @@ public final class Brokerctl extends CommandContext {
         : args;
   }
 
-  /** Returns the commands that the arguments may need. Loading all commands takes 0.2 s. */
+  /**
+   * Returns only the subcommands that these arguments may need, because loading all subcommands
+   * takes 0.2 s.
+   */
   private static List<Class<?>> commandsFor(String... args) {
     int first = 0;
     while (first < args.length && args[first].matches("--(server|output|timeout|tls-|token-).*")) {
@@ -223,8 +226,8 @@ public final class Brokerctl extends CommandContext {
     if (!(e instanceof UnmatchedArgumentException unmatched)) {
       return "";
     }
-    // The suggestions are ranked by common letters, so choose the suggestion with the smallest edit
-    // distance.
+    // The parser ranks suggestions only by shared letters. Pick the suggestion with the smallest
+    // edit distance instead.
     String typed = unmatched.getUnmatched().get(0).replaceFirst("=.*", "");
     return unmatched.getSuggestions().stream()
         .min(Comparator.comparingInt(known -> EditDistance.between(typed, known)))

@@ -35,7 +35,7 @@ class IdLedgerTest {
   }
 
   @Test
-  void reportsMoreIdGapsThanFailedPublishes() {
+  void reportsViolationWhenIdGapsExceedFailedPublishes() {
     Subjects subjects = new Subjects("test", 1);
     Meter meter = new Meter();
     subjects.acknowledge(0, 1, meter);

@@ -17,7 +17,7 @@ class PacerTest {
   }
 
   @Test
-  void openLoopKeepsItsIntervals() {
+  void openLoopSendsAtFixedIntervals() {
     Pacer pace = Pacer.of(1_000, START);
 
     assertThat(pace.take(START)).isEqualTo(START);

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 
 final class WarmUpTest {
   @Test
-  void endsWhenTheRateIsSteady() {
+  void completesOnceTheRateIsSteady() {
     assertThat(WarmUp.UNTIL_STEADY.isEnough(seconds(39, second -> 1_000))).isFalse();
     assertThat(WarmUp.UNTIL_STEADY.isEnough(seconds(40, second -> 1_000))).isTrue();
   }

@@ -63,7 +63,7 @@ class BrokerctlTest {
 
   /** Regression test: an argument that began with @ was replaced by the content of that file. */
   @Test
-  void publishTakesItsArgumentsLiterally(@TempDir Path dir) throws IOException {
+  void publishDoesNotExpandAtFileArguments(@TempDir Path dir) throws IOException {
     Path file = Files.writeString(dir.resolve("private"), "secret");
 
     for (String text : List.of("@" + file, "@@all", "${sys:user.home}", "\"a=b,c\"", " ")) {
@@ -113,7 +113,7 @@ class BrokerctlTest {
   }
 
   @Test
-  void publishCarriesHeadersAndExpiry() {
+  void publishSendsHeadersAndExpiry() {
     ctl("publish", "orders", "x", "--header", "a=1", "--header", "b=2=3", "--expires", "2m");
 
     MessageResponse message = store.fetch("orders", 1);
@@ -213,7 +213,7 @@ class BrokerctlTest {
   }
 
   @Test
-  void linesOfStandardInputArePublishedInOrder() {
+  void publishesStdinLinesInOrder() {
     String input = lines(20_000);
 
     Ctl run = withInput(input, "publish", "orders", "-");

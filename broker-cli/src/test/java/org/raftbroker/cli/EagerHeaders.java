@@ -7,7 +7,7 @@ import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;
 import io.grpc.ServerInterceptor;
 
-/** Sends the headers of a stream at its start, as the Subscribe contract requires. */
+/** Sends response headers as soon as a stream opens, as the Subscribe contract requires. */
 final class EagerHeaders implements ServerInterceptor {
   @Override
   public <Q, A> ServerCall.Listener<Q> interceptCall(

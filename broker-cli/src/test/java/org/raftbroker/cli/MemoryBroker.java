@@ -63,7 +63,7 @@ import org.raftbroker.proto.admin.TransferLeadershipRequest;
 import org.raftbroker.proto.admin.TransferLeadershipResponse;
 import org.raftbroker.proto.admin.UpdateSubjectRequest;
 
-/** A broker node without Raft, with its own port, that can simulate failures. */
+/** A fake in-memory broker node that listens on its own port and can simulate failures. */
 public final class MemoryBroker implements AutoCloseable {
   private final MemoryStore store;
   private final Server server;
@@ -148,7 +148,7 @@ public final class MemoryBroker implements AutoCloseable {
     return transferredTo;
   }
 
-  /** Ends every open stream, like a node that stops. */
+  /** Closes all open streams, as in a graceful shutdown. */
   void endStreams() {
     synchronized (store) { // deliveries also hold this lock, and observers are not thread-safe
       List<StreamObserver<?>> ended = List.copyOf(openStreams);
@@ -161,7 +161,7 @@ public final class MemoryBroker implements AutoCloseable {
     }
   }
 
-  /** Stops without ending the streams, like a crash. */
+  /** Simulates a crash: stops the server without closing its streams gracefully. */
   @Override
   public void close() {
     server.shutdownNow();
@@ -330,7 +330,7 @@ public final class MemoryBroker implements AutoCloseable {
       for (PublishRequest message : frame.getMessagesList()) {
         PublishResult result = result(message);
         if (responsesUntilBreak.getAndDecrement() <= 0) {
-          // The message is stored but not acknowledged, so a safe retry needs its key.
+          // Store the message without acknowledging it, so a retry needs an idempotency key.
           responsesUntilBreak.set(Integer.MAX_VALUE);
           ended = true;
           break;

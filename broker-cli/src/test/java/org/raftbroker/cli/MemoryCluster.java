@@ -19,9 +19,7 @@ import org.raftbroker.proto.admin.Replica;
 import org.raftbroker.proto.admin.Replica.Role;
 import org.raftbroker.proto.admin.ShardPlacement;
 
-/**
- * A fake cluster map whose replicas converge on it when the test calls {@link #step}. Thread-safe.
- */
+/** A fake cluster. Each {@link #step} moves replicas toward their placement. Thread-safe. */
 public final class MemoryCluster {
   public static final int REPLICAS = 3;
   static final long COMMITTED = 100;
@@ -55,7 +53,7 @@ public final class MemoryCluster {
     roleByMember.add(roles);
   }
 
-  /** Hides a member: it is in the map, but no node lists it. */
+  /** Omits a member from the nodes' member lists, but keeps it in the cluster map. */
   public synchronized void hide(String id) {
     unseen.add(id);
   }

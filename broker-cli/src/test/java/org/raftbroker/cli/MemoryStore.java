@@ -13,7 +13,7 @@ import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.admin.SubjectSettings;
 
-/** The subjects that several {@link MemoryBroker}s share, like replicas. Thread-safe. */
+/** In-memory subjects, shared by {@link MemoryBroker}s to simulate replication. Thread-safe. */
 public final class MemoryStore {
   private final NavigableMap<String, Log> logs = new TreeMap<>();
   private final MemorySubjects subjects = new MemorySubjects(this);
@@ -166,7 +166,7 @@ public final class MemoryStore {
     return logs.computeIfAbsent(subject, name -> new Log());
   }
 
-  /** Returns the subject names seen in any request that sort after {@code name}, in order. */
+  /** Returns the sorted subject names after {@code name}, out of all names ever requested. */
   List<String> namesAfter(String name) {
     return List.copyOf(logs.tailMap(name, false).keySet());
   }

@@ -60,7 +60,7 @@ public final class RunningCtl implements AutoCloseable {
     thread.interrupt();
   }
 
-  /** Output that wakes waiting threads after each write. */
+  /** An output buffer that notifies waiting threads after each write. */
   private static final class Written extends ByteArrayOutputStream {
     @Override
     public synchronized void write(byte[] bytes, int offset, int length) {

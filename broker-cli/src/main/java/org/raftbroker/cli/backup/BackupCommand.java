@@ -46,7 +46,10 @@ public final class BackupCommand {
 
   private static final Duration GAP_CHECK_PERIOD = Duration.ofSeconds(1);
 
-  /** At a lower rate, a node would discard a checkpoint between two reads from its shard. */
+  /**
+   * The minimum rate limit. At a lower rate, a node would discard an idle checkpoint between two
+   * reads.
+   */
   private static final long MIN_BYTES_PER_SECOND = 1 << 20;
 
   private static final String KEEP =
@@ -156,8 +159,8 @@ public final class BackupCommand {
   }
 
   /**
-   * Runs continuous backups, and retries after any failure. Each backup's log continues until the
-   * next backup is complete.
+   * Runs continuous backups, and retries after any failure. Log copying for each backup continues
+   * until the next backup is complete.
    */
   private void follow(Repository repository, Plan plan, BackupRun.Result first)
       throws InterruptedException {
@@ -171,7 +174,7 @@ public final class BackupCommand {
       LogCopy log = Objects.requireNonNull(current.get());
       long dueNanos = System.nanoTime() + every.toNanos();
       while (!log.hasGap() && System.nanoTime() - dueNanos < 0) {
-        Thread.sleep(GAP_CHECK_PERIOD.toMillis()); // a gap is rare, and polling is simple
+        Thread.sleep(GAP_CHECK_PERIOD.toMillis()); // poll for log gaps, which are rare
       }
       while (log.equals(current.get())) {
         attempt(
@@ -200,7 +203,7 @@ public final class BackupCommand {
     void run() throws IOException, InterruptedException;
   }
 
-  /** Runs a step; if it fails, warns and pauses. */
+  /** Runs an action. On failure, prints a warning and backs off. */
   private void attempt(Step step) throws InterruptedException {
     try {
       step.run();
@@ -261,7 +264,7 @@ public final class BackupCommand {
         boolean isComplete = true;
         for (Instant time : times) {
           List<String> damage = verifier.damage(time);
-          // A backup that was pruned during verification is not damaged.
+          // Do not report a backup as corrupt if it was pruned during verification.
           if (damage.isEmpty()
               || withoutManifest.contains(time)
               || repository.times().contains(time)) {

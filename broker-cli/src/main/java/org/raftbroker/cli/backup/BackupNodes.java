@@ -25,7 +25,7 @@ import org.raftbroker.proto.admin.Replica;
  * Failure}.
  */
 record BackupNodes(Servers servers, String cluster, int shards, List<Node> nodes) {
-  /** A checkpoint waits until the store has flushed its memtables to disk. */
+  /** The minimum call timeout. It allows for the memtable flush that precedes a checkpoint. */
   private static final Duration MIN_TIMEOUT = Duration.ofSeconds(30);
 
   private static final int NEW_SHARD_POLLS = 20;
@@ -58,7 +58,8 @@ record BackupNodes(Servers servers, String cluster, int shards, List<Node> nodes
       }
     }
     BackupNodes found = new BackupNodes(servers, view.cluster(), view.shards().size(), nodes);
-    // Behind a proxy or a tunnel, the members' own addresses cannot be reached.
+    // If no member is reachable at its advertised address, for example behind a proxy or tunnel,
+    // fall back to the addresses that the user specified.
     for (String address : nodes.isEmpty() ? servers.addresses() : List.<String>of()) {
       try {
         var request = DescribeNodeRequest.getDefaultInstance();
@@ -87,7 +88,10 @@ record BackupNodes(Servers servers, String cluster, int shards, List<Node> nodes
     return found;
   }
 
-  /** Returns the nodes with a replica: the preferred one, then followers, then the leader. */
+  /**
+   * Returns the nodes that host the shard: the preferred node first, then the followers, then the
+   * leader.
+   */
   List<Node> of(int shard, String preferredId) {
     List<Node> with =
         nodes.stream()
@@ -109,7 +113,10 @@ record BackupNodes(Servers servers, String cluster, int shards, List<Node> nodes
   /** A response, and the node that sent it. */
   record Response<A>(Node node, A value) {}
 
-  /** Tries a shard's replicas in turn, as long as another replica might succeed. */
+  /**
+   * Sends a request to each replica of a shard in turn, until it succeeds or fails with an error
+   * that other replicas would also return.
+   */
   <Q, A> Response<A> ask(int shard, String preferredId, MethodDescriptor<Q, A> method, Q request)
       throws InterruptedException {
     List<Failure> failures = new ArrayList<>();

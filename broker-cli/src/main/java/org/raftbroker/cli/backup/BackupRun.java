@@ -32,8 +32,8 @@ import org.raftbroker.proto.backup.ShardFiles;
 import org.raftbroker.proto.backup.StoredFile;
 
 /**
- * Creates one backup. The shards' checkpoints are taken sequentially, and the log brings them to
- * the same point in time, so no publish has to wait. Not thread-safe.
+ * Creates one backup. The shards' checkpoints are taken sequentially, and replaying the copied log
+ * brings all shards to the same point in time, so publishes are never blocked. Not thread-safe.
  */
 final class BackupRun {
   private final BackupNodes nodes;
@@ -63,7 +63,8 @@ final class BackupRun {
    * Creates the backup.
    *
    * @param follow whether to keep copying the log afterwards
-   * @param keep backups older than this are pruned if the repository fails, because it may be full
+   * @param keep the retention period. After a repository error, older backups are pruned in case
+   *     the repository is full
    */
   Result create(boolean follow, @Nullable Duration keep) throws IOException, InterruptedException {
     Manifest previous = previous();
@@ -87,7 +88,10 @@ final class BackupRun {
     }
   }
 
-  /** An empty cluster with the old name would otherwise supersede and prune the real backups. */
+  /**
+   * Rejects a repository that holds another cluster's backups. Otherwise, backups of an empty
+   * cluster with the same name would supersede the real backups and cause them to be pruned.
+   */
   private void requireSameCluster(Manifest manifest, @Nullable Manifest previous)
       throws BackupException {
     if (previous != null && !originOf(previous).equals(originOf(manifest))) {
@@ -102,7 +106,7 @@ final class BackupRun {
     }
   }
 
-  /** Returns the ID that a cluster shares with the clusters that were recovered from it. */
+  /** Returns the ID of the original cluster, which all clusters recovered from it inherit. */
   private static String originOf(Manifest manifest) {
     return manifest.getOriginId().isEmpty() ? manifest.getClusterId() : manifest.getOriginId();
   }
@@ -157,8 +161,8 @@ final class BackupRun {
   private Manifest takeCheckpoints(@Nullable Manifest previous) throws InterruptedException {
     Manifest.Builder manifest = Manifest.newBuilder().setCluster(nodes.cluster());
     for (int shard = 0; shard < nodes.shards(); shard++) {
-      // Prefer the same replica as last time. Another replica has different files, which would all
-      // have to be uploaded.
+      // Prefer the replica that the previous backup used. Another replica has different files,
+      // which would all have to be uploaded.
       String sameMember =
           previous != null && shard < previous.getShardsCount()
               ? previous.getShards(shard).getMemberId()
@@ -176,7 +180,8 @@ final class BackupRun {
       manifest.setOriginId(checkpoint.value().getOriginId());
       manifest.setClusterId(
           checkpoint.value().getClusterId()); // LogCopy checks that all shards match
-      // Set only after a split, so that version 1.0 can read all other backups.
+      // Record the initial shard count only after a split, so that version 1.0 can still read
+      // backups of clusters that were never split.
       if (checkpoint.value().getFirstShards() < nodes.shards()) {
         manifest.setFirstShards(checkpoint.value().getFirstShards());
       }
@@ -192,7 +197,10 @@ final class BackupRun {
     return manifest.build();
   }
 
-  /** Returns the parts to copy. Shards are interleaved, so that no node discards its checkpoint. */
+  /**
+   * Returns the file parts that are not in the repository yet. Parts of different shards are
+   * interleaved, so that no checkpoint is idle long enough to be discarded.
+   */
   private List<Missing> missing(Manifest manifest, Set<String> stored) {
     List<Queue<Missing>> byShard = new ArrayList<>();
     for (int shard = 0; shard < checkpoints.size(); shard++) {
@@ -259,7 +267,8 @@ final class BackupRun {
                 AdminGrpc.getDeleteCheckpointMethod(),
                 DeleteCheckpointRequest.newBuilder().setId(checkpoint.value().getId()).build());
       } catch (Failure unreachable) {
-        // The node deletes the checkpoint automatically, at its next start or after ten minutes.
+        // Ignore the failure: the node deletes the checkpoint automatically, at its next start or
+        // after ten minutes.
       }
     }
   }

@@ -54,7 +54,8 @@ final class LogCopy implements AutoCloseable {
   private long unstoredBytes;
   private long segments;
 
-  // A put that failed may have succeeded, so it is retried unchanged before anything is read.
+  // Whether an upload is pending. A failed upload may still have been stored, so it is retried
+  // unchanged before more entries are read.
   private boolean isStoring;
   private BackupNodes nodes;
 
@@ -86,7 +87,7 @@ final class LogCopy implements AutoCloseable {
     follower.setDaemon(true);
   }
 
-  /** Copies until all shards have reached the time of the last checkpoint. */
+  /** Copies log entries until every shard's copy covers the time of the last checkpoint. */
   void reachBackup() throws IOException, InterruptedException {
     copy();
     for (int left = MAX_WAITS; storedUntil.isBefore(backup); left--) {
@@ -95,7 +96,7 @@ final class LogCopy implements AutoCloseable {
             "the checkpoint has the time %s, but a node's clock shows %s; correct the clocks (see \"brokerctl cluster\")"
                 .formatted(backup, storedUntil));
       }
-      Thread.sleep(PERIOD.toMillis()); // a node's clock is behind
+      Thread.sleep(PERIOD.toMillis()); // wait for a node whose clock is behind
       copy();
     }
   }
@@ -105,7 +106,7 @@ final class LogCopy implements AutoCloseable {
     follower.start();
   }
 
-  /** Stops following once the log has reached the next backup. */
+  /** Stops the background copy once the copied log covers the time of the next backup. */
   void closeAfter(Instant nextBackup) {
     neededUntil = nextBackup;
   }
@@ -122,7 +123,7 @@ final class LogCopy implements AutoCloseable {
   private void follow() {
     try {
       for (String problem = null; storedUntil.isBefore(neededUntil); ) {
-        Thread.sleep(PERIOD.toMillis()); // collects the entries of one segment
+        Thread.sleep(PERIOD.toMillis()); // let entries accumulate for the next segment
         String now = copyDespiteOutage(problem != null);
         if ((now == null) != (problem == null)) {
           warnings.accept(now == null ? "log copying has resumed" : now + "; retrying");
@@ -180,7 +181,10 @@ final class LogCopy implements AutoCloseable {
     }
   }
 
-  /** Reads one page. If it ends with a split, the new shard's log begins there. */
+  /**
+   * Reads one page of a shard's log. If the page ends with a split entry, the new shard's log is
+   * read from that point.
+   */
   private ReadLogResponse read(int shard) throws InterruptedException {
     Progress before = Objects.requireNonNull(byShard.get(shard));
     ReadLogRequest request =

@@ -171,7 +171,8 @@ public final class ClusterCommand implements Callable<Integer> {
     try {
       changed = change(ChangeClusterRequest.newBuilder().setRemove(id), RetryPolicy.ALWAYS);
     } catch (Failure e) {
-      // The first attempt removed the member, but its response was lost.
+      // Treat this error as success: an earlier attempt removed the member, but its response was
+      // lost.
       if (e.reason().equals("MEMBER_UNKNOWN") && before.membership(id).isPresent()) {
         return true;
       }
@@ -234,7 +235,7 @@ public final class ClusterCommand implements Callable<Integer> {
       throws InterruptedException {
     MoveReplica move =
         MoveReplica.newBuilder().setShard(shard).setFromMemberId(from).setToMemberId(to).build();
-    // If the first call succeeded, a retry would be rejected.
+    // Retry only if the move was not applied, because repeating a successful move is an error.
     ClusterDescription changed =
         change(ChangeClusterRequest.newBuilder().setMove(move), RetryPolicy.IF_NOT_APPLIED);
     boolean done = wait.until(new MoveGoal.Moved(shard, from, to), changed, parent);
@@ -352,7 +353,7 @@ public final class ClusterCommand implements Callable<Integer> {
     }
   }
 
-  /** Warns that replicas do not leave a member while the rebalance is paused. */
+  /** Prints a warning if rebalancing is paused, because no replicas will be moved off a member. */
   private void warnIfPaused(ClusterDescription map) {
     if (map.getPaused()) {
       parent.terminal.note(

@@ -16,7 +16,9 @@ import org.raftbroker.proto.admin.ClusterMember;
 import org.raftbroker.proto.admin.Member;
 import org.raftbroker.proto.admin.Replica;
 
-/** Finds the problems that an operator should check, as text. Has no side effects. */
+/**
+ * Detects and describes cluster problems that need an operator's attention. Has no side effects.
+ */
 final class ClusterProblems {
   /**
    * The replication lag, in log entries, that is reported as a problem: about one second of full
@@ -68,7 +70,8 @@ final class ClusterProblems {
         ofSilentMember(view, member, problems);
         continue;
       }
-      // A new or drained member has no replicas and should have none, so it need not be ready.
+      // Require readiness only of members that host or are assigned replicas. This excludes new and
+      // drained members.
       boolean needed = !view.isPlaced() || !view.wantedAt(id).isEmpty();
       String why = String.join("; ", member.description().getProblemsList());
       if (!member.description().getReady() && needed) {
@@ -98,7 +101,8 @@ final class ClusterProblems {
     }
     List<MemberView> staying = view.members().stream().filter(m -> !m.left()).toList();
     long up = staying.stream().filter(MemberView::up).count();
-    // With a map, each shard is checked separately, because only some members have a replica.
+    // Check for a cluster-wide majority only if the placement is unknown. Otherwise, quorum is
+    // checked per shard, because not every member hosts every shard.
     if (!view.isPlaced() && up <= staying.size() / 2) {
       problems.add("only " + up + " of " + staying.size() + " members are responding: no quorum");
     }
@@ -109,7 +113,7 @@ final class ClusterProblems {
     List<Integer> missing = view.wantedAt(id);
     boolean active = view.membership(id).equals(Optional.of(ClusterMember.State.ACTIVE));
     if (view.isPlaced() && missing.isEmpty() && !active) {
-      return; // drained, or removed but still in a node's configuration: stopped on purpose
+      return; // not a problem: the member was drained or removed, then stopped on purpose
     }
     problems.add("member " + id + " is down: " + member.problem());
     if (!missing.isEmpty()) {

@@ -130,7 +130,10 @@ final class ClusterReport {
     return table;
   }
 
-  /** Returns the archive backlog for the leader, where the archiver runs; otherwise "-". */
+  /**
+   * Returns the archive backlog of a leader replica, or "-" for other replicas, which do not run
+   * the archiver.
+   */
   private static String archiveBacklog(Placed placed, ShardReplicas shard) {
     return shard
         .leader()

@@ -27,7 +27,10 @@ import org.raftbroker.proto.admin.NodeDescription;
  * server that responds, then queries all members in parallel. Not thread-safe.
  */
 public final class ClusterSurvey {
-  /** A member that is down must not delay the others. */
+  /**
+   * The timeout for querying one member. It is short so that an unreachable member does not delay
+   * the report.
+   */
   private static final Duration MEMBER_TIMEOUT = Duration.ofSeconds(3);
 
   private static final DescribeNodeRequest ASK_NODE = DescribeNodeRequest.getDefaultInstance();
@@ -59,7 +62,8 @@ public final class ClusterSurvey {
   private ClusterView collect() throws InterruptedException {
     NodeDescription first = servers.ask(AdminGrpc.getDescribeNodeMethod(), ASK_NODE);
     map = firstMap();
-    // A newer map may list members that the first server did not know.
+    // Repeat until all members have been queried, because a newer cluster map may list members that
+    // the first server did not report.
     for (List<Member> untried = untried(first); !untried.isEmpty(); untried = untried(first)) {
       List<Asked> asked = untried.stream().map(this::ask).toList();
       for (Asked one : asked) {
@@ -135,7 +139,7 @@ public final class ClusterSurvey {
   }
 
   private void takeIfNewer(@Nullable ClusterDescription other) {
-    // Versions of different clusters are not comparable.
+    // Keep the newest cluster map. Map versions are comparable only within the same cluster.
     if (other != null
         && (map == null
             || (other.getVersion() > map.getVersion()

@@ -23,16 +23,16 @@ import org.raftbroker.proto.admin.ShardPlacement;
 /**
  * The cluster state, as reported by all members at about the same time.
  *
- * @param members ordered by ID
- * @param map the newest cluster map that a member knows; null if their version does not support
- *     cluster maps
+ * @param members the members, ordered by ID
+ * @param map the newest cluster map reported by any member; null if the server version does not
+ *     support cluster maps
  */
 public record ClusterView(
     String cluster, List<MemberView> members, @Nullable ClusterDescription map) {
 
   /**
-   * A member with its own description, or the reason why it did not respond. The cluster ID is
-   * empty if it is unknown.
+   * A member and the status that it reported, or the reason why it did not respond. The cluster ID
+   * is empty if it is unknown.
    */
   public record MemberView(
       Member member, @Nullable NodeDescription description, String problem, String clusterId) {
@@ -117,15 +117,15 @@ public record ClusterView(
             .findFirst();
   }
 
-  /** Returns whether the map says which members should have which replicas. */
+  /** Returns whether the cluster map assigns replicas to members. */
   public boolean isPlaced() {
     return !wantedByShard().isEmpty();
   }
 
-  /** Returns the IDs of the members that should have each shard; empty if unknown. */
+  /** Returns the IDs of the members assigned to each shard; empty if the placement is unknown. */
   private Map<Integer, List<String>> wantedByShard() {
-    // Version 0 is a provisional map derived from the configuration, which the cluster has not
-    // committed.
+    // Ignore map version 0, which is derived from the configuration and has not been committed by
+    // the cluster.
     return map == null || map.getVersion() == 0
         ? Map.of()
         : map.getShardsList().stream()
@@ -135,7 +135,7 @@ public record ClusterView(
                     placement -> List.copyOf(placement.getReplicasList())));
   }
 
-  /** Returns the shards that should have a replica at this member, in ascending order. */
+  /** Returns the shards assigned to the given member, in ascending order. */
   List<Integer> wantedAt(String memberId) {
     return shards().stream()
         .filter(shard -> shard.wanted().contains(memberId))

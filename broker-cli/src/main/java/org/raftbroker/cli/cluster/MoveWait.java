@@ -17,7 +17,10 @@ import org.raftbroker.proto.admin.ClusterMember;
 final class MoveWait {
   private static final Duration PERIOD = Duration.ofMillis(500);
 
-  /** How often lines are repeated if only their details change. */
+  /**
+   * The minimum interval between progress lines that differ only in details such as replication
+   * lag.
+   */
   private static final Duration DETAILS_PERIOD = Duration.ofSeconds(10);
 
   /** Matches the details that change constantly: replication lag and server errors. */
@@ -27,13 +30,12 @@ final class MoveWait {
   private final CommandContext brokerctl;
   private final Duration timeout;
 
-  // The minimum map version. A server with an older map would describe the cluster before the
-  // change.
+  // The minimum cluster map version to accept. Older maps describe the cluster before the change.
   private long version;
   private String shown = "";
   private long shownNanos;
 
-  /** Prepares to wait; {@code changed} is the map after the change. */
+  /** Creates a waiter for the change that produced the cluster map {@code changed}. */
   MoveWait(CommandContext brokerctl, Duration timeout, ClusterDescription changed) {
     this.brokerctl = brokerctl;
     this.timeout = timeout;

@@ -15,7 +15,7 @@ import org.raftbroker.proto.admin.Replica;
  * no side effects.
  *
  * @param wanted IDs of the members that should have a replica; empty if unknown
- * @param replicas all described replicas, in the order of members
+ * @param replicas the replicas that the members reported, in member order
  * @param responding IDs of the members that responded
  */
 record ShardReplicas(
@@ -59,7 +59,7 @@ record ShardReplicas(
         .max(Comparator.comparingLong(placed -> placed.replica().getTerm()));
   }
 
-  /** Returns how many log entries that are known to be committed this replica has not applied. */
+  /** Returns the number of committed log entries that the replica has not applied yet. */
   long lag(Placed placed) {
     long committed =
         replicas.stream().mapToLong(other -> other.replica().getCommitIndex()).max().orElse(0);
@@ -72,7 +72,7 @@ record ShardReplicas(
     for (String id : wanted) {
       Placed placed = at(id).orElse(null);
       if (placed == null) {
-        // If a member does not respond, its replicas are unknown.
+        // Skip members that did not respond, because their replicas are unknown.
         if (responding.contains(id)) {
           arriving.add(new Arrival(id, null));
         }
@@ -83,7 +83,10 @@ record ShardReplicas(
     return arriving;
   }
 
-  /** Returns the IDs of members that have a replica but should not; none if that is unknown. */
+  /**
+   * Returns the IDs of members that still host a replica but are no longer assigned to the shard;
+   * empty if the placement is unknown.
+   */
   List<String> leaving() {
     return wanted.isEmpty()
         ? List.of()

@@ -130,7 +130,10 @@ record SplitPlan(int shards) implements MoveGoal {
     return pruning == 0 ? "" : "pruning moved subjects from " + Quantity.count(pruning, "shard");
   }
 
-  /** Ignores learners, which repeat the pruning as they replay the log. */
+  /**
+   * Returns whether a replica is still deleting the rows that a split moved to another shard.
+   * Learners are ignored, because they repeat this pruning when they replay the log.
+   */
   private static boolean isPruning(ShardReplicas shard) {
     return shard.replicas().stream()
         .anyMatch(placed -> placed.replica().getPruning() && shard.votes(placed.memberId()));

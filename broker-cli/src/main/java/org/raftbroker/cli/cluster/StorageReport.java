@@ -40,7 +40,7 @@ record StorageReport(ClusterView view, Map<String, CheckStorageResponse> byMembe
   }
 
   List<String> text() {
-    // Members usually agree, so each result is shown once.
+    // Group members by result, so that identical results are printed only once.
     Map<StorageCheck, List<String>> membersByResult = new LinkedHashMap<>();
     byMember.forEach(
         (id, member) ->

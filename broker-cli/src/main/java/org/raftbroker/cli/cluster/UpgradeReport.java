@@ -35,7 +35,7 @@ record UpgradeReport(ClusterDescription map) {
             until);
   }
 
-  /** Returns null if the node that responded does not know the cluster map. */
+  /** Returns the upgrade status as JSON, or null if the responding node has no cluster map. */
   @Nullable Map<String, Object> json() {
     if (map.getVersion() == 0) {
       return null;

@@ -5,7 +5,7 @@ import org.raftbroker.cli.common.CommandContext;
 import org.raftbroker.proto.admin.ClusterDescription;
 import picocli.CommandLine.Option;
 
-/** Whether, and how long, a command waits for the replicas that it moves. */
+/** Options that control whether and how long a command waits for replica moves to finish. */
 final class WaitOptions {
   @Option(names = "--no-wait", description = "Do not wait until the replicas have moved.")
   boolean noWait;

@@ -3,7 +3,10 @@ package org.raftbroker.cli.common;
 import java.io.IOException;
 import picocli.CommandLine.Option;
 
-/** Confirms an irreversible change. An interactive user types the name; a script passes --yes. */
+/**
+ * Confirms an irreversible change. An interactive user types the resource name; a script passes
+ * --yes.
+ */
 public final class Confirmation {
   @Option(
       names = "--yes",
@@ -23,7 +26,10 @@ public final class Confirmation {
     return !yes;
   }
 
-  /** Shows a warning and prompts for the name. Any other input fails the command. */
+  /**
+   * Shows a warning and asks the user to type the resource name. Fails the command if the input
+   * does not match.
+   */
   public void ask(Terminal terminal, String kind, String name, String warning) throws IOException {
     terminal.note(warning);
     if (!name.equals(terminal.ask("type the " + kind + "'s name to confirm: "))) {

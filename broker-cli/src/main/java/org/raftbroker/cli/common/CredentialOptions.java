@@ -17,7 +17,10 @@ import picocli.CommandLine.ScopeType;
 
 /** The certificates and the token for a secured cluster. */
 public final class CredentialOptions {
-  /** How often the token file is reloaded, because a subscription can outlive its token. */
+  /**
+   * How often the token file is reloaded. Reloading is needed because a subscription can outlive
+   * its token.
+   */
   private static final Duration REREAD_TOKEN = Duration.ofSeconds(1);
 
   @Option(
@@ -48,7 +51,7 @@ public final class CredentialOptions {
       defaultValue = "${env:BROKERCTL_TLS_KEY}")
   @Nullable Path key;
 
-  // A file rather than the token itself, because other users can see a process's arguments.
+  // The token is passed in a file, because command-line arguments are visible to other users.
   @Option(
       names = "--token-file",
       scope = ScopeType.INHERIT,

@@ -60,7 +60,7 @@ public final class Failure extends RuntimeException {
     return new Failure("USAGE", "", message, ExitCode.USAGE);
   }
 
-  /** Converts the failure of a call, or of one message of a stream. */
+  /** Converts a client exception from a call or a streamed message to a command failure. */
   public static Failure of(BrokerClientException e) {
     boolean serverMessage = !e.reason().isEmpty();
     return new Failure(
@@ -83,7 +83,7 @@ public final class Failure extends RuntimeException {
     return reason;
   }
 
-  /** Returns only the message text. */
+  /** Returns the error message without the code, reason and hint. */
   public String text() {
     return text;
   }
@@ -111,7 +111,8 @@ public final class Failure extends RuntimeException {
       case CANCELLED, UNKNOWN -> "CONNECTION_LOST";
       case DEADLINE_EXCEEDED -> "TIMEOUT";
       case UNIMPLEMENTED -> "NOT_A_BROKER";
-      // This is how the transport reports a response in another protocol, such as the HTTP port's.
+      // The transport reports an HTTP/2 exception if the server speaks another protocol, for
+      // example on a node's HTTP port.
       case INTERNAL -> e.description().startsWith("http2 exception") ? "NOT_A_BROKER" : "";
       default -> "";
     };

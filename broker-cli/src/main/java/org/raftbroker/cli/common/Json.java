@@ -38,7 +38,10 @@ public final class Json {
     return Printers.GSON.toJson(object);
   }
 
-  /** Prints through Gson, because protobuf would escape the {@code >} of a pattern. */
+  /**
+   * Formats a message as one line of JSON. Uses Gson, because the protobuf printer would escape the
+   * {@code >} in subject patterns.
+   */
   public static String line(Message message) {
     return Printers.GSON.toJson(tree(message));
   }

@@ -8,7 +8,9 @@ import org.jspecify.annotations.Nullable;
 
 /** Reads lines as bytes, so that messages match the input exactly, regardless of its encoding. */
 public final class LineReader {
-  /** Exceeds the largest body that a node accepts in any configuration. */
+  /**
+   * The maximum line length. It exceeds the largest body that a node can be configured to accept.
+   */
   static final int MAX_LINE_BYTES = 64 * 1024 * 1024;
 
   private static final int BUFFER_BYTES = 64 * 1024;

@@ -5,7 +5,7 @@ import java.util.Locale;
 
 /** Formats amounts for display. */
 public final class Quantity {
-  /** Each unit is 1024 times the one before it. */
+  /** Binary size units, in ascending order. */
   static final List<String> SIZE_UNITS = List.of("B", "KiB", "MiB", "GiB", "TiB");
 
   private Quantity() {}

@@ -5,7 +5,7 @@ import java.util.concurrent.TimeUnit;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
-/** Parses a duration for a 32-bit field in whole seconds. */
+/** Parses a duration into a whole number of seconds that fits in a 32-bit field. */
 public final class SecondsConverter implements ITypeConverter<Integer> {
 
   @Override

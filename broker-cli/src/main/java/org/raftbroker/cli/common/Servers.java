@@ -21,9 +21,12 @@ import org.raftbroker.client.BrokerClient;
 import org.raftbroker.client.BrokerClientException;
 import org.raftbroker.client.RetryPolicy;
 
-/** The nodes that a command uses, and the client for them. Not thread-safe. */
+/** Manages a command's client connections to the broker nodes. Not thread-safe. */
 public final class Servers implements AutoCloseable {
-  /** A host that drops packets must not use up the time for the remaining hosts. */
+  /**
+   * The connect timeout per host. It is short so that an unresponsive host leaves time to try the
+   * other hosts.
+   */
   private static final int CONNECT_TIMEOUT_MILLIS = 3000;
 
   private static final Duration PUBLISH_ATTEMPT = Duration.ofSeconds(5);
@@ -93,8 +96,8 @@ public final class Servers implements AutoCloseable {
   }
 
   /**
-   * Makes a change. An idempotent change is retried until the timeout, so that it succeeds despite
-   * an election. Any other change is sent at most once.
+   * Sends a request that changes state. An idempotent change is retried until the timeout, so that
+   * it succeeds despite an election. Any other change is sent at most once.
    */
   public <Q, A> A change(MethodDescriptor<Q, A> method, Q change, RetryPolicy retryPolicy)
       throws InterruptedException {

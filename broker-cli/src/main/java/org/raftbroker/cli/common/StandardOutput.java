@@ -32,8 +32,8 @@ public final class StandardOutput extends PrintStream {
   }
 
   /**
-   * Compares the error with a real broken pipe error, because Java exposes only a localized
-   * message.
+   * Returns whether the failure is a broken pipe. Java exposes only a localized message, so the
+   * message is compared with a deliberately provoked broken pipe error.
    */
   private static boolean isBrokenPipe(IOException failure) {
     try {

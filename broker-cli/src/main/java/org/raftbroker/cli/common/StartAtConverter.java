@@ -15,8 +15,8 @@ import picocli.CommandLine.TypeConversionException;
 /** Parses the value of {@code --from}: where a subscription starts. */
 public final class StartAtConverter implements ITypeConverter<StartAt> {
   /**
-   * A number with this many digits is a timestamp in milliseconds. IDs after a restore have more
-   * digits.
+   * The number of digits in a millisecond timestamp. Used to distinguish timestamps from message
+   * IDs; IDs assigned after a restore have more digits.
    */
   private static final int TIME_DIGITS = 13;
 
@@ -61,7 +61,7 @@ public final class StartAtConverter implements ITypeConverter<StartAt> {
     }
   }
 
-  /** Parses one of {@link #TIMES}. */
+  /** Parses a time in any of the formats in {@link #TIMES}. */
   public static Instant time(String text) {
     if (text.startsWith("@")) {
       return Instant.ofEpochMilli(Long.parseLong(text.substring(1)));

@@ -18,8 +18,9 @@ import org.jspecify.annotations.Nullable;
 public record Terminal(InputStream in, StandardOutput out, PrintStream err, boolean interactive) {
   private static final int OUTPUT_BUFFER_BYTES = 64 * 1024;
 
-  // System.console() is null if there is no terminal. This also holds for Java 22 and newer,
-  // because bin/brokerctl selects the console implementation.
+  // Returns the terminal for this process's standard streams. It is interactive if {@code
+  // System.console()} is not null. This check also works on Java 22 and later, because
+  // bin/brokerctl selects the console implementation.
   @SuppressWarnings("SystemConsoleNull")
   public static Terminal ofProcess() {
     return new Terminal(

@@ -157,7 +157,8 @@ public final class DevCommand {
 
   private void createAdminKey(LocalCluster cluster) throws IOException {
     LocalNode node = cluster.nodes().get(0);
-    // Use a new name each time, because the secret of an earlier key cannot be read again.
+    // Create the API key under a new name each time, because the secret of an existing key cannot
+    // be retrieved.
     String name = "admin-" + System.currentTimeMillis() / 1_000;
     String key = runAt(cluster, node, "keys", "create", name);
     var unused = runAt(cluster, node, "permissions", "grant", "key:" + name, ALL_ACTIONS, ">");

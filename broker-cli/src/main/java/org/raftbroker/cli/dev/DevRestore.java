@@ -20,12 +20,15 @@ import org.raftbroker.cli.common.StartAtConverter;
  * The settings for restoring a local cluster from a backup.
  *
  * @param section the section to add to the node configuration, in YAML
- * @param time how long the restore may take
+ * @param time the restore timeout
  */
 record DevRestore(int shards, String section, Duration time) {
   private static final DevRestore NONE = new DevRestore(1, "", Duration.ZERO);
 
-  /** Checks the backup first, because nodes would wait for a corrupt backup to be repaired. */
+  /**
+   * Verifies the backup and returns the restore settings. Without this check, the nodes would wait
+   * for a corrupt backup to be repaired.
+   */
   static DevRestore of(LocalCluster cluster, @Nullable String backups, @Nullable String until) {
     if (backups == null) {
       if (until != null) {

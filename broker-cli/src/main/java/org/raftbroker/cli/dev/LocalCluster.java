@@ -20,11 +20,11 @@ import org.raftbroker.cli.common.Failure;
 
 /** Three nodes on this machine, with all their files in one directory. Not thread-safe. */
 final class LocalCluster {
-  // These timeouts allow for a slow machine; other machines need a tenth of the time.
+  // The startup timeout, sized for slow machines. A typical machine needs a tenth of this time.
   private static final Duration START_TIMEOUT = Duration.ofMinutes(2);
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(45);
 
-  /** The ports of a killed node may stay in use for a moment. */
+  /** How long to wait for a port to become free. A killed node's ports may stay in use briefly. */
   private static final Duration PORT_TIMEOUT = Duration.ofSeconds(3);
 
   private static final Duration POLL = Duration.ofMillis(100);
@@ -65,7 +65,10 @@ final class LocalCluster {
     return Files.exists(certificates().resolve(OWN_CERTIFICATES));
   }
 
-  /** Secures the cluster, without touching the certificates of another cluster. */
+  /**
+   * Marks the cluster as secured. Fails if the directory holds certificates or a token that {@code
+   * brokerctl dev} did not create.
+   */
   void secure() throws IOException {
     if (isSecured()) {
       return;
@@ -97,15 +100,15 @@ final class LocalCluster {
   }
 
   /**
-   * Starts the nodes that are not running, and waits until all are ready. Returns those that it has
-   * started; after a failure or an interrupt, it asks them to stop.
+   * Starts the nodes that are not running, waits until all nodes are ready, and returns the newly
+   * started nodes. On failure or interruption, signals the newly started nodes to stop.
    *
-   * @param extraTime how much longer than usual the start may take
+   * @param extraTime time to add to the startup timeout
    */
   List<LocalNode> start(Path launcher, List<String> options, Duration extraTime)
       throws IOException, InterruptedException {
     try (FileChannel config = FileChannel.open(nodes.get(0).config(), StandardOpenOption.WRITE)) {
-      var unused = config.lock(); // concurrent commands would start each node twice
+      var unused = config.lock(); // stops concurrent commands from starting a node twice
       return startMissing(launcher, options, START_TIMEOUT.plus(extraTime));
     }
   }
@@ -176,7 +179,7 @@ final class LocalCluster {
       boolean isKilled = false;
       for (var process = node.process(); process.isPresent(); process = node.process()) {
         isKilled |= isOver(deadlineNanos) && process.get().destroyForcibly();
-        Thread.sleep(POLL.toMillis()); // onExit would not notice a zombie
+        Thread.sleep(POLL.toMillis()); // poll, because onExit does not detect zombies
       }
       report.accept(
           isKilled

@@ -32,7 +32,9 @@ record LocalNode(Path cluster, int number) {
   private static final String HEADER = "# brokerctl dev wrote this file";
   private static final String CONFIG_DRAFT = "broker.yaml.new";
 
-  /** Three nodes share the machine, so each node gets the minimum memory. */
+  /**
+   * The memory size per node. It is the supported minimum, because three nodes share the machine.
+   */
   private static final String MEMORY = "768MiB";
 
   private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(3);
@@ -177,7 +179,7 @@ record LocalNode(Path cluster, int number) {
 
   /** Starts a detached process that outlives this process and its terminal. */
   Process start(Path launcher, List<String> options) throws IOException {
-    // Each run gets a new log file, so that only errors from this run are shown.
+    // Start a new log file, so that errors from earlier runs of the node are not reported.
     if (Files.exists(log())) {
       Files.move(log(), directory().resolve("broker.log.1"), StandardCopyOption.REPLACE_EXISTING);
     }
@@ -213,7 +215,8 @@ record LocalNode(Path cluster, int number) {
   }
 
   private boolean runsThisNode(ProcessHandle process) {
-    // The arguments are unavailable while the launcher execs Java, and after the process exits.
+    // Retry briefly, because process arguments are unavailable while the launcher execs Java, and
+    // after the process exits.
     for (int i = 0; i < EXEC_TRIES; i++) {
       Optional<String> line = process.info().commandLine();
       if (line.isPresent() && line.get().contains(" ")) {

@@ -31,7 +31,7 @@ import picocli.CommandLine.ParentCommand;
           + " --count or Ctrl-C; unprinted messages are released to the group."
     })
 public final class ConsumeCommand implements Callable<Integer>, WorkerListener {
-  /** How long the worker must be idle before the reason is printed. */
+  /** How long the worker must be idle before the command prints why it is idle. */
   private static final Duration IDLE_AFTER = Duration.ofSeconds(1);
 
   @ParentCommand CommandContext parent;
@@ -58,7 +58,8 @@ public final class ConsumeCommand implements Callable<Integer>, WorkerListener {
       description = "Do not report on standard error why no messages are arriving.")
   boolean quiet;
 
-  // The first message may arrive before the client returns the worker.
+  // Completes with the worker. A future is needed because the first message may arrive before the
+  // client returns the worker.
   private final CompletableFuture<Worker> started = new CompletableFuture<>();
   private final AtomicLong printed = new AtomicLong();
   private volatile long busyAtNanos;
@@ -70,7 +71,8 @@ public final class ConsumeCommand implements Callable<Integer>, WorkerListener {
     if (count < 1) {
       throw Failure.usage("--count is " + count + "; the minimum is 1");
     }
-    // The worker's shutdown hook keeps the process alive after Ctrl-C, until it has drained.
+    // After Ctrl-C, the worker's shutdown hook keeps the process alive until the worker has
+    // drained.
     WorkerOptions options =
         WorkerOptions.of(group).withDrainTimeout(parent.timeout).listenedToBy(this);
     try (Worker worker = parent.servers().client().consume(options, this::print)) {
@@ -113,7 +115,7 @@ public final class ConsumeCommand implements Callable<Integer>, WorkerListener {
         "message %s of %s was printed, and may be delivered again"
             .formatted(settlement.getLease().getId(), settlement.getLease().getSubject());
     if (repeated) {
-      // Not a failure: the first acknowledgement may have taken effect.
+      // Print a note instead of failing, because the first acknowledgement may have taken effect.
       parent.terminal.note("the connection was lost; " + message);
     } else {
       rejected = true;

@@ -164,7 +164,8 @@ public final class DeadLettersCommand {
   }
 
   /**
-   * Reads the whole list first. Otherwise, resent messages that fail again would extend the list.
+   * Returns the keys of the selected dead letters. The whole list is read up front, because resent
+   * messages that fail again would keep extending it.
    */
   private List<Key> letters(Selection selection) {
     boolean many = selection.all || selection.filter.isSet();
@@ -181,7 +182,7 @@ public final class DeadLettersCommand {
   }
 
   private Stream<DeadLetter> matching(String group, Filter filter) {
-    // A script with an unset variable must not drop everything.
+    // Reject empty filters, so that an unset shell variable cannot drop all dead letters.
     if ("".equals(filter.subjects) || "".equals(filter.reason)) {
       throw Failure.usage("--subjects or --reason is empty, which would match all dead letters");
     }

@@ -81,7 +81,9 @@ final class GroupReport {
         TextTable.cell(retry.getLastFailure()));
   }
 
-  /** Adds a row for each message that a worker holds, or one row if it holds none. */
+  /**
+   * Adds a row for each message leased to the worker, or a single row if the worker has no leases.
+   */
   static void addRows(TextTable table, WorkerDescription worker) {
     String name = TextTable.cell(worker.getName());
     String connected = yesOrNo(worker.getConnected());

@@ -6,7 +6,7 @@ import org.raftbroker.proto.admin.GroupStart;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
-/** Parses where a group starts in its subjects. */
+/** Parses the start position of a consumer group. */
 final class GroupStartConverter implements ITypeConverter<GroupStart> {
   static final String FORMS = "earliest, now, " + StartAtConverter.TIMES;
 

@@ -14,15 +14,16 @@ import org.raftbroker.proto.MessageResponse;
 /**
  * Verifies that none of a subject's messages is missing or altered. Each message refers to its
  * predecessor, and its checksum covers all earlier messages. Verification restarts after expired or
- * removed messages, whose bodies are gone, and these gaps are counted. Not thread-safe.
+ * removed messages, whose bodies are no longer available, and these gaps are counted. Not
+ * thread-safe.
  */
 public final class ChecksumChain {
   private long messages;
 
-  /** How many IDs without a message lie between the messages. */
+  /** The number of reserved IDs, which have no message, between the verified messages. */
   private long reserved;
 
-  /** How often expired or removed messages interrupt the chain. */
+  /** The number of gaps in the chain caused by expired or removed messages. */
   private int gaps;
 
   private long firstId;

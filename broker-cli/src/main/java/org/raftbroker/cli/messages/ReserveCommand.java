@@ -11,7 +11,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.ParentCommand;
 
-/** Reserves IDs. */
+/** Reserves message IDs in a subject without publishing messages. */
 @Command(
     name = "reserve",
     aliases = "incidx", // the RPC's name in the API

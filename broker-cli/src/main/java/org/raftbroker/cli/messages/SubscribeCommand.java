@@ -140,7 +140,8 @@ public final class SubscribeCommand implements Callable<Integer> {
       parent.terminal.note(
           "progress: resume with --from " + StartAtConverter.text(frame.getPosition()));
     } else {
-      // In text format, standard output contains only bodies.
+      // Print progress to standard error, because in text format standard output contains only
+      // message bodies.
       parent.terminal.note("progress: everything up to id " + headId + " was delivered");
     }
   }

@@ -42,7 +42,10 @@ public final class VerifyCommand implements Callable<Integer> {
   @Parameters(paramLabel = "SUBJECT", description = "The subject to check.")
   String subject;
 
-  /** The result at one server; {@code problem} is null if the subject is complete and unaltered. */
+  /**
+   * The verification result for one server; {@code problem} is null if the subject is complete and
+   * unaltered.
+   */
   private record Verdict(String server, ChecksumChain chain, @Nullable String problem) {}
 
   @Override
@@ -78,7 +81,7 @@ public final class VerifyCommand implements Callable<Integer> {
           return new Verdict(server, chain, null);
         }
         if (frame.getId() == 0) {
-          continue; // a broadcast is not part of the subject
+          continue; // skip broadcasts, which are not stored in the subject
         }
         String problem = chain.add(frame, id -> gone(servers, server, id));
         if (problem != null) {
@@ -90,7 +93,7 @@ public final class VerifyCommand implements Callable<Integer> {
     }
   }
 
-  /** Fails if the subject does not exist: a misspelled name must not look verified. */
+  /** Fails if the subject does not exist, so that a misspelled name is not reported as verified. */
   private void requireSubject(Servers servers) throws InterruptedException {
     var unused =
         servers.ask(

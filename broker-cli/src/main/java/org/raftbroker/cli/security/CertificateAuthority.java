@@ -42,7 +42,7 @@ record CertificateAuthority(
     String certificatePem, X509CertificateHolder certificate, PrivateKey key) {
   private static final Duration LIFETIME = Duration.ofDays(3650);
 
-  /** Certificates are backdated, for machines whose clocks are behind. */
+  /** How far certificates are backdated, so that machines whose clocks are behind accept them. */
   private static final Duration BACKDATING = Duration.ofHours(1);
 
   /**

@@ -23,7 +23,7 @@ final class SubjectReport {
 
   private SubjectReport() {}
 
-  /** A setting as text, and what the value 0 means. */
+  /** A subject setting, with its formatter and the text to display when its value is 0. */
   private record Setting(String name, long value, LongFunction<String> quantity, String none) {
     String line() {
       return name + ": " + (value == 0 ? none : quantity.apply(value));
@@ -73,7 +73,7 @@ final class SubjectReport {
         settings.isEmpty() ? "-" : settings);
   }
 
-  /** Returns a policy's rules in the form of their options. */
+  /** Formats a retention policy's rules as command-line options. */
   static String rules(RetentionPolicy policy) {
     List<String> rules = new ArrayList<>(options(policy.getLimits()).toList());
     if (policy.getRemoveSettled()) {

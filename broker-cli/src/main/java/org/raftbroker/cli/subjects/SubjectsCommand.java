@@ -182,7 +182,8 @@ public final class SubjectsCommand {
           @Nullable Long upToId,
       @Mixin Confirmation confirmation)
       throws InterruptedException, IOException {
-    // The server treats 0 as "all messages", which is not what a script that computed 0 intends.
+    // Reject IDs below 1. The server treats 0 as "all messages", so a script that computed 0 would
+    // purge the whole subject by accident.
     if (upToId != null && upToId < 1) {
       throw Failure.usage("--up-to " + upToId + ": ids start at 1; omit it to remove all messages");
     }
@@ -233,7 +234,7 @@ public final class SubjectsCommand {
 
   private void deleteAll(String prefix, Confirmation confirmation)
       throws InterruptedException, IOException {
-    // A script with an unset variable must not delete everything.
+    // Reject an empty prefix, so that an unset shell variable cannot delete all subjects.
     if (prefix.isEmpty()) {
       throw Failure.usage("--prefix is empty, which would remove all subjects");
     }
@@ -261,7 +262,10 @@ public final class SubjectsCommand {
     }
   }
 
-  /** Prints every deletion that succeeds before it reports a failure. */
+  /**
+   * Deletes a batch of subjects. All successful deletions are printed before any failure is
+   * reported.
+   */
   private void deleteTogether(List<String> subjects) throws InterruptedException {
     List<CompletableFuture<Long>> calls = subjects.stream().map(subjects()::delete).toList();
     Failure failed = null;

@@ -42,7 +42,7 @@ class BenchCommandTest {
 
   @ParameterizedTest
   @CsvSource({"unary, 1", "unary, 64", "stream, 1", "stream, 64"})
-  void publishIsMeasuredAndVerified(String mode, String outstanding) {
+  void publishWorkloadReportsVerifiedResult(String mode, String outstanding) {
     Ctl run = bench("publish", "--mode", mode, "--outstanding", outstanding, "--subjects", "3");
 
     JsonObject json = json(run);
@@ -112,7 +112,7 @@ class BenchCommandTest {
   }
 
   @Test
-  void fetchIsMeasuredAndVerified() {
+  void fetchWorkloadReportsVerifiedResult() {
     JsonObject json = json(bench("fetch", "--messages", "1000", "--outstanding", "8"));
 
     assertThat(json.get("count").getAsLong()).isPositive();
@@ -121,7 +121,7 @@ class BenchCommandTest {
 
   @ParameterizedTest
   @CsvSource({"false", "true"})
-  void subscribeIsMeasuredAndVerified(boolean single) {
+  void subscribeWorkloadReportsVerifiedResult(boolean single) {
     String[] args = {"subscribe", "--messages", "500", "--subscribers", "2"};
     JsonObject json =
         json(
@@ -137,7 +137,7 @@ class BenchCommandTest {
   }
 
   @Test
-  void fanoutIsMeasuredAndVerified() {
+  void fanoutWorkloadReportsVerifiedResult() {
     JsonObject json =
         json(bench("fanout", "--subscribers", "10", "--publishers", "2", "--outstanding", "16"));
 
@@ -148,8 +148,7 @@ class BenchCommandTest {
 
   @Test
   void detectsDuplicateIdsFromTheBroker() throws Exception {
-    // Two separate stores in one list of servers. Each assigns its own IDs, which a cluster must
-    // never do.
+    // Simulate a split brain: the two servers have separate stores and assign IDs independently.
     try (MemoryBroker forked = new MemoryBroker(new MemoryStore())) {
       Ctl run =
           Ctl.run(

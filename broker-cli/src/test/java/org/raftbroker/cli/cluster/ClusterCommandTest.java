@@ -56,7 +56,7 @@ class ClusterCommandTest {
   }
 
   @Test
-  void departedMemberIsNotReportedOrWaitedFor() {
+  void ignoresMemberThatLeftTheCluster() {
     nodes.get(2).close();
     for (int i = 0; i < 2; i++) {
       NodeDescription.Builder seen = description(i, true);
@@ -112,7 +112,7 @@ class ClusterCommandTest {
   }
 
   @Test
-  void showsAnEmptyBacklogOnceSomethingWasArchived() {
+  void showsZeroBacklogWhenArchivingHasCaughtUp() {
     describe(
         1,
         true,
@@ -123,7 +123,7 @@ class ClusterCommandTest {
   }
 
   @Test
-  void showsNoBacklogWithoutAnArchive() {
+  void omitsBacklogWhenArchivingIsDisabled() {
     assertThat(ctl("cluster").out()).contains("STORE\n").doesNotContain("BACKLOG");
   }
 
@@ -197,7 +197,7 @@ class ClusterCommandTest {
   }
 
   @Test
-  void transferIsSentToTheShardLeader() {
+  void leadershipTransferIsSentToTheShardLeader() {
     Ctl run = ctl("cluster", "transfer", "1", "--to", "n3");
 
     assertThat(run.out()).isEqualTo("n3\n");
@@ -208,7 +208,7 @@ class ClusterCommandTest {
   }
 
   @Test
-  void transferOfAnUnknownShardIsAUsageError() {
+  void leadershipTransferForUnknownShardIsAUsageError() {
     Ctl run = ctl("cluster", "transfer", "9");
 
     assertThat(run.exitCode()).isEqualTo(ExitCode.USAGE);

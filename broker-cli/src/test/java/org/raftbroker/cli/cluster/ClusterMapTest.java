@@ -141,7 +141,7 @@ class ClusterMapTest {
   }
 
   @Test
-  void usesTheNewestMapOfAnyMember() {
+  void usesTheNewestReportedClusterMap() {
     nodes.cluster().cutOff("n1");
     Ctl.run(nodes.asking("n2", "cluster", "pause"));
 
@@ -163,7 +163,7 @@ class ClusterMapTest {
   }
 
   @Test
-  void aDrainedMemberMayBeStopped() {
+  void stoppedDrainedMemberIsNotAProblem() {
     ctl("cluster", "drain", "n1", "--no-wait");
     nodes.cluster().steps(4);
     nodes.stop("n1");
@@ -175,7 +175,7 @@ class ClusterMapTest {
   }
 
   @Test
-  void removedMemberMayBeStoppedWhileStillConfigured() {
+  void removedMemberStillInNodeConfigIsNotAProblem() {
     nodes.cluster().configure("n5");
     ctl("cluster", "remove", "n5", "--yes", "--no-wait");
     nodes.cluster().step();

@@ -112,7 +112,7 @@ class ClusterMoveTest {
   }
 
   @Test
-  void callTimeoutDoesNotLimitTheWait() throws Exception {
+  void waitCanOutlastTheCallTimeout() throws Exception {
     try (RunningCtl run = running("n1", "cluster", "drain", "n1", "--timeout", "2s")) {
       // The command checks the map every half second, so this takes longer than the timeout.
       run.awaitErr("n1 has 1 replica; 1 shard to go\n");
@@ -182,7 +182,7 @@ class ClusterMoveTest {
   }
 
   @Test
-  void removeWarnsOfShardsWithFewerReplicas() {
+  void removeWarnsAboutReducedReplication() {
     for (String id : new String[] {"n4", "n5"}) {
       ctl("cluster", "drain", id, "--no-wait");
     }
@@ -207,7 +207,7 @@ class ClusterMoveTest {
   }
 
   @Test
-  void removeOfAnUnknownMemberIsRejected() {
+  void removeRejectsUnknownMember() {
     Ctl asked = Ctl.atTerminal("n9\n", nodes.asking("n1", "cluster", "remove", "n9"));
     Ctl untried = ctl("cluster", "remove", "n9", "--yes");
 

@@ -20,7 +20,7 @@ class QuantityTest {
   }
 
   @Test
-  void usesSingularOnlyForOne() {
+  void usesSingularOnlyWhenCountIsOne() {
     assertThat(Quantity.count(0, "shard")).isEqualTo("0 shards");
     assertThat(Quantity.count(1, "shard")).isEqualTo("1 shard");
     assertThat(Quantity.count(2, "shard")).isEqualTo("2 shards");

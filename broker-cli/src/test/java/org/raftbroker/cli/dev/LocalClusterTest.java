@@ -24,7 +24,7 @@ final class LocalClusterTest {
   }
 
   @Test
-  void rejectsAnExistingToken() throws IOException {
+  void rejectsDirectoryWithUnrelatedTokenFile() throws IOException {
     Files.createFile(directory.resolve("admin.token"));
 
     assertThatThrownBy(new LocalCluster(directory)::secure).hasMessageContaining("admin.token");

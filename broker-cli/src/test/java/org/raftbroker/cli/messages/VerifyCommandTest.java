@@ -34,7 +34,7 @@ class VerifyCommandTest {
   }
 
   @Test
-  void wholeSubjectIsVerified() {
+  void verifiesIntactSubject() {
     publish(3);
     store.reserve("orders", 5);
     publish(2);

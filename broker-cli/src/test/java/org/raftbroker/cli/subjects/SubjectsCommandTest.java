@@ -311,7 +311,7 @@ class SubjectsCommandTest {
   }
 
   @Test
-  void listEndsAtTheLimit() {
+  void listStopsAtTheLimit() {
     List<String> names = publishOnMany(2500);
 
     List<String> lines = ctl("subjects", "list", "--limit", "1200").lines();
@@ -399,7 +399,7 @@ class SubjectsCommandTest {
   }
 
   @Test
-  void purgeIsRetriedOnlyWithAnId() {
+  void purgeIsRetriedOnlyWithAnExplicitUpperId() {
     publish("orders", 3);
     broker.rejectNext(1);
 
@@ -487,7 +487,7 @@ class SubjectsCommandTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"", "\n", "y\n", "yes\n", "order\n", "ORDERS\n"})
-  void wrongConfirmationRemovesNothing(String typed) {
+  void mistypedConfirmationAbortsRemoval(String typed) {
     publish("orders", 3);
 
     for (String command : List.of("purge", "delete")) {
