@@ -58,9 +58,9 @@ final class CassandraFiles {
   private final List<Integer> ring;
 
   /**
-   * Creates the configuration of one node.
+   * Configures one node.
    *
-   * @param ring the storage ports of all nodes of its cluster, including its own
+   * @param ring the storage ports of all nodes in the cluster, including this node
    */
   CassandraFiles(CassandraSettings settings, List<Integer> ring) {
     this.settings = settings;
@@ -99,11 +99,11 @@ final class CassandraFiles {
     all.add("-Dcassandra.storagedir=" + settings.directory().resolve("data"));
     all.add("-Dlogback.configurationFile=" + logback);
     if (ring.size() > 1) {
-      // Several nodes share the CPUs: these options halve the CPU time at startup.
+      // Halve the startup CPU time, because several nodes share the machine.
       all.add("-XX:TieredStopAtLevel=1");
       all.add("-XX:+UseSerialGC");
     }
-    // All nodes are seeds with fixed tokens, so none has to wait for the others.
+    // Skip the gossip wait, which is unnecessary when all nodes are seeds with fixed tokens.
     all.add("-Dcassandra.skip_wait_for_gossip_to_settle=0");
     all.add("-Dcassandra.ring_delay_ms=1");
     all.add("-Dcassandra.superuser_setup_delay_ms=0");
@@ -199,7 +199,6 @@ final class CassandraFiles {
             "");
   }
 
-  /** Returns a YAML scalar in single quotes, where only the quote itself is special. */
   private static String quotedYaml(String text) {
     return "'" + text.replace("'", "''") + "'";
   }

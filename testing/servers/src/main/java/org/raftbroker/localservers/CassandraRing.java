@@ -54,7 +54,6 @@ public final class CassandraRing implements AutoCloseable {
     return nodes.stream().map(LocalCassandra::contactPoint).toList();
   }
 
-  /** Kills a node, like a crash. */
   public void kill(int n) {
     nodes.get(n).kill();
   }
@@ -93,7 +92,7 @@ public final class CassandraRing implements AutoCloseable {
               "Cassandra node %s does not see node %s; see %s"
                   .formatted(n, peer, nodes.get(n).log()));
         }
-        Thread.sleep(POLL.toMillis()); // without JMX, only the log shows the state of gossip
+        Thread.sleep(POLL.toMillis()); // poll the log for the gossip state; JMX is off
       }
     }
   }

@@ -19,7 +19,6 @@ public record CassandraSettings(Path directory, int cqlPort, int storagePort, bo
     directory = directory.toAbsolutePath().normalize();
   }
 
-  /** Returns settings with free ports and without passwords. */
   public static CassandraSettings onFreePorts(Path directory) {
     return new CassandraSettings(directory, PortBlock.onePort(), PortBlock.onePort(), false);
   }

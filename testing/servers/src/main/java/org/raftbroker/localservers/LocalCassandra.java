@@ -25,10 +25,10 @@ import java.util.concurrent.TimeUnit;
  * exits.
  */
 public final class LocalCassandra implements AutoCloseable {
-  /** A cold start takes 15 s with two free CPUs, and several times as long on a busy machine. */
+  /** The startup timeout. A cold start takes 15 s on two idle CPUs, and far longer under load. */
   private static final Duration START_LIMIT = Duration.ofMinutes(4);
 
-  /** Cassandra flushes its memtables before it stops. */
+  /** The shutdown timeout, which allows for Cassandra's final memtable flush. */
   private static final Duration STOP_LIMIT = Duration.ofSeconds(30);
 
   private static final Duration POLL = Duration.ofMillis(200);
@@ -93,7 +93,7 @@ public final class LocalCassandra implements AutoCloseable {
     return server;
   }
 
-  /** Returns {@code host:port}, as clients expect it. */
+  /** Returns the client address as {@code host:port}. */
   public String contactPoint() {
     return "127.0.0.1:" + settings.cqlPort();
   }
@@ -122,7 +122,6 @@ public final class LocalCassandra implements AutoCloseable {
     detach();
   }
 
-  /** Kills the server, like a crash. */
   void kill() {
     process.destroyForcibly().onExit().join();
     detach();
@@ -183,7 +182,7 @@ public final class LocalCassandra implements AutoCloseable {
   private String logEnd() {
     Deque<String> end = new ArrayDeque<>();
     try {
-      // The log quotes what clients sent, which may not be valid UTF-8.
+      // Read as Latin-1, because the log may quote client input that is not valid UTF-8.
       for (String line : Files.readAllLines(log, StandardCharsets.ISO_8859_1)) {
         end.add(line);
         if (end.size() > SHOWN_LINES) {

@@ -39,7 +39,7 @@ public final class LocalPostgres implements AutoCloseable {
   private static final int LOG_LINES_SHOWN = 12;
   private static final String STANDBY_SIGNAL = "standby.signal";
 
-  /** SQLSTATEs for a role and a database that exist already. */
+  /** The SQLSTATE codes for "role already exists" and "database already exists". */
   private static final List<String> EXISTS = List.of("42710", "42P04");
 
   private static final Pattern SQL_ERROR = Pattern.compile("(?:ERROR|FATAL|PANIC):\\s+(\\w{5}):.*");
@@ -82,7 +82,7 @@ public final class LocalPostgres implements AutoCloseable {
 
     @Override
     public String toString() {
-      return user + "@" + database; // without the password
+      return user + "@" + database; // omits the password
     }
   }
 
@@ -107,7 +107,7 @@ public final class LocalPostgres implements AutoCloseable {
   /**
    * Starts a streaming standby from data that {@link #copyData} has written.
    *
-   * @param primaryPort where the primary listens, or will listen
+   * @param primaryPort the port of the primary, which need not be running yet
    */
   public static LocalPostgres startStandby(Path directory, int port, int primaryPort)
       throws IOException {
@@ -266,7 +266,7 @@ public final class LocalPostgres implements AutoCloseable {
                     "-c",
                     "log_error_verbosity=verbose", // shows the SQLSTATE
                     "-c",
-                    "log_min_error_statement=panic", // does not show the password
+                    "log_min_error_statement=panic", // keeps the password out of the log
                     "postgres")),
             "SET standard_conforming_strings = on;\n"
                 + ("ALTER ROLE postgres PASSWORD " + password + ";\n")
@@ -295,13 +295,13 @@ public final class LocalPostgres implements AutoCloseable {
       return Optional.empty();
     }
     int port = Integer.parseInt(lines.get(3).strip());
-    // After a crash of the machine, the pid in the file may belong to another program.
+    // Verify the process, because the PID in the file may have been reused after a machine crash.
     return ProcessHandle.of(Long.parseLong(lines.get(0).strip()))
         .filter(process -> process.info().command().map(c -> c.endsWith("postgres")).orElse(true))
         .map(process -> new LocalPostgres(home, account, process, port));
   }
 
-  /** Returns the pid of the server's main process. Its child processes serve the connections. */
+  /** Returns the PID of the main server process, whose children serve the connections. */
   public long pid() {
     return process.pid();
   }
@@ -368,8 +368,8 @@ public final class LocalPostgres implements AutoCloseable {
   }
 
   /**
-   * Waits for the process to exit. Java's own wait would take a second longer, because the process
-   * is not a child of this JVM.
+   * Waits for the process to exit. The JDK's built-in wait would take a second longer, because the
+   * process is not a child of this JVM.
    */
   private void awaitEnd() throws IOException {
     long start = System.nanoTime();

@@ -26,7 +26,7 @@ enum OrdinaryUser {
   /**
    * Returns the first method that works on this machine.
    *
-   * @throws IOException if none does
+   * @throws IOException if no method works
    */
   static OrdinaryUser find() throws IOException {
     if (!"root".equals(System.getProperty("user.name"))) {

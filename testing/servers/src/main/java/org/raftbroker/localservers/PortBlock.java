@@ -18,8 +18,8 @@ public final class PortBlock implements AutoCloseable {
   /** The number of ports in a block, excluding the port that stays bound. */
   static final int SIZE = 39;
 
-  // Below Linux's ephemeral port range: the ports of a killed server must still be free when it
-  // restarts.
+  // The lowest port. It is below Linux's ephemeral range, so that a killed server's ports are still
+  // free when it restarts.
   private static final int FIRST = 20_000;
   private static final int BLOCKS = 300;
 
@@ -94,7 +94,7 @@ public final class PortBlock implements AutoCloseable {
   }
 
   /**
-   * Returns one of the ports, which a server can bind.
+   * Returns the {@code n}-th port of the block.
    *
    * @param n 1 to {@value #SIZE}
    */

@@ -27,7 +27,7 @@ final class ShellCommand {
    * @throws IOException if the program is missing, or runs for longer than {@code limit}
    */
   static Response run(List<String> command, String input, Duration limit) throws IOException {
-    // Files, not pipes: a server that the program starts would keep a pipe open.
+    // Redirect to files, because a server started by the program would keep a pipe open.
     Path in = Files.createTempFile("command", ".in");
     Path out = Files.createTempFile("command", ".out");
     try {
@@ -58,7 +58,7 @@ final class ShellCommand {
   /**
    * Runs a program like {@link #run}, and returns its output.
    *
-   * @throws IOException also if the program fails; the message has its output
+   * @throws IOException also if the program fails; the message contains its output
    */
   static String require(List<String> command, String input, Duration limit) throws IOException {
     Response response = run(command, input, limit);

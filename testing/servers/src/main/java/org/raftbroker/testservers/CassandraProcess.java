@@ -3,7 +3,6 @@ package org.raftbroker.testservers;
 import org.raftbroker.localservers.CassandraSettings;
 import org.raftbroker.localservers.LocalCassandra;
 
-/** A Cassandra server in a local process. */
 final class CassandraProcess implements TestServer {
   private final CassandraSettings settings;
   private LocalCassandra server;

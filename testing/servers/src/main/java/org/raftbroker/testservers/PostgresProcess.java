@@ -7,10 +7,9 @@ import java.util.Optional;
 import org.raftbroker.localservers.LocalPostgres;
 import org.raftbroker.localservers.LocalPostgres.Account;
 
-/** A PostgreSQL server in a local process. */
 final class PostgresProcess implements TestServer {
   private final Path directory;
-  // Also read by the shutdown hook that kills the server with this JVM.
+  // Volatile because the shutdown hook that kills the server also reads it.
   private volatile LocalPostgres server;
 
   private PostgresProcess(Path directory, LocalPostgres server) {
@@ -22,7 +21,7 @@ final class PostgresProcess implements TestServer {
     try {
       Optional<LocalPostgres> left = LocalPostgres.running(directory, Account.DEFAULT);
       if (left.isPresent()) {
-        left.get().kill(); // left by a run that was killed
+        left.get().kill(); // orphaned by a killed test run
       }
       PostgresProcess process = new PostgresProcess(directory, LocalPostgres.start(directory, 0));
       Runtime.getRuntime().addShutdownHook(new Thread(process::kill, "kill-postgres"));
@@ -32,7 +31,6 @@ final class PostgresProcess implements TestServer {
     }
   }
 
-  /** Kills the server, if it is running. */
   private void kill() {
     try {
       server.kill();

@@ -45,7 +45,7 @@ final class ServerContainer implements TestServer {
     return start(
         POSTGRES_IMAGE,
         POSTGRES_PORT,
-        // Check over TCP: during the script below, the server listens on a unix socket only.
+        // Probe over TCP, which the server enables only after the init script has finished.
         "pg_isready --host=127.0.0.1 --username=postgres",
         container ->
             container
@@ -62,7 +62,7 @@ final class ServerContainer implements TestServer {
     return cassandra(
         "cqlsh --username cassandra --password cassandra",
         container ->
-            // The image has no environment variable for enabling authentication.
+            // Edit the file, because no environment variable enables authentication.
             container.withCommand(
                 "sh",
                 "-c",
@@ -82,7 +82,7 @@ final class ServerContainer implements TestServer {
                     // The image's start script requires both heap variables to be set together.
                     .withEnv("MAX_HEAP_SIZE", "512M")
                     .withEnv("HEAP_NEWSIZE", "128M")
-                    // A single node does not have to wait for others.
+                    // Skip the gossip wait, which a single node does not need.
                     .withEnv(
                         "JVM_EXTRA_OPTS",
                         "-Dcassandra.skip_wait_for_gossip_to_settle=0 -Dcassandra.ring_delay_ms=1"
@@ -112,7 +112,7 @@ final class ServerContainer implements TestServer {
     return port;
   }
 
-  /** Stops the server. {@code container.stop()} would delete its data. */
+  /** Stops the server but keeps its data, unlike {@code container.stop()}. */
   @Override
   public void stop() {
     docker().stopContainerCmd(container.getContainerId()).withTimeout(STOP_LIMIT_SECONDS).exec();

@@ -17,10 +17,8 @@ public interface TestServer extends AutoCloseable {
   /** Pauses the server: it keeps its connections, but does not respond. */
   void pause();
 
-  /** Resumes the server after {@link #pause}. */
   void resume();
 
-  /** Stops the server and releases its resources. */
   @Override
   void close();
 }

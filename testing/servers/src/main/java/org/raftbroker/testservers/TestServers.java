@@ -51,12 +51,10 @@ public final class TestServers {
         : CassandraProcess.start(CassandraSettings.onFreePorts(directory).withPasswords());
   }
 
-  /** Called by {@link NeedsPostgres}. */
   static boolean havePostgres(ExtensionContext test) {
     return !inContainers() || haveDocker(test);
   }
 
-  /** Called by {@link NeedsCassandra}. */
   static boolean haveCassandra(ExtensionContext test) {
     return inContainers() ? haveDocker(test) : Runtime.version().feature() == JAVA_OF_CASSANDRA;
   }

@@ -28,7 +28,7 @@ final class LocalPostgresTest {
   private static final String WRONG_PASSWORD = "28P01";
   private static final Duration LIMIT = Duration.ofMinutes(2);
 
-  /** Shared by all tests, because unpacking the server takes longer than starting it. */
+  /** A directory shared by all tests, because unpacking the server is slower than starting it. */
   @TempDir private static Path directory;
 
   @AfterEach
@@ -93,7 +93,7 @@ final class LocalPostgresTest {
   }
 
   @Test
-  void doesNotModifyDataOfAnotherVersion() throws Exception {
+  void leavesDataDirectoryFromAnotherVersionUntouched() throws Exception {
     LocalPostgres.start(directory, 0).close();
     Files.writeString(directory.resolve("data/PG_VERSION"), "9\n");
 
