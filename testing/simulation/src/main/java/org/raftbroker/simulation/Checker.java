@@ -38,8 +38,8 @@ import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.GroupChanges;
 
 /**
- * Checks what leaders send and what clients see against the guarantees of docs/guides/groups.md. It
- * learns messages and dead letters from the log, but never reads the engine's cursors.
+ * Checks leader responses and client observations against the guarantees of docs/guides/groups.md.
+ * It tracks messages and dead letters from the log, but never reads the engine's cursors.
  */
 final class Checker {
   private static final long MOMENT_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
@@ -69,7 +69,7 @@ final class Checker {
   private long latestMillis;
   private boolean clocksWereWrong;
 
-  /** One message in one group. */
+  /** A message to be processed by a specific group. */
   private record Job(String group, String subject, long id) {
     Job(String group, Lease lease) {
       this(group, lease.getSubject(), lease.getId());
@@ -79,7 +79,7 @@ final class Checker {
   private static final class History {
     int starts;
 
-    /** The number of times that a handler failed on this job, or ran it alone in its worker. */
+    /** How often this job failed in a handler or was the only job running in its worker. */
     int evidence;
 
     /** Whether a handler has finished the job, or the job is a dead letter. */
@@ -103,7 +103,7 @@ final class Checker {
     final boolean isDurable;
     long untilNanos;
 
-    /** Deferred, because a deposed leader's invalid grant matters only if a worker receives it. */
+    /** Reported only on delivery: a deposed leader's invalid grant may never reach a worker. */
     @Nullable Violation violation;
 
     Grant(long leaseMillis, boolean isDurable, long nowNanos) {
@@ -199,16 +199,13 @@ final class Checker {
     resent.put(job, message);
     History before = history(job);
     History again = new History();
-    // The responses to earlier attempts may still be in flight.
+    // Remember the resend, because responses to earlier attempts may still be in flight.
     again.wasResent = before.finished;
     again.evidence = before.evidence;
     histories.put(job, again);
   }
 
-  /**
-   * Checks that messages which a group still needs are removed only by an operator or because of
-   * their age.
-   */
+  /** Checks that only an operator or an age limit removes messages that a group still needs. */
   private void keptFrom(Subject subject, long firstId) {
     long before = Objects.requireNonNullElse(firstIds.put(subject.name(), firstId), 0L);
     for (StoredMessage removed :
@@ -300,7 +297,7 @@ final class Checker {
     }
   }
 
-  /** Records the renewals that reach the current leader in time. */
+  /** Records the lease renewals that reach the current leader before the lease expires. */
   void arrived(Node node, int shard, DispatchRequest request) {
     for (Settlement settlement : request.getSettlementsList()) {
       Grant grant = grant(settlement.getLease().getToken());
@@ -354,8 +351,8 @@ final class Checker {
   }
 
   /**
-   * Checks that a paused group gets no grants. Tolerates the grants of a single instant, because a
-   * leader that was suspended may serve before it sees the commit.
+   * Checks that no leases are granted for a paused group. Tolerates one burst of simultaneous
+   * grants, because a suspended leader may dispatch before it sees the committed pause.
    */
   private void checkNotPaused(String group, int shard) {
     Pause pause = pauses.get(List.of(group, shard));
@@ -381,7 +378,7 @@ final class Checker {
         id);
   }
 
-  /** Checks the ID of the {@code call}-th publish that a process has handed to its shards. */
+  /** Checks the ID that was returned for a process's {@code call}-th publish. */
   void responded(SimulatedProcess process, long call, Subject subject, long id) {
     NavigableMap<Long, Long> ids =
         idsByCall.computeIfAbsent(List.of(process, subject), absent -> new TreeMap<>());
@@ -512,9 +509,8 @@ final class Checker {
         == 1;
   }
 
-  // -- progress
+  // -- liveness checks
 
-  /** Returns the subjects that have messages. */
   List<String> subjects() {
     return List.copyOf(messages.keySet());
   }

@@ -54,7 +54,6 @@ final class Clients {
     this.subjects = world.anyOf(List.of(1, 3, 3, 12));
   }
 
-  /** Creates one or two groups with random settings. */
   void createGroups() {
     for (String name : world.chance(0.3) ? List.of("g1", "g2") : List.of("g1")) {
       boolean unordered = world.chance(0.35);
@@ -194,7 +193,7 @@ final class Clients {
 
   private CompletableFuture<Outcome> publishAt(Engine engine, NewMessage message) {
     long call = ++calls;
-    // A caller may have looked up the shard just before a split.
+    // Sometimes use the initial layout, like a caller that races with a split.
     Shard shard =
         world.chance(0.1)
             ? engine.shards.get(engine.firstLayout.shardOf(message.subject()))
@@ -312,11 +311,9 @@ final class Clients {
     hasFaults = false;
   }
 
-  // -- without faults
+  // -- fault-free phase
 
-  /**
-   * Does what an operator does after an outage: resumes the groups, and restarts workers that hang.
-   */
+  /** Simulates an operator after an outage: resumes the groups and restarts hung workers. */
   void repair() {
     groups.forEach(group -> await(engine -> setPaused(engine, group, false)));
     IntStream.range(0, workers.size())

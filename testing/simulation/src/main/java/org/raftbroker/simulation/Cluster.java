@@ -13,7 +13,7 @@ import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.storage.rocksdb.RocksStores;
 import org.raftbroker.storage.rocksdb.StoreConfig;
 
-/** Three nodes that each have a replica of every shard, and the network around them. */
+/** A simulated network of three nodes, each with a replica of every shard. */
 final class Cluster implements AutoCloseable {
   private static final int MAX_SHARDS = 4;
 
@@ -24,7 +24,7 @@ final class Cluster implements AutoCloseable {
   final List<SimulatedRaft> logs = new ArrayList<>();
   final Layout first;
 
-  /** Null with embedded storage. */
+  /** The simulated database tier, or null with embedded storage. */
   final @Nullable SimulatedTier tier;
 
   /** The target shard count, as in the cluster map. */
@@ -76,13 +76,13 @@ final class Cluster implements AutoCloseable {
     return logs.size();
   }
 
-  /** Does what {@code brokerctl cluster split} does, without its checks. */
+  /** Simulates {@code brokerctl cluster split}, without its precondition checks. */
   void doubleShards() {
     targetShards = Math.min(MAX_SHARDS, first.atLeast(shards()).doubled());
     world.trace("shards are split into", targetShards);
   }
 
-  /** Returns the log of the next new shard. */
+  /** Returns the Raft log for the next shard created by a split. */
   SimulatedRaft splitOff() {
     logs.add(pendingShardLogs.remove());
     onSplit.run();

@@ -51,7 +51,7 @@ import org.raftbroker.time.Scheduler;
 /** The real components of one node process, wired as in {@code BrokerNode}. */
 final class Engine
     implements Peers, RemoteDispatchers, PatternDelivery.RemoteReplicas, CommitObserver {
-  /** Small enough to give each group its minimum limits, which 1,000 subjects exceed. */
+  /** A heap budget so small that 1,000 subjects exceed each group's memory limits. */
   private static final long GROUP_HEAP_BYTES = 64 * 1024;
 
   private static final long LEADERLESS_MILLIS = 5_000;
@@ -99,7 +99,7 @@ final class Engine
               SimulatedRaft.Replica replica = node.replicas.get(number);
               return new ReplicatedShard(number, replica, replica.reader(), replica, shared);
             });
-    // No remote feed is needed: a missing local replica is about to be created.
+    // Use a no-op remote feed, because any missing local replica is about to be created.
     Feeds feeds = (shard, subject, fromId, receiver) -> () -> {};
     delivery =
         new CursorDelivery(
@@ -136,7 +136,7 @@ final class Engine
    */
   private void split() {
     if (cluster.world.chance(0.5)) {
-      shards.extendTo(cluster.shards()); // the cluster map has arrived
+      shards.extendTo(cluster.shards()); // simulates a cluster map update
     }
     for (ReplicatedShard shard : shards.all()) {
       Splitter splitter = new Splitter(shard, shards);

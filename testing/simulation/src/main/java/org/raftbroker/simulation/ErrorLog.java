@@ -8,10 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.slf4j.LoggerFactory;
 
-/**
- * Collects the errors that the creating thread logs. They show the exceptions that futures would
- * hide.
- */
+/** Collects errors logged by the creating thread, to expose exceptions swallowed by futures. */
 final class ErrorLog extends AppenderBase<ILoggingEvent> implements AutoCloseable {
   private static final Logger ROOT = (Logger) LoggerFactory.getLogger("ROOT");
 

@@ -6,11 +6,11 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * Injects faults. Each simulation uses a random half of the fault kinds, so that no kind hides
- * another (Groce et al., Swarm Testing, 2012).
+ * Injects faults. Each simulation uses a random half of the fault kinds, so that frequent faults do
+ * not mask the effects of others (Groce et al., Swarm Testing, 2012).
  */
 final class Faults {
-  /** Every fault ends within this time. */
+  /** The maximum duration of a fault. */
   static final int MAX_MILLIS = 9_000;
 
   private final Cluster cluster;
@@ -49,13 +49,12 @@ final class Faults {
     }
   }
 
-  /** Doubles the shard count, with publishes and a fault around each step of each split. */
+  /** Doubles the shard count, and injects publishes and a fault in each phase of a split. */
   private void split() {
     cluster.doubleShards();
     cluster.onSplit =
         () -> {
-          // The replicas clone their stores, the new shard elects a leader, and both shards are
-          // pruned.
+          // Target each split phase: store cloning, the new shard's election, and pruning.
           for (int stepMillis : new int[] {3, 1_500, 3_000}) {
             world.after(world.between(0, stepMillis), () -> clients.publishNow(4));
             world.after(world.between(0, stepMillis), () -> injectOne(0.5));

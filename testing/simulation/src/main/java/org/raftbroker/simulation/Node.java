@@ -51,7 +51,6 @@ final class Node implements InstantSource {
     engine.start();
   }
 
-  /** Sets the offset of this node's clock from the true time. */
   void setClock(Duration skew) {
     skewMillis = skew.toMillis();
   }

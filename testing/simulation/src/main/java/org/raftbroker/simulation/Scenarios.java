@@ -86,7 +86,7 @@ record Scenarios(Cluster cluster, Clients clients) {
     finishWithin(ofSeconds(2), "work is not finished after a planned election");
   }
 
-  /** The leader changes while messages are held, and while their settlements are in flight. */
+  /** Checks that leases and in-flight settlements survive a leadership transfer. */
   private void plannedElectionEndsNoLease() {
     long dueNanos = cluster.world.nanos() + ofSeconds(4).toNanos();
     List<String> subjects = IntStream.range(0, 12).mapToObj(i -> "busy." + i).toList();

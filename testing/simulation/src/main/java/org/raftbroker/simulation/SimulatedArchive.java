@@ -58,7 +58,6 @@ final class SimulatedArchive implements Archive {
     this.fsyncNanos = world.between(0, 1_000).toNanos();
   }
 
-  /** Simulates a power failure of the given duration. */
   void fail(Duration duration) {
     world.trace("the archive fails for", duration);
     outages++;
@@ -81,12 +80,12 @@ final class SimulatedArchive implements Archive {
     }
   }
 
-  /** Loses one row until the cluster rewrites it. */
+  /** Drops a message's row until the cluster rewrites it. */
   void lose(Subject subject, long id) {
     requireNonNull(of(subject).get(id)).lostUntilNanos = Long.MAX_VALUE;
   }
 
-  /** Loses a part of one message until the cluster rewrites it. */
+  /** Drops part of a message until the cluster rewrites it. */
   void damage(Subject subject, long id) {
     lose(subject, id);
     requireNonNull(of(subject).get(id)).isDamaged = true;
@@ -101,7 +100,6 @@ final class SimulatedArchive implements Archive {
     return read;
   }
 
-  /** Returns the subjects that have rows. */
   List<String> subjects() {
     return rows.entrySet().stream()
         .filter(byId -> !byId.getValue().isEmpty())

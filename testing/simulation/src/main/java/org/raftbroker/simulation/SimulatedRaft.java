@@ -79,7 +79,7 @@ final class SimulatedRaft {
     lastTerm = parent.lastTerm;
   }
 
-  /** Commits nothing for a while, as a slow disk does. */
+  /** Simulates a slow disk by suspending commits for the given duration. */
   void stall(Duration duration) {
     stalledUntilNanos = Math.max(stalledUntilNanos, world.nanos() + duration.toNanos());
   }
@@ -258,7 +258,7 @@ final class SimulatedRaft {
 
     private void commit() {
       if (uncommitted.isEmpty() || !hasMajority() || world.nanos() < stalledUntilNanos) {
-        return; // a later tick tries again
+        return; // retried on a later tick
       }
       for (int due = uncommitted.size(); due > 0; due--) {
         Proposal proposal = uncommitted.remove();

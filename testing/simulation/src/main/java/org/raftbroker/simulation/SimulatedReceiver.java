@@ -15,7 +15,7 @@ import org.raftbroker.proto.peer.DispatchedBatch;
 import org.raftbroker.proto.peer.SettleStatus;
 import org.raftbroker.time.Scheduler;
 
-/** A client that receives one message, ends its call, and settles seconds later at any node. */
+/** A client that receives one message, closes its call, and later settles it via any node. */
 final class SimulatedReceiver {
   private final Cluster cluster;
   private final World world;

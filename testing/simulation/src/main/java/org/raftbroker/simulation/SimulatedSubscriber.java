@@ -53,7 +53,7 @@ final class SimulatedSubscriber {
     cluster.world.trace(process.host, "receives", message.subject(), message.id());
     String subject = message.subject().name();
     long lastId = lastIds.getOrDefault(subject, 0L);
-    // The API allows this duplicate if the position is no longer in the journal.
+    // Tolerate duplicates if the position may have left the journal, as the API allows.
     if (!(isPattern
         && cluster.hasShortJournal
         && message.id() <= lastId

@@ -35,7 +35,7 @@ import org.raftbroker.storage.LostRange;
 /**
  * Runs the real archiver, resynchronizer and evictor of each shard against a {@link
  * SimulatedArchive}. The cluster starts with embedded storage, and enables the archive at a random
- * time. This class also acts as their catalog, which accepts everything.
+ * time. This class also acts as a stub catalog that accepts all writes.
  */
 final class SimulatedTier implements Catalog, Ownership, ArchiveObserver {
   final SimulatedArchive archive;
@@ -75,7 +75,7 @@ final class SimulatedTier implements Catalog, Ownership, ArchiveObserver {
             this,
             this,
             config,
-            node::millis, // the last backup is always recent, so removals are deferred
+            node::millis, // simulates a recent backup, which defers removals
             () -> budgetBytes,
             node::millis,
             new NestedWait(process),
@@ -99,7 +99,7 @@ final class SimulatedTier implements Catalog, Ownership, ArchiveObserver {
       var unused = shard.propose(new RaiseLevel(FeatureLevel.ISOLATION));
     } else if (process.isRunning() && shard.servesLocally()) {
       waitNanos = tier.step();
-      var unused = Thread.interrupted(); // set when the simulated process was killed
+      var unused = Thread.interrupted(); // clear the flag set by a simulated kill
     }
     if (process.isAlive()) {
       world.after(

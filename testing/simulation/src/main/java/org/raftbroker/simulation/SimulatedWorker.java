@@ -36,13 +36,13 @@ import org.raftbroker.time.Scheduler;
  * fail, delay, hang and kill the process.
  */
 final class SimulatedWorker {
-  /** A message with this body prefix fails in every attempt. */
+  /** The body prefix of messages that fail on every attempt. */
   static final String POISON = "poison";
 
-  /** A message with this body prefix kills its worker. */
+  /** The body prefix of messages that crash their worker. */
   static final String KILLER = "killer";
 
-  /** A message with this body prefix takes {@link #LONG_JOB}. */
+  /** The body prefix of messages that take {@link #LONG_JOB} to process. */
   static final String LONG = "long";
 
   static final Duration LONG_JOB = ofSeconds(45);

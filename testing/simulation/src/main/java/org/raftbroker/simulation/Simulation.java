@@ -20,12 +20,12 @@ final class Simulation {
   private static final Duration FAULTS = ofSeconds(20);
 
   /**
-   * The time allowed after the last fault. Covers a lease, clock skew, and all attempts of a few
-   * poison messages.
+   * The timeout for finishing all work after the last fault. Allows for a lease expiry, clock skew,
+   * and all attempts of a few poison messages.
    */
   private static final Duration PROGRESS = ofSeconds(90);
 
-  /** Longer than the minute for which a leader keeps a group without workers in memory. */
+  /** The idle phase's duration. Leaders unload a group after one minute without workers. */
   private static final Duration IDLE = ofSeconds(75);
 
   /** The time until leaders stop waiting for the workers that the operator has restarted. */
@@ -63,7 +63,7 @@ final class Simulation {
     this.clients = new Clients(cluster);
   }
 
-  /** Runs a seed on the calling thread, and passes each trace line to {@code trace}. */
+  /** Simulates one seed on the calling thread, passing each trace line to {@code trace}. */
   static Result run(long seed, Consumer<String> trace) {
     World world = new World(seed, trace);
     try (ErrorLog log = new ErrorLog();
@@ -172,7 +172,7 @@ final class Simulation {
   }
 
   private void checkNothingIsLeft(SortedMap<String, Integer> idle) {
-    // Each new shard needs as much memory as an idle shard, and its parent keeps a record of it.
+    // Raise the memory limit for each new shard and for the record that its parent keeps.
     int growth = cluster.shards() / cluster.first.count();
     int perSplits = SPLIT_OBJECTS * Node.IDS.size() * (cluster.shards() - cluster.first.count());
     memory()

@@ -15,9 +15,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
-/** The time, the randomness and the trace of one simulation. Runs events in time order. */
+/** A simulation's clock, random source and trace. Runs events in time order. */
 final class World {
-  /** The same in every run, because timestamps appear in the trace. */
+  /** A fixed start time, so that the timestamps in the trace are reproducible. */
   private static final long START_MILLIS = 1_800_000_000_000L;
 
   final Random random;
@@ -77,7 +77,7 @@ final class World {
       nanos = next.nanos;
       next.task.run();
     }
-    nanos = Math.max(nanos, endNanos); // an event may have waited beyond the end
+    nanos = Math.max(nanos, endNanos); // a nested wait may have passed endNanos
   }
 
   /** Runs events while a condition holds. Reentrant, so an event can wait for later events. */
@@ -105,7 +105,6 @@ final class World {
     return random.nextDouble() < probability;
   }
 
-  /** Returns a random duration in the given range. */
   Duration between(double minMillis, double maxMillis) {
     return Duration.ofNanos(
         (long) (1e6 * (minMillis + random.nextDouble() * (maxMillis - minMillis))));

@@ -6,7 +6,7 @@ import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** A failure names its seed. Replay it with {@code ./test --simulate SEED}. */
+/** Runs seeded simulations. Replay a failed seed with {@code ./test --simulate SEED}. */
 @Tag("simulation")
 final class SimulationTest {
   private static final int SEEDS = Integer.getInteger("simulation.seeds", 1_000);
@@ -20,7 +20,7 @@ final class SimulationTest {
   }
 
   @Test
-  void noSeedViolatesAGuarantee() {
+  void guaranteesHoldForAllSeeds() {
     assertThat(Simulate.failures(Simulate.run(1, SEEDS))).isEmpty();
   }
 }

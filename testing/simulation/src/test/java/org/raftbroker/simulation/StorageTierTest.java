@@ -51,7 +51,7 @@ final class StorageTierTest {
     directory.close();
   }
 
-  /** The archive used to count as in sync as soon as the known losses were resolved. */
+  /** Regression test: the archive counted as in sync once the known losses were resolved. */
   @Test
   void detectsASecondLossWhileTheFirstIsUnresolved() {
     publishAndEvict(INVOICES);
@@ -79,8 +79,8 @@ final class StorageTierTest {
   }
 
   /**
-   * A corrupt message used to look like an outage, which no health check reported and no operator
-   * could skip.
+   * Regression test: a corrupt message was treated as an outage, so it was not reported by health
+   * checks and could not be skipped.
    */
   @Test
   void corruptMessageIsReportedAsLost() {
@@ -99,7 +99,7 @@ final class StorageTierTest {
   /** Regression test: each removal pass picked the same busy subjects, as they were the oldest. */
   @Test
   @Tag("integration")
-  void busySubjectsDoNotStarveOtherRemovals() {
+  void busySubjectsDoNotStarveRemovalInOtherSubjects() {
     List<Subject> busy = IntStream.range(0, 4_096).mapToObj(i -> new Subject("busy." + i)).toList();
     var lastOnly = new SettingsChange(null, null, 1L, null, null);
     busy.stream()
