@@ -9,7 +9,6 @@ import java.util.List;
 public final class Command {
   private Command() {}
 
-  /** Runs the command and returns its output. */
   public static String run(List<String> command) {
     try {
       Process process = new ProcessBuilder(command).redirectErrorStream(true).start();

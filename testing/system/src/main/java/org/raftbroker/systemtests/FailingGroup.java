@@ -28,8 +28,8 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 
 /**
  * Fails every message of an unordered group once, as an outage of a downstream service would.
- * Meanwhile it measures the time from a publish to its handler in another group. The baseline has
- * the same load with handlers that succeed, because any load delays others on a small machine.
+ * Meanwhile it measures the publish-to-handler latency of another group. The baseline has the same
+ * load with handlers that succeed, because any load adds latency on a small machine.
  */
 final class FailingGroup {
   private static final ByteString BODY = ByteString.copyFromUtf8("x");
@@ -53,7 +53,7 @@ final class FailingGroup {
   private int probes;
 
   /**
-   * @param clients at least four
+   * @param clients at least four broker clients
    */
   FailingGroup(LocalCluster cluster, List<BrokerClient> clients, PrintStream out) {
     this.cluster = cluster;

@@ -3,7 +3,6 @@ package org.raftbroker.systemtests;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
-/** Parses an option that must be at least 1. */
 public final class PositiveNumber implements ITypeConverter<Integer> {
   @Override
   public Integer convert(String value) {

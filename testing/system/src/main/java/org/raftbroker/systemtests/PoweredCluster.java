@@ -62,7 +62,7 @@ public final class PoweredCluster implements AutoCloseable {
     int n = disks.size() + 1;
     try {
       Files.createDirectories(logs);
-      Files.deleteIfExists(diskLog(n)); // disks append, so remove the previous run's log
+      Files.deleteIfExists(diskLog(n)); // the log is append-only, so delete old output
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -90,7 +90,7 @@ public final class PoweredCluster implements AutoCloseable {
     return disks.get(n - 1);
   }
 
-  /** Gives a node that is down an empty disk. */
+  /** Replaces a stopped node's disk with an empty disk. */
   public void replaceDisk(int n) {
     disk(n).close();
     disks.set(n - 1, mountNewDisk(n));
@@ -106,7 +106,7 @@ public final class PoweredCluster implements AutoCloseable {
     failing.forEach(n -> disk(n).restorePower());
   }
 
-  /** Copies the disks of nodes to a new directory of this name, and returns it. */
+  /** Copies the given nodes' disks to a new directory called {@code name}, and returns it. */
   public Path copyDisks(List<Integer> copied, String name) {
     Path to = directory.resolve(name);
     copied.forEach(n -> DirectoryTree.copy(disk(n).directory(), to.resolve("n" + n)));

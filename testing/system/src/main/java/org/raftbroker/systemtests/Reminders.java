@@ -22,10 +22,7 @@ import org.raftbroker.proto.admin.GroupDescription;
 import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 
-/**
- * Shows that a group's cost depends on its pending work, not on the number of subjects that it has
- * ever had.
- */
+/** Verifies that a group's cost depends on its pending work, not on its total subject count. */
 record Reminders(LocalCluster cluster, BrokerClient client, PrintStream out) {
   private static final String GROUP = "reminders";
   private static final Duration TIMEOUT = Duration.ofMinutes(5);
@@ -47,7 +44,7 @@ record Reminders(LocalCluster cluster, BrokerClient client, PrintStream out) {
         client.consume(WorkerOptions.of(GROUP).withConcurrency(1_000), delivery -> {})) {
       publish(subjects, i -> "r.done." + i, i -> 0);
       while (client.groups().describe(GROUP).join().getBacklog() > 0) {
-        TimeUnit.SECONDS.sleep(1); // the backlog can only be polled
+        TimeUnit.SECONDS.sleep(1); // poll interval
       }
       worker.drain();
     }

@@ -9,7 +9,6 @@ import org.junit.jupiter.api.Test;
 import org.raftbroker.systemtests.runner.Runner;
 import picocli.CommandLine;
 
-/** Tests the options of the commands in this module. */
 @Tag("system")
 class CommandsTest {
   @Test

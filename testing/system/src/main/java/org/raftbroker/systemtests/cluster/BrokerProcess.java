@@ -32,7 +32,7 @@ public final class BrokerProcess {
   private final Path configFile;
   private final Path logFile;
   private final Map<String, String> environment = new HashMap<>();
-  // Also read by the shutdown hook that kills the nodes when this JVM exits.
+  // Volatile because the shutdown hook that kills the nodes also reads it.
   private volatile @Nullable Process process;
 
   /** The launcher of another build, if one was installed. */
@@ -52,7 +52,7 @@ public final class BrokerProcess {
     return place;
   }
 
-  /** Uses another build of {@code bin/broker-server} from the next start on. */
+  /** Switches to another build of {@code bin/broker-server}, effective at the next start. */
   public void install(Path otherLauncher) {
     launcher = otherLauncher;
   }
@@ -73,7 +73,7 @@ public final class BrokerProcess {
     return environment;
   }
 
-  /** Starts the process. It serves once {@link #awaitReady} returns. */
+  /** Starts the process without waiting for readiness; see {@link #awaitReady}. */
   public void start() {
     if (isRunning()) {
       throw new IllegalStateException(id() + " is already running as process " + pid());
@@ -263,7 +263,6 @@ public final class BrokerProcess {
     return started();
   }
 
-  /** Returns the process's resident memory, as the operating system reports it. */
   public long residentBytes() {
     try (Stream<String> lines = Files.lines(Path.of("/proc/" + pid() + "/status"))) {
       return lines
@@ -276,7 +275,7 @@ public final class BrokerProcess {
     }
   }
 
-  /** Returns everything that the node has logged so far, in all its runs. */
+  /** Returns the node's complete log output, across restarts. */
   public String log() {
     try {
       return Files.exists(logFile) ? Files.readString(logFile, StandardCharsets.ISO_8859_1) : "";

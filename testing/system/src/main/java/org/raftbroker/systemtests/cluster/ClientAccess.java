@@ -18,7 +18,7 @@ import org.raftbroker.client.BrokerClient;
  * @param certificates the client's directory from {@code brokerctl certs}; null for plaintext
  */
 public record ClientAccess(List<String> addresses, @Nullable Path certificates) {
-  /** Longer than any outage that a test causes. */
+  /** The client timeout, which exceeds the longest outage that any test causes. */
   private static final Duration TIMEOUT = Duration.ofMinutes(5);
 
   public ClientAccess {
@@ -55,7 +55,7 @@ public record ClientAccess(List<String> addresses, @Nullable Path certificates) 
     return new ClientAccess(rotated, certificates);
   }
 
-  /** Returns a command line argument for a child process, which {@link #parse} reads. */
+  /** Serializes this object as a command-line argument for {@link #parse}. */
   public String toArgument() {
     return String.join(",", addresses) + (certificates == null ? "" : "=" + certificates);
   }

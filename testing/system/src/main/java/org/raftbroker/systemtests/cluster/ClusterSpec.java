@@ -8,16 +8,13 @@ package org.raftbroker.systemtests.cluster;
  * @param settings additional sections of the configuration file, in YAML; empty for the defaults
  */
 public record ClusterSpec(int nodes, int shards, String settings) {
-  /** Three nodes with default settings. */
   public static final ClusterSpec DEFAULT = new ClusterSpec(3, 3, "");
 
   public ClusterSpec withSettings(String sections) {
     return new ClusterSpec(nodes, shards, sections);
   }
 
-  /**
-   * Returns how many nodes have a replica of each shard: the default of {@code cluster.replicas}.
-   */
+  /** Returns the replication factor, which is the default value of {@code cluster.replicas}. */
   int replicas() {
     return Math.min(3, nodes);
   }

@@ -8,7 +8,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** Copies and deletes directories with all their content. */
+/** Copies and deletes directories recursively. */
 public final class DirectoryTree {
   private DirectoryTree() {}
 

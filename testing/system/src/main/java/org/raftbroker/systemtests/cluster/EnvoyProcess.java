@@ -29,8 +29,8 @@ import org.raftbroker.localservers.PortBlock;
  */
 public final class EnvoyProcess implements AutoCloseable {
   /**
-   * System property: the path of the program. If it is not set, {@code deploy/envoy-binary} finds
-   * the program.
+   * The system property for the Envoy binary's path. If it is not set, {@code deploy/envoy-binary}
+   * locates the binary.
    */
   private static final String PROGRAM = "envoy";
 

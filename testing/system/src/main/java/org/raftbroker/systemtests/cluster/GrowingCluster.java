@@ -30,7 +30,7 @@ public final class GrowingCluster implements AutoCloseable {
   private final Path logs;
   private final List<PortBlock> blocks = new ArrayList<>();
   private final List<NodePlace> initialMembers = new ArrayList<>();
-  // Also read by the shutdown hook that kills the nodes when this JVM exits.
+  // Synchronized because the shutdown hook that kills the nodes also reads it.
   private final List<BrokerProcess> processes = Collections.synchronizedList(new ArrayList<>());
   private final List<NodeClient> clients = new ArrayList<>();
   private final Thread endWithThisJvm =
@@ -143,7 +143,6 @@ public final class GrowingCluster implements AutoCloseable {
     return new NodeClient(node(n).place());
   }
 
-  /** Returns the tail of every node's log, for failure messages. */
   public String lastLogLines() {
     return List.copyOf(processes).stream()
         .map(process -> process.lastLogLines(40))

@@ -79,7 +79,7 @@ public final class LocalCluster implements AutoCloseable {
   private static Path emptyLog(Path logs, NodePlace place) {
     Path log = logs.resolve(place.id() + ".log");
     try {
-      Files.deleteIfExists(log); // nodes append, so remove the previous run's log
+      Files.deleteIfExists(log); // the log is append-only, so delete old output
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -186,7 +186,7 @@ public final class LocalCluster implements AutoCloseable {
     }
   }
 
-  /** Returns the number of nodes, running or not. */
+  /** Returns the number of nodes, including stopped nodes. */
   public int size() {
     return processes.size();
   }
@@ -218,7 +218,7 @@ public final class LocalCluster implements AutoCloseable {
     return n;
   }
 
-  /** Replaces a node's additional configuration sections, from its next start on. */
+  /** Replaces a node's additional configuration sections, effective at its next start. */
   public void configure(int n, String settings) {
     NodeConfig.write(
         node(n).configFile(),
@@ -244,7 +244,6 @@ public final class LocalCluster implements AutoCloseable {
     restart(n);
   }
 
-  /** Returns the cluster map as a node knows it. */
   public ClusterDescription describeCluster(int n) {
     return client(n)
         .admin(DESCRIBE_DEADLINE)
@@ -319,14 +318,13 @@ public final class LocalCluster implements AutoCloseable {
     return new NodeClient(node(n).place());
   }
 
-  /** Returns a node's description of itself. */
   public NodeDescription describe(int n) {
     return client(n)
         .admin(DESCRIBE_DEADLINE)
         .describeNode(DescribeNodeRequest.getDefaultInstance());
   }
 
-  /** Returns a node's description of its replicas; empty if it does not respond. */
+  /** Returns the replicas that a node reports; empty if the node does not respond. */
   public List<Replica> replicas(int n) {
     if (!node(n).isRunning()) {
       return List.of();
@@ -341,10 +339,7 @@ public final class LocalCluster implements AutoCloseable {
     }
   }
 
-  /**
-   * Returns a node's description of its replica of a shard; empty if {@link #replicas} does not
-   * include it.
-   */
+  /** Returns a node's replica of a shard; empty if the node does not report such a replica. */
   public Optional<Replica> replica(int n, int shard) {
     return replicas(n).stream().filter(replica -> replica.getShard() == shard).findFirst();
   }
@@ -397,9 +392,7 @@ public final class LocalCluster implements AutoCloseable {
     client(n).reconnectNow();
   }
 
-  /**
-   * Starts the nodes that are down, resumes the paused ones, and waits until every replica serves.
-   */
+  /** Restarts stopped nodes, resumes paused nodes, and waits until all replicas are ready. */
   public void restoreAllNodes() {
     for (BrokerProcess process : processes) {
       if (process.isRunning()) {
@@ -411,7 +404,7 @@ public final class LocalCluster implements AutoCloseable {
     awaitAllReplicas();
   }
 
-  /** Waits until every node is ready and every shard has one leader that all its replicas know. */
+  /** Waits until all nodes are ready and each shard's replicas agree on a leader. */
   public void awaitAllReplicas() {
     processes.forEach(process -> process.awaitReady(START_TIMEOUT));
     clients.forEach(NodeClient::reconnectNow);
@@ -439,7 +432,6 @@ public final class LocalCluster implements AutoCloseable {
             == spec.replicas();
   }
 
-  /** Returns the tail of every node's log, for failure messages. */
   public String lastLogLines() {
     return processes.stream()
         .map(process -> process.lastLogLines(40))

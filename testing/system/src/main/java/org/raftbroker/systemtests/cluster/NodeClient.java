@@ -17,7 +17,7 @@ import org.raftbroker.proto.admin.AdminGrpc;
 
 /** A client of one node that uses only the public API. Thread-safe. */
 public final class NodeClient implements AutoCloseable {
-  // A frame of SubscribeBatches may carry many messages.
+  // The inbound size limit, raised because a SubscribeBatches frame holds many messages.
   static final int MAX_INBOUND_BYTES = 64 << 20;
 
   private final String node;
@@ -34,7 +34,7 @@ public final class NodeClient implements AutoCloseable {
   }
 
   /**
-   * Creates a client that does not connect directly to its node.
+   * Creates a client on an existing channel, for example to a proxy.
    *
    * @param node name for reports; the channel may lead to several nodes
    * @param channel the connection to use; closed with the client

@@ -6,14 +6,13 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 
-/** Writes a node's configuration file. */
 final class NodeConfig {
   private NodeConfig() {}
 
   /**
-   * Writes the file.
+   * Writes a node's configuration file.
    *
-   * @param members the initial members; a node that is not one of them configures its own addresses
+   * @param members the initial members; any other node configures its own addresses
    * @param settings additional sections, in YAML
    */
   static Path write(

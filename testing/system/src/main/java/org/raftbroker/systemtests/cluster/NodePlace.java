@@ -56,7 +56,7 @@ public record NodePlace(
         dataDirectory.resolveSibling("certs/nodes/" + id));
   }
 
-  /** An offset in the port block. Lower offsets serve up to seven nodes, three ports each. */
+  /** The first gossip port's offset in the block, after three ports each for seven nodes. */
   private static final int FIRST_GOSSIP_PORT = 21;
 
   /** Returns the addresses and directory of node {@code n} on the loopback interface. */

@@ -3,7 +3,7 @@ package org.raftbroker.systemtests.cluster;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** The built server: {@code bin/broker-server} of this repository. */
+/** Locates this repository's {@code bin/broker-server}. */
 public final class ServerProgram {
   private static final Path LAUNCHER = Path.of("bin", "broker-server");
 

@@ -5,8 +5,8 @@ import java.util.List;
 import java.util.Locale;
 
 /**
- * The ratios of the table as a bar chart. The scale is logarithmic: bars for "half as good" and
- * "twice as good" have the same length.
+ * Draws the performance ratios as a bar chart. The scale is logarithmic, so the bars for 0.5 and 2
+ * have the same length.
  */
 public final class Chart {
   private static final int LABELS = 390;

@@ -5,7 +5,7 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.Optional;
 
-/** A system to measure, with its settings. */
+/** A broker system to benchmark, with its settings. */
 public enum Contender {
   RAFTBROKER("raftbroker", "RaftBroker", "default settings", "fsynced by a majority"),
   NATS("nats", "NATS JetStream", "`sync_interval: always`", "fsynced by a majority"),
@@ -19,7 +19,7 @@ public enum Contender {
   final String system;
   final String settings;
 
-  /** Where a message is stored when its publisher gets the acknowledgement. */
+  /** Describes how durably a message is stored when it is acknowledged. */
   final String acknowledged;
 
   Contender(String id, String system, String settings, String acknowledged) {
@@ -29,11 +29,6 @@ public enum Contender {
     this.acknowledged = acknowledged;
   }
 
-  /**
-   * Returns the contender with this ID.
-   *
-   * @throws IllegalArgumentException if there is none
-   */
   public static Contender of(String id) {
     return Arrays.stream(values())
         .filter(contender -> contender.id.equals(id))

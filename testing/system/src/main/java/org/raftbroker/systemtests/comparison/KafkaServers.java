@@ -156,7 +156,7 @@ final class KafkaServers implements Servers {
   public Publishing publisher() {
     KafkaProducer<String, byte[]> producer =
         new KafkaProducer<>(
-            // By default, the client waits 5 ms for more messages before it sends.
+            // Disable the client's default 5 ms batching delay.
             Map.of("bootstrap.servers", servers(), "linger.ms", 0),
             new StringSerializer(),
             new ByteArraySerializer());

@@ -6,7 +6,7 @@ import java.util.Locale;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
-/** Latency against rate: a line for each system, in one plot for p50 and one for p99. */
+/** Plots p50 and p99 latency against the publish rate, with one line per system. */
 public final class LatencyChart {
   private static final List<Workload> RATES =
       List.of(Workload.STEADY_100, Workload.STEADY_1000, Workload.STEADY_3000);
@@ -29,7 +29,6 @@ public final class LatencyChart {
     this.results = results;
   }
 
-  /** Draws the systems that were measured. */
   public static String svg(Results results) {
     return new LatencyChart(results).draw();
   }
@@ -106,10 +105,7 @@ public final class LatencyChart {
             .formatted(points, colour(contender)));
   }
 
-  /**
-   * Returns colours that are distinguishable with every kind of colour blindness (Okabe and Ito,
-   * 2008).
-   */
+  /** Returns a system's colour from a colour-blind-safe palette (Okabe and Ito, 2008). */
   private static String colour(Contender contender) {
     return switch (contender) {
       case RAFTBROKER -> "#0072b2";

@@ -71,12 +71,12 @@ final class NatsServers implements Servers {
             .atMost(START_TIMEOUT)
             .ignoreExceptionsInstanceOf(IOException.class)
             .until(() -> connect(url(0)), Objects::nonNull);
-    // The servers refuse to create streams until they have a leader.
+    // Retry, because stream creation fails until the servers have elected a leader.
     Awaitility.await("NATS takes a stream; its logs are in " + directory)
         .atMost(START_TIMEOUT)
         .ignoreExceptions()
         .until(() -> createStream(connection));
-    // The other servers learn of the stream a moment later.
+    // Wait until the new stream has propagated to every server.
     for (int n = 0; n < COUNT; n++) {
       int server = n;
       Awaitility.await("NATS takes a message; its logs are in " + directory)

@@ -9,7 +9,7 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.raftbroker.systemtests.cluster.ServerProgram;
 
-/** Installs servers of other systems, once per checkout. */
+/** Installs the third-party brokers, once per checkout. */
 final class Programs {
   private static final Path SYSTEM_TESTS =
       ServerProgram.launcher().resolveSibling("../testing/system").normalize();

@@ -21,7 +21,7 @@ import org.raftbroker.proto.PublishResponse;
 import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 
-/** RaftBroker with default settings. */
+/** Three RaftBroker nodes with default settings. */
 final class RaftBrokerServers implements Servers {
   private static final int DEFAULT_SHARDS = 1;
 

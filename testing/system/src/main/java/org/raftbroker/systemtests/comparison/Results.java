@@ -10,7 +10,7 @@ import java.util.Objects;
 import java.util.OptionalDouble;
 import java.util.stream.Stream;
 
-/** The results of any number of rounds. */
+/** The benchmark results of all rounds. */
 public record Results(List<Turn> turns) {
   public Results {
     turns = List.copyOf(turns);
@@ -29,7 +29,6 @@ public record Results(List<Turn> turns) {
     Files.write(file, turns.stream().map(gson::toJson).toList());
   }
 
-  /** Returns the systems that were measured. */
   List<Contender> contenders() {
     return Arrays.stream(Contender.values()).filter(contender -> !of(contender).isEmpty()).toList();
   }
@@ -67,7 +66,6 @@ public record Results(List<Turn> turns) {
         : OptionalDouble.empty();
   }
 
-  /** Returns the median; for an even number of figures, the mean of the middle two. */
   static double median(double... figures) {
     double[] sorted = figures.clone();
     Arrays.sort(sorted);

@@ -2,7 +2,6 @@ package org.raftbroker.systemtests.comparison;
 
 import java.util.Locale;
 
-/** A row of the benchmark results table. */
 enum Row {
   P50_AT_100("100/s, p50", "%.1f ms", false),
   P99_AT_100("100/s, p99", "%.1f ms", false),

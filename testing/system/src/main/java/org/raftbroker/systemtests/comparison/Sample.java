@@ -5,9 +5,9 @@ import org.HdrHistogram.Histogram;
 /**
  * The result of one workload.
  *
- * @param micros times from when a message was due to its acknowledgement
+ * @param micros latencies from the scheduled send time to the acknowledgement
  * @param cpuSeconds CPU time of all servers
- * @param residentBytes memory of the largest server at the end
+ * @param residentBytes highest resident memory of any server at the end
  */
 record Sample(
     double seconds,
@@ -17,7 +17,6 @@ record Sample(
     double cpuSeconds,
     long residentBytes) {
 
-  /** Merges this sample with another sample. */
   Sample plus(Sample other) {
     Histogram both = micros.copy();
     both.add(other.micros);

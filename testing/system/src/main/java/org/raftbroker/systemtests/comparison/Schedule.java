@@ -53,7 +53,7 @@ final class Schedule {
     return Map.of(Row.P99_WHEN_COLD, first.millis(99));
   }
 
-  /** Warms up the servers, whose data is in {@code directory}, and measures the warm rows. */
+  /** Warms up the servers, whose data is in {@code directory}, and runs the workloads. */
   Map<Row, Double> measureWarm(Path directory) throws Exception {
     warmUp(List.of(Workload.STEADY_1000, Workload.STEADY_3000));
     List<Workload> closed =
@@ -66,12 +66,11 @@ final class Schedule {
             Workload.BODIES_16_KIB);
     warmUp(closed);
     alternate(closed, unit);
-    var unused = run(Workload.STEADY_1000, Duration.ZERO, unit); // until compaction has finished
+    var unused = run(Workload.STEADY_1000, Duration.ZERO, unit); // let compaction finish
     alternate(
         List.of(Workload.STEADY_100, Workload.STEADY_1000, Workload.STEADY_3000),
         unit.multipliedBy(STEADY_UNITS));
-    // The remaining workloads cause compactions, so each runs uninterrupted and bears that cost
-    // itself.
+    // Do not interleave the remaining workloads, so that each pays for its own compactions.
     measureLarge(directory);
     samples.put(Workload.MANY_SUBJECTS, run(Workload.MANY_SUBJECTS, unit, unit));
     if (servers.acceptsKeys()) {

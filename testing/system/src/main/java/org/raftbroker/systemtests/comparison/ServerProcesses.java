@@ -7,7 +7,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 
 /** Processes that are killed when this object is closed, or when this JVM exits. */
 final class ServerProcesses implements AutoCloseable {
-  // Also read by the shutdown hook.
+  // Thread-safe because the shutdown hook also reads it.
   private final List<Process> processes = new CopyOnWriteArrayList<>();
   private final Thread endWithThisJvm = new Thread(this::kill);
 

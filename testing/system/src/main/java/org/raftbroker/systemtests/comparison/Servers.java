@@ -9,12 +9,11 @@ import java.util.concurrent.CompletableFuture;
 interface Servers extends AutoCloseable {
   int COUNT = 3;
 
-  /** A publisher that uses the system's client. */
   interface Publishing {
     /**
      * Publishes a message. The result completes when the system has acknowledged it.
      *
-     * @param key the idempotency key; empty to leave that to the client
+     * @param key the idempotency key; empty for the client's default behaviour
      */
     CompletableFuture<?> publish(String subject, byte[] body, String key) throws Exception;
   }
@@ -48,7 +47,6 @@ interface Servers extends AutoCloseable {
   /** Subscribes to new messages, over a separate connection. */
   Subscriber subscribe(int server, String subject, Runnable onMessage) throws Exception;
 
-  /** Closes the clients and stops the servers. */
   @Override
   void close();
 }

@@ -6,14 +6,14 @@ import java.util.Locale;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 
-/** The results in Markdown: a table, and the conditions of the measurement. */
+/** Formats the results and the benchmark conditions as Markdown. */
 public final class Table {
   private static final String BEGIN = "<!-- written by testing/compare -->\n";
   private static final String END = "<!-- end of what testing/compare writes -->\n";
 
   private Table() {}
 
-  /** Replaces the table between the two comments that mark its place in a page. */
+  /** Replaces the table between the two marker comments in a page. */
   public static String replace(String page, String table) {
     int begin = page.indexOf(BEGIN);
     int end = page.indexOf(END);

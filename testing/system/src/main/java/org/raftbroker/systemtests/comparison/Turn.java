@@ -37,7 +37,7 @@ public record Turn(
       version = servers.version();
       figures.putAll(new Schedule(servers, measured).measureWarm(directory));
     }
-    // Run this last, when the load generator is JIT-compiled, so that only the servers are cold.
+    // Measure the cold start last, so that the load generator is already JIT-compiled.
     try (Servers servers = startEmpty(contender, directory)) {
       figures.putAll(new Schedule(servers, measured).measureCold());
     }

@@ -4,8 +4,8 @@ package org.raftbroker.systemtests.comparison;
  * The parameters of a benchmark workload.
  *
  * @param outstanding maximum number of in-flight messages per thread
- * @param perSecond messages that are due each second, however slow the responses are (an open
- *     loop); 0 to publish as fast as the responses allow (a closed loop)
+ * @param perSecond the target publish rate, regardless of response times (an open loop); 0 to
+ *     publish as fast as the responses allow (a closed loop)
  * @param hasRandomKeys whether each message has a UUID as its idempotency key
  */
 record Workload(
@@ -20,8 +20,8 @@ record Workload(
   private static final int LARGE = 16 << 10;
 
   /**
-   * A few seconds' worth of messages. If a message waits for a free slot, its latency is still
-   * measured from its scheduled time.
+   * The in-flight limit for open-loop workloads: a few seconds' worth of messages. Time spent
+   * waiting for a free slot counts as latency.
    */
   private static final int STEADY_OUTSTANDING = 4096;
 
@@ -41,7 +41,6 @@ record Workload(
   static final Workload MANY_SUBJECTS =
       new Workload(Mode.PUBLISHER, 4096, 0, SMALL, 1000, 0, false);
 
-  /** How the messages reach the servers. */
   enum Mode {
     /** One thread uses {@link Servers#publisher}. */
     PUBLISHER,

@@ -20,11 +20,6 @@ import java.util.stream.Stream;
 public final class BitFlips {
   private final Random random;
 
-  /**
-   * Creates the fault injector.
-   *
-   * @param seed determines which files and bits are chosen
-   */
   public BitFlips(long seed) {
     this.random = new Random(seed);
   }
@@ -43,7 +38,7 @@ public final class BitFlips {
       try {
         return flipIn(choose(directory, glob));
       } catch (NoSuchFileException e) {
-        // The program has deleted the file in the meantime; choose again.
+        // The file was deleted concurrently; choose another file.
       } catch (IOException e) {
         throw new UncheckedIOException(e);
       }

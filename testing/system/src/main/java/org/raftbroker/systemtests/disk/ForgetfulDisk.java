@@ -121,7 +121,7 @@ public final class ForgetfulDisk implements AutoCloseable {
   /**
    * Cuts the power during a later fsync, which then does not return.
    *
-   * @param count 1 is the next fsync
+   * @param count which fsync to interrupt; 1 means the next fsync
    * @param paths a regular expression; fsyncs of files whose path on this disk does not match are
    *     not counted
    */
@@ -131,7 +131,7 @@ public final class ForgetfulDisk implements AutoCloseable {
   }
 
   /**
-   * Waits for the power failure that {@link #cutPowerDuringFsync} asked for.
+   * Waits for the power failure scheduled by {@link #cutPowerDuringFsync}.
    *
    * @return false if the power is still on after {@code bound}
    */

@@ -13,10 +13,8 @@ public record FetchCall(
     long endedAtNanos,
     FetchCall.Response response) {
 
-  /** The response to a Fetch. */
   public sealed interface Response {}
 
-  /** The fetch returned the message. */
   public record Found(Received message) implements Response {}
 
   /**

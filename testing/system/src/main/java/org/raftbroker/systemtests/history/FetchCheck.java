@@ -56,7 +56,7 @@ final class FetchCheck {
           switch (absent.reason()) {
             case "ID_NOT_PUBLISHED" -> known;
             case "ID_RESERVED" -> held != null;
-            default -> true; // messages of a history never expire
+            default -> true; // test messages never expire
           };
       if (wrong) {
         add(

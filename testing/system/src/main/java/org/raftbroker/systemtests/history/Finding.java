@@ -1,8 +1,6 @@
 package org.raftbroker.systemtests.history;
 
-/** A violated guarantee. */
 public record Finding(Finding.Kind kind, String subject, String what) {
-  /** The kinds of violated guarantees. */
   public enum Kind {
     /** A node lacks an acknowledged or delivered message. */
     LOST,
@@ -14,7 +12,6 @@ public record Finding(Finding.Kind kind, String subject, String what) {
     REORDERED,
     /** A stored message was never published, or its publish was rejected. */
     INVENTED,
-    /** An ID was assigned twice. */
     ID_REUSED,
     /** An ID has neither a message nor a reservation. */
     ID_SKIPPED,
@@ -34,7 +31,7 @@ public record Finding(Finding.Kind kind, String subject, String what) {
      * A read did not see a message that was acknowledged, delivered or read before the read began.
      */
     STALE_READ,
-    /** A call ended with a status that neither the client nor a fault explains. */
+    /** A call failed with a status that no client action or injected fault explains. */
     WRONG_STATUS,
     /** The history lacks data that the checker needs. */
     INCOMPLETE,

@@ -14,7 +14,7 @@ import java.util.Set;
 final class Findings {
   static final int SHOWN_PER_KIND = 20;
 
-  /** The statuses that a client sees when a node is killed, cut off or slow. */
+  /** The statuses that are expected when a node is killed, partitioned or slow. */
   private static final Set<String> STATUSES_OF_FAULTS = Set.of("UNAVAILABLE", "DEADLINE_EXCEEDED");
 
   private final List<Finding> shown = new ArrayList<>();
@@ -22,7 +22,7 @@ final class Findings {
   private final Map<Finding.Kind, Integer> countByKind = new EnumMap<>(Finding.Kind.class);
 
   /**
-   * Adds a finding, unless it is known already.
+   * Adds a finding, unless it is a duplicate.
    *
    * @param about distinguishes this finding from others of its kind and subject, such as the ID
    */

@@ -34,11 +34,7 @@ public final class History {
   private final Map<String, Map<String, NodeLog>> logByNodeBySubject = new ConcurrentHashMap<>();
   private final Set<String> nodes;
 
-  /**
-   * Creates an empty history.
-   *
-   * @param nodes the nodes whose final content will be read and compared
-   */
+  /** Creates an empty history for the nodes whose final contents will be compared. */
   public History(Collection<String> nodes) {
     this.nodes = new TreeSet<>(nodes);
   }
@@ -79,7 +75,7 @@ public final class History {
         .put(node, new NodeLog(node, messages));
   }
 
-  /** Converts a message for this history. Its body is shared with the publish. */
+  /** Converts a response to a history record, interning its body to save memory. */
   public Received received(MessageResponse message, long atNanos) {
     return new Received(
         message.getId(),
@@ -91,8 +87,8 @@ public final class History {
   }
 
   /**
-   * Returns the longest time without an acknowledged publish, between two moments. Only meaningful
-   * if a client was publishing all the time.
+   * Returns the longest time without an acknowledged publish, within a time range. Only meaningful
+   * if a client was publishing continuously.
    */
   public Duration longestStretchWithoutAcknowledgement(long fromNanos, long toNanos) {
     long[] acknowledged =
@@ -112,7 +108,7 @@ public final class History {
     return Duration.ofNanos(Math.max(longest, toNanos - last));
   }
 
-  /** Returns the acknowledged publishes that took longest, the slowest first. */
+  /** Returns the slowest acknowledged publishes, in descending order of latency. */
   public List<SlowPublish> slowestPublishes(int maximum) {
     long now = System.nanoTime();
     Instant clock = Instant.now();

@@ -8,7 +8,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/** All messages of a subject, as one node returned them at the end. */
+/** All messages of a subject, as read from one node at the end of a test. */
 public final class NodeLog {
   private final String node;
   private final List<Received> messages;
@@ -28,7 +28,7 @@ public final class NodeLog {
     return node;
   }
 
-  /** Returns the messages in the order in which the node sent them. */
+  /** Returns the messages in the order received. */
   List<Received> messages() {
     return messages;
   }
@@ -47,7 +47,7 @@ public final class NodeLog {
     return entry == null ? null : entry.getValue();
   }
 
-  /** Returns the last ID; 0 if there are no messages. */
+  /** Returns the last ID, or 0 if there are no messages. */
   long lastId() {
     return messageById.isEmpty() ? 0 : messageById.lastKey();
   }

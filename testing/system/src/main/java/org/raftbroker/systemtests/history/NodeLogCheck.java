@@ -42,7 +42,7 @@ final class NodeLogCheck {
             message.id(),
             "on " + log.node() + ", " + message + " " + broken);
       }
-      // Continue with this message's values, so that one break causes one finding.
+      // Resynchronize with this message, so that each break in the chain is reported only once.
       checksum = message.checksum();
       previousId = message.id();
       previousTime = message.publishedAtMillis();

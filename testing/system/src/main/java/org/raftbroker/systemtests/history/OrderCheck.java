@@ -71,7 +71,7 @@ final class OrderCheck {
       if (attempt.acknowledgedId() == id) {
         notAfter = Math.min(notAfter, attempt.endedAtNanos());
         if (publish.key() == null) {
-          // Without a key, an acknowledgement always belongs to its own attempt.
+          // Without an idempotency key, the ID cannot come from an earlier attempt.
           notBefore = attempt.invokedAtNanos();
         }
       }

@@ -1,6 +1,6 @@
 package org.raftbroker.systemtests.history;
 
-/** What a client knows about the result of a call. */
+/** The result of a call, as observed by the client. */
 public sealed interface Outcome {
   /** No response yet. At the end of a history this means the same as {@link Unknown}. */
   record Open() implements Outcome {}

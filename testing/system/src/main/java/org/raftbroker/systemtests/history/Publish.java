@@ -12,7 +12,7 @@ public final class Publish {
   private final String subject;
   private final ByteString body;
   private final @Nullable String key;
-  // Nearly always one element. Copied on write, so that the checker may read at any time.
+  // Copy-on-write so that the checker can read concurrently. Retries are rare.
   private final List<Attempt> attempts = new CopyOnWriteArrayList<>();
 
   Publish(String subject, ByteString body, @Nullable String key) {

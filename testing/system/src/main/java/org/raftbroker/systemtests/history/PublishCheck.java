@@ -11,7 +11,7 @@ import java.util.TreeMap;
 
 /**
  * Checks that every acknowledged message is stored, every stored message was published, and every
- * ID has exactly one use.
+ * ID is used exactly once.
  */
 final class PublishCheck {
   private final SubjectHistory history;

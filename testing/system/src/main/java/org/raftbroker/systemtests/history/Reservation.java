@@ -1,6 +1,6 @@
 package org.raftbroker.systemtests.history;
 
-/** One IncIdx call. A repeated call after a failure is another reservation. */
+/** One IncIdx call. A retry counts as a separate reservation. */
 public final class Reservation {
   private final String subject;
   private final int count;

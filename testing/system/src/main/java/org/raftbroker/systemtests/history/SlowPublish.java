@@ -8,7 +8,7 @@ import java.util.List;
  * An acknowledged publish with its timing and its nodes, to help find the cause of a delay in the
  * nodes' logs.
  *
- * @param took from its first attempt to its acknowledgement
+ * @param took time from the first attempt to the acknowledgement
  * @param begunAt time of the first attempt, on the clock that the logs use
  */
 public record SlowPublish(Duration took, Instant begunAt, String subject, List<Attempt> attempts) {

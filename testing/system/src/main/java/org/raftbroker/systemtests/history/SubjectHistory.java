@@ -16,8 +16,8 @@ record SubjectHistory(
     SortedMap<String, NodeLog> logByNode) {
 
   /**
-   * Returns the content with which subscriptions and fetches are compared. Any node's content will
-   * do: differences between nodes are reported by another check.
+   * Returns an arbitrary node's messages, as the reference for subscriptions and fetches. A
+   * separate check reports differences between nodes.
    */
   NodeLog anyLog() {
     return logByNode.values().iterator().next();

@@ -5,9 +5,7 @@ import java.util.List;
 import java.util.Set;
 import org.raftbroker.systemtests.history.SubscriberRecord.Begin;
 
-/**
- * Checks that each subscriber got every message from its start position, in order, exactly once.
- */
+/** Checks that each subscriber received all messages after its start, in order, exactly once. */
 final class SubscriberCheck {
   private final SubjectHistory history;
   private final NodeLog log;

@@ -167,7 +167,6 @@ public final class Load implements AutoCloseable {
     threads.add(thread);
   }
 
-  /** Returns the number of publishes acknowledged so far. */
   public long acknowledged() {
     return progress.acknowledgedCount();
   }
@@ -180,7 +179,6 @@ public final class Load implements AutoCloseable {
     return progress.givenUpCount();
   }
 
-  /** Returns how often publishers retried. */
   public long retries() {
     return progress.retryCount();
   }
@@ -202,7 +200,6 @@ public final class Load implements AutoCloseable {
     return history.longestStretchWithoutAcknowledgement(startedAtNanos, end);
   }
 
-  /** Returns the acknowledged publishes that took longest, the slowest first. */
   public List<SlowPublish> slowestPublishes(int max) {
     return history.slowestPublishes(max);
   }

@@ -4,17 +4,17 @@ import java.util.List;
 
 /**
  * The number of clients and their rates. The load is small on purpose. A few dozen messages per
- * second are enough to find lost or reordered ones. The nodes share two cores with their clients,
- * so a higher rate would make their restarts slow.
+ * second are enough to find lost or reordered messages. The nodes share two cores with their
+ * clients, so a higher rate would make their restarts slow.
  *
- * @param subjects assigned to the clients round-robin
+ * @param subjects the subjects, assigned to the clients round-robin
  * @param unaryPublishersPerNode publishers with one in-flight call; half of them use idempotency
  *     keys
  * @param streamPublishersPerNode publishers with keys, in frames of one to {@link
  *     StreamPublisher#MAX_FRAME} messages
  * @param messagesPerSecond maximum rate per publisher
- * @param bodyBytes smallest size of a body; half of the bodies are larger, up to twice this size
- * @param staying subscribers on each node that never reconnect
+ * @param bodyBytes minimum body size; half of the bodies are larger, up to twice this size
+ * @param staying subscribers per node that never reconnect
  * @param resuming subscribers on each node that resume at another node when their stream breaks
  * @param replaying subscribers on each node that start with the earliest message, and resume
  * @param slow subscribers on each node that read one message at a time, with pauses, and resume

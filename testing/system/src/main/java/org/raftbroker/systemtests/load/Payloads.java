@@ -5,7 +5,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.Random;
 
-/** Creates the bodies of one publisher. Each body is unique in the run. Not thread-safe. */
+/** Generates unique message bodies for one publisher. Not thread-safe. */
 final class Payloads {
   private final String publisher;
   private final int minBytes;

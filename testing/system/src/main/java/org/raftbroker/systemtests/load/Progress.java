@@ -4,10 +4,7 @@ import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicLong;
 
-/**
- * The state that the clients of a load share: when to stop, how much is done, and what went wrong.
- * Thread-safe.
- */
+/** The stop flag, counters and errors shared by all clients of a load. Thread-safe. */
 final class Progress {
   private final AtomicLong acknowledged = new AtomicLong();
   private final AtomicLong givenUp = new AtomicLong();

@@ -23,7 +23,7 @@ final class RecentIds {
     slots.set((int) (id * 31 + subject.hashCode() & SIZE - 1), one);
   }
 
-  /** Returns the newest message half of the time, because a follower may not have it yet. */
+  /** Picks a message to fetch. Favours the newest, which followers may not have applied yet. */
   @Nullable Acknowledged pick(Random random) {
     return random.nextBoolean() ? newest : slots.get(random.nextInt(SIZE));
   }

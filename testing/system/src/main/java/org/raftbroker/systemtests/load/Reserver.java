@@ -7,7 +7,7 @@ import org.raftbroker.proto.IncIdxRequest;
 import org.raftbroker.systemtests.history.History;
 import org.raftbroker.systemtests.history.Reservation;
 
-/** Reserves a few IDs at a time, at any node. Runs on its own thread. */
+/** Repeatedly reserves a few IDs through any node. Runs on its own thread. */
 final class Reserver implements Runnable {
   private static final int MAX_CONCURRENT = 5;
 

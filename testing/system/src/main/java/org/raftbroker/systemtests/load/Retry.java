@@ -5,7 +5,7 @@ import java.nio.channels.ClosedChannelException;
 import java.time.Duration;
 import org.raftbroker.systemtests.history.Attempt;
 
-/** How publishers handle failed attempts, as the API contract recommends. */
+/** The publishers' retry policy, which follows the API contract's recommendations. */
 public final class Retry {
   /** The deadline of one call. Long enough for most calls to outlast a leader election. */
   static final Duration CALL_DEADLINE = Duration.ofSeconds(4);

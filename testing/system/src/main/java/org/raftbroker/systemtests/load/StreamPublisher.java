@@ -21,8 +21,8 @@ import org.raftbroker.systemtests.history.Publish;
 
 /**
  * Publishes over one PublishStream at a time, with a limited number of in-flight messages. When a
- * stream breaks or stops responding, it opens a new stream to the next node. There it first resends
- * the unacknowledged messages, in order and with their keys. Runs on its own thread.
+ * stream breaks or stops responding, it opens a new stream to the next node. It then resends the
+ * unacknowledged messages, in order and with their keys. Runs on its own thread.
  */
 final class StreamPublisher implements Runnable {
   /** Maximum number of messages in a request frame. */
@@ -103,8 +103,8 @@ final class StreamPublisher implements Runnable {
   }
 
   /**
-   * One stream. The publisher's thread sends, and gRPC's threads receive the responses; the lock of
-   * this object guards everything.
+   * One publish stream. The publisher's thread sends requests, and gRPC threads receive the
+   * responses. All state is guarded by this.
    */
   private final class Stream implements StreamObserver<PublishStreamResponse> {
     private final String streamName;
@@ -157,8 +157,8 @@ final class StreamPublisher implements Runnable {
     }
 
     /**
-     * Waits until the window has room for another frame. Returns false if the stream has ended, has
-     * been silent for too long, or has rejected a message, which must be retried first.
+     * Waits until the in-flight limit allows another frame. Returns false if the stream has closed,
+     * timed out, or rejected a message, which must be retried first.
      */
     synchronized boolean awaitRoom() {
       return awaitAtMost(WINDOW - MAX_FRAME) && !ended && failed.isEmpty();

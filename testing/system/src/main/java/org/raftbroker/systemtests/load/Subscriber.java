@@ -21,7 +21,7 @@ import org.raftbroker.systemtests.history.SubscriberRecord.Begin;
 /**
  * One subscriber. It uses the transport's flow control to read at full speed, or with a pause after
  * each message. When its stream breaks, it either stays disconnected or resumes at the next node.
- * gRPC calls it back, one call at a time; the lock of this object guards everything.
+ * gRPC callbacks are serialized, and all state is guarded by this.
  */
 public final class Subscriber implements AutoCloseable {
   private static final int READ_AHEAD = 256;
@@ -76,7 +76,6 @@ public final class Subscriber implements AutoCloseable {
     return new Subscriber(nodes, home, true, pause, record, history, timer);
   }
 
-  /** Starts the Subscribe call. */
   public synchronized void start() {
     if (closed) {
       return;
@@ -112,7 +111,7 @@ public final class Subscriber implements AutoCloseable {
     return !closed && (resuming || connection != null);
   }
 
-  /** Returns how the last stream ended; OK if none has ended. */
+  /** Returns the status of the most recently closed stream; OK if no stream has closed. */
   public synchronized Status lastEnd() {
     return lastEnd;
   }

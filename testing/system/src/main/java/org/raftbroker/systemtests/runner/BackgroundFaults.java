@@ -10,7 +10,7 @@ import java.util.Random;
 final class BackgroundFaults {
   private static final Duration OUTAGE = Duration.ofSeconds(8);
 
-  /** Includes the timeouts of the Cassandra driver. */
+  /** The timeout for detecting an outage. Allows for the Cassandra driver's own timeouts. */
   private static final Duration DETECTION_TIMEOUT = Duration.ofMinutes(1);
 
   private BackgroundFaults() {}
@@ -27,7 +27,7 @@ final class BackgroundFaults {
     RetentionWorkload jobs = testbed.workloads(RetentionWorkload.class).get(0);
     testbed.report.print("all handlers fail");
     jobs.setFailing(true);
-    Thread.sleep(OUTAGE.toMillis()); // the outage
+    Thread.sleep(OUTAGE.toMillis()); // outage duration
     jobs.setFailing(false);
     return true;
   }

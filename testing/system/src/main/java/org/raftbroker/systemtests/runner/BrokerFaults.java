@@ -11,7 +11,7 @@ final class BrokerFaults {
   private static final int MIN_OUTAGE_MILLIS = 500;
   private static final int MAX_OUTAGE_MILLIS = 2_000;
 
-  /** Some pauses are shorter than an election, and others are longer. */
+  /** The maximum pause, chosen so that only some pauses outlast an election. */
   private static final int MAX_PAUSE_MILLIS = 8_000;
 
   private BrokerFaults() {}
@@ -20,7 +20,7 @@ final class BrokerFaults {
     int victim = testbed.brokers().pick(random);
     testbed.report.print("killing node n" + victim);
     testbed.cluster().node(victim).kill();
-    Thread.sleep(random.nextInt(MIN_OUTAGE_MILLIS, MAX_OUTAGE_MILLIS)); // the outage
+    Thread.sleep(random.nextInt(MIN_OUTAGE_MILLIS, MAX_OUTAGE_MILLIS)); // outage duration
     testbed.restart(victim);
     return true;
   }
@@ -38,7 +38,7 @@ final class BrokerFaults {
     int millis = random.nextInt(MIN_OUTAGE_MILLIS, MAX_PAUSE_MILLIS);
     testbed.report.print("pausing %s for %s ms".formatted(victim.id(), millis));
     victim.pause();
-    Thread.sleep(millis); // the outage
+    Thread.sleep(millis); // outage duration
     testbed.cluster().restoreAllNodes();
     return true;
   }

@@ -13,7 +13,7 @@ import org.raftbroker.systemtests.cluster.ServerProgram;
 
 /** Runs the real {@code bin/brokerctl} as an operator would. Thread-safe. */
 final class Brokerctl {
-  /** The default is too short for a new JVM's TLS handshakes while the CPUs are saturated. */
+  /** A longer timeout than the default, because a cold JVM's TLS handshake is slow under load. */
   private static final Duration CALL_TIMEOUT = Duration.ofMinutes(1);
 
   private static final String CLIENT = "application";
@@ -41,9 +41,7 @@ final class Brokerctl {
                         "--tls-key=" + own.resolve("tls.key"))));
   }
 
-  /**
-   * Creates the certificates of all nodes that a run can have, of the proxies and of the client.
-   */
+  /** Creates certificates for the maximum number of nodes, the proxies and the client. */
   static void createCertificates(Path directory) throws IOException, InterruptedException {
     require(
         List.of(
@@ -100,7 +98,6 @@ final class Brokerctl {
     return builder.redirectErrorStream(true).redirectOutput(output.toFile()).start();
   }
 
-  /** Runs {@code brokerctl cluster --check}. */
   Result check() throws IOException, InterruptedException {
     return execute(connected("cluster", "--check"));
   }

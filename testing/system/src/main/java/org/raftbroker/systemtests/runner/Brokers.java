@@ -36,7 +36,7 @@ final class Brokers {
   private NodeSettings settings;
   private boolean runsPreviousRelease;
 
-  /** Starts the nodes, which the testbed closes. */
+  /** Starts the nodes and registers them with the testbed for cleanup. */
   Brokers(Testbed testbed, NodeSettings settings, Random random) {
     this.testbed = testbed;
     this.settings = settings;
@@ -75,12 +75,11 @@ final class Brokers {
     return cluster;
   }
 
-  /** Returns the nodes' power supply, which exists if the plan has power failures. */
+  /** Returns the power failure injector. Available only if the plan includes power failures. */
   PoweredCluster power() {
     return Objects.requireNonNull(power);
   }
 
-  /** Returns the numbers of all nodes. */
   List<Integer> all() {
     return IntStream.rangeClosed(1, cluster.size()).boxed().toList();
   }
@@ -108,7 +107,6 @@ final class Brokers {
     all().forEach(n -> cluster.configure(n, NodeSettings.merge(List.of(settings.of(n), yaml))));
   }
 
-  /** Kills a node, and gives it an empty disk. */
   void killAndErase(int n) {
     cluster.node(n).kill();
     if (power == null) {

@@ -28,7 +28,7 @@ final class Databases {
   private LocalPostgres standby;
   private int markers;
 
-  /** Starts the servers, which the testbed closes. */
+  /** Starts the servers and registers them with the testbed for cleanup. */
   Databases(Testbed testbed) throws IOException, InterruptedException {
     this.testbed = testbed;
     int primaryPort = PortBlock.onePort();
@@ -89,9 +89,7 @@ final class Databases {
     Wait.until("the new primary's catalog has " + lost, () -> hasSubject(primary, lost));
   }
 
-  /**
-   * Waits until the catalog has a metadata snapshot of every shard that is newer than this call.
-   */
+  /** Waits until every shard has saved a new metadata snapshot in the catalog. */
   void awaitMetadataSnapshots() {
     String query =
         "SELECT count(*) FROM raftbroker.snapshots WHERE taken_at_millis > "
@@ -101,7 +99,7 @@ final class Databases {
         () -> count(primary, query) == testbed.cluster().shardsNow());
   }
 
-  /** Publishes once to a new subject and returns its name. No later publish rewrites its row. */
+  /** Publishes to a single-use subject, so its catalog row is written once. Returns the name. */
   String publishMarker() {
     markers++;
     String subject = "marker." + markers;
@@ -114,13 +112,12 @@ final class Databases {
         > 0;
   }
 
-  /** Returns the number of PostgreSQL rows that belong to subjects. */
+  /** Counts the PostgreSQL rows that hold per-subject data. */
   long catalogRows() throws SQLException {
     return count(primary, "SELECT count(*) FROM raftbroker.subjects")
         + count(primary, "SELECT count(*) FROM raftbroker.reserved_ids");
   }
 
-  /** Runs a query that returns one number. */
   static long count(LocalPostgres server, String query) throws SQLException {
     try (Connection connection = DriverManager.getConnection(urlWithLogin(server));
         Statement statement = connection.createStatement();

@@ -1,6 +1,6 @@
 package org.raftbroker.systemtests.runner;
 
-/** A loss that replication does not cover; see {@link DisasterRecovery}. */
+/** A data loss that replication cannot protect against; see {@link DisasterRecovery}. */
 enum Disaster {
   QUORUM_LOST,
   /** All disks are lost. Recovery uses a backup or, with the database tier, only the databases. */

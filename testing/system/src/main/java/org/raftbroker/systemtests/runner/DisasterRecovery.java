@@ -101,7 +101,7 @@ final class DisasterRecovery {
     return choices.get(random.nextInt(choices.size()));
   }
 
-  /** Gives each job subject a settled job, a dead letter and a waiting job. */
+  /** Creates a settled job, a dead letter and a pending job in each job subject. */
   private void createState() throws IOException, InterruptedException {
     testbed
         .client()
@@ -130,7 +130,7 @@ final class DisasterRecovery {
     awaitEvicted();
   }
 
-  /** Waits until only Cassandra has the events, which needs a short archive.localRetention. */
+  /** Waits until the events are evicted to Cassandra. Needs a short archive.localRetention. */
   private void awaitEvicted() {
     if (hasDatabases) {
       testbed.brokers().awaitArchived();
@@ -138,7 +138,7 @@ final class DisasterRecovery {
     }
   }
 
-  /** Destroys two disks of one shard. The third replica misses the last messages. */
+  /** Destroys two of a shard's three replicas. The survivor lacks the latest messages. */
   private void loseQuorum() throws IOException, InterruptedException {
     testbed.brokerctl().run("backup", "create", backups);
     List<Integer> holders = testbed.brokers().holdersOf(random.nextInt(cluster.shardsNow()));
@@ -170,7 +170,8 @@ final class DisasterRecovery {
     cluster.node(survivor).start();
     Wait.until("the survivor responds", () -> !cluster.replicas(survivor).isEmpty());
     if (isUnaffected.contains(true)) {
-      // The other shard stays in service. Only a restarted node needs shard 0, for the cluster map.
+      // The other shard must stay available, except on a restarted node, which needs shard 0 to
+      // load the cluster map.
       survivors.stream()
           .filter(n -> n != survivor || isUnaffected.get(0))
           .forEach(
@@ -191,7 +192,7 @@ final class DisasterRecovery {
     }
   }
 
-  /** Destroys all disks and recovers, twice from the same source. */
+  /** Destroys all disks and recovers, then repeats this with the same recovery source. */
   private void loseDisks() throws IOException, InterruptedException {
     if (hasDatabases) {
       testbed.databases().awaitMetadataSnapshots();
@@ -294,7 +295,7 @@ final class DisasterRecovery {
         () -> settled.stream().allMatch(key -> fetch(key).isEmpty()));
   }
 
-  /** Receives the next job of every subject, and then settles them. */
+  /** Receives the next job from every subject, and then settles all received jobs. */
   private void work(String expectedBody, Function<ReceivedMessage, CompletableFuture<Void>> settle)
       throws InterruptedException {
     List<ReceivedMessage> jobs = new ArrayList<>();

@@ -7,7 +7,7 @@ import org.raftbroker.client.BrokerClient;
 import org.raftbroker.proto.admin.GroupDescription;
 import org.raftbroker.proto.admin.GroupSettings;
 
-/** The server's view of a consumer group. Thread-safe. */
+/** Creates a consumer group and queries its server-side state. Thread-safe. */
 final class Group {
   private static final Duration PROGRESS_TIMEOUT = Duration.ofSeconds(2);
 
@@ -15,7 +15,6 @@ final class Group {
   private final String name;
   private final AtomicLong settled = new AtomicLong();
 
-  /** Creates the group in the cluster. */
   Group(BrokerClient client, String name, GroupSettings.Builder settings) {
     this.client = client;
     this.name = name;

@@ -12,7 +12,7 @@ import java.util.Objects;
  * --check} must fail. Runs on its own thread.
  */
 final class HealthMonitor implements AutoCloseable {
-  /** Each check starts a JVM, which competes with recovering nodes for the CPUs. */
+  /** The check interval. Checks are infrequent because each starts a CPU-intensive JVM. */
   private static final Duration PERIOD = Duration.ofSeconds(5);
 
   private final Testbed testbed;

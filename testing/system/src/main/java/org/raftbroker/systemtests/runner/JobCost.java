@@ -13,7 +13,7 @@ import org.raftbroker.proto.admin.RetentionPolicy;
  * subject, and is measured until that subject is removed. Not thread-safe.
  */
 final class JobCost {
-  /** Also the idempotency window, so it must exceed the time until a publish is retried. */
+  /** How long an empty subject is kept. As the idempotency window, it must cover all retries. */
   static final int FORGET_AFTER_SECONDS = 60;
 
   private static final int BODY_BYTES = 256;

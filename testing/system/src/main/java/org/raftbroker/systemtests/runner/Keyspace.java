@@ -12,13 +12,13 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
-/** The brokers' keyspace as a single Cassandra node reports it, independently of the brokers. */
+/** Inspects the brokers' keyspace directly on a single Cassandra node. */
 final class Keyspace implements AutoCloseable {
-  /** The tables whose rows belong to subjects. */
+  /** The tables that hold per-subject data. */
   static final List<String> SUBJECT_TABLES =
       List.of("messages", "large_frames", "buckets", "epochs");
 
-  /** A scan of a whole table would exceed Cassandra's limit of 100,000 tombstones per query. */
+  /** Scans are split into ranges to stay below Cassandra's 100,000 tombstones per query. */
   private static final int TOKEN_RANGES = 256;
 
   private final CqlSession session;
@@ -27,7 +27,7 @@ final class Keyspace implements AutoCloseable {
     this.session = session;
   }
 
-  /** Opens a connection, which the testbed closes. */
+  /** Opens a connection and registers it with the testbed for cleanup. */
   static Keyspace connect(Testbed testbed) {
     DriverConfigLoader config =
         DriverConfigLoader.programmaticBuilder()
@@ -64,7 +64,7 @@ final class Keyspace implements AutoCloseable {
     return byTable;
   }
 
-  /** Returns the number of live rows that belong to subjects. */
+  /** Counts the live rows that hold per-subject data. */
   long liveRows() {
     return SUBJECT_TABLES.stream().mapToLong(this::liveRows).sum();
   }

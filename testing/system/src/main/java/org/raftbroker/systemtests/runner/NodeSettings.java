@@ -12,10 +12,10 @@ import org.snakeyaml.engine.v2.api.LoadSettings;
 import org.snakeyaml.engine.v2.common.FlowStyle;
 
 /**
- * The configuration sections of the nodes.
+ * Builds the nodes' YAML configuration.
  *
  * @param storage the YAML that connects a node to the databases; empty for embedded storage
- * @param certificates the directory of {@code brokerctl certs}, if the cluster is secured
+ * @param certificates the output directory of {@code brokerctl certs}, if the cluster is secured
  */
 record NodeSettings(Plan plan, String storage, Optional<Path> certificates) {
   /** Forces frequent snapshots, so a node with a new disk must catch up from a snapshot. */
@@ -24,16 +24,14 @@ record NodeSettings(Plan plan, String storage, Optional<Path> certificates) {
   private static final String SECURITY =
       "security: {certificates: '%1$s', clientAuthorities: '%1$s/clients.crt'}";
 
-  /** Returns the YAML for a node of this build. */
+  /** Returns the YAML for a node that runs the current build. */
   String of(int n) {
     return merge(
         List.of(
             ofPreviousRelease(n), plan.preset == null ? "" : plan.preset.settings, plan.settings));
   }
 
-  /**
-   * Omits the settings of the preset and the command line, which the previous release may not know.
-   */
+  /** Returns the YAML for the previous release, omitting preset and command-line settings. */
   String ofPreviousRelease(int n) {
     return merge(
         List.of(

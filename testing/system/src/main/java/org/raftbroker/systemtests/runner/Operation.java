@@ -14,7 +14,7 @@ enum Operation implements Step {
   UPGRADE,
   BACKUP;
 
-  /** More nodes or shards would only compete for the CPUs of one machine. */
+  /** The maximum cluster size, kept small because all nodes share one machine's CPUs. */
   private static final int MAX_NODES = 4;
 
   static final int MAX_SHARDS = 8;

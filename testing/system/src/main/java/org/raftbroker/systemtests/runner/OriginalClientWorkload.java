@@ -60,9 +60,7 @@ final class OriginalClientWorkload implements Workload {
     new Thread(calls, "original-client").start();
   }
 
-  /**
-   * Publishes one message and fetches it from another node. Moves on to that node after a failure.
-   */
+  /** Publishes a message and fetches it from another node. Fails over to that node on error. */
   private void call() {
     if (!subscribed) {
       subscribe();
@@ -138,7 +136,7 @@ final class OriginalClientWorkload implements Workload {
     return history.deliveries();
   }
 
-  /** The client only ends early after an unexpected error, which {@link #verify} throws. */
+  /** Returns true only after an unexpected client error, which {@link #verify} rethrows. */
   @Override
   public boolean isFinished() {
     return calls.isDone();

@@ -37,7 +37,7 @@ final class OriginalHistory {
     }
   }
 
-  /** Returns the recorder for the bodies of one subscription. */
+  /** Returns a callback that records the bodies received by a new subscription. */
   synchronized Consumer<String> newStream() {
     List<String> stream = Collections.synchronizedList(new ArrayList<>());
     streams.add(stream);
@@ -48,7 +48,6 @@ final class OriginalHistory {
     return streams.stream().mapToLong(List::size).sum();
   }
 
-  /** Returns the IDs of the acknowledged messages. */
   synchronized List<Integer> ids() {
     return List.copyOf(bodyById.keySet());
   }

@@ -14,7 +14,7 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Option;
 
-/** The options of a run. Not modified after parsing. */
+/** The fault runner's command-line options. Not modified after parsing. */
 final class Plan {
   private static final int DEFAULT_SECONDS = 60;
   private static final List<String> LIMITS = List.of("--seconds", "--rounds", "--jobs");
@@ -250,7 +250,7 @@ final class Plan {
         || (seconds != null && elapsed.toSeconds() >= seconds);
   }
 
-  /** Returns why the options cannot be combined. */
+  /** Returns an error message if the options conflict. */
   Optional<String> conflict() {
     Map<String, Boolean> rules = new LinkedHashMap<>();
     boolean publishes = workloads.contains(Workload.Kind.PUBLISH);

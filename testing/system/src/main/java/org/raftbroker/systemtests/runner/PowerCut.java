@@ -25,8 +25,8 @@ record PowerCut(PowerCut.Moment moment, boolean duringFsync, boolean everywhere)
     /**
      * Defines the fsyncs during which the power can fail.
      *
-     * @param fsyncedPaths a regular expression; the power can fail during an fsync of such a path
-     * @param fsyncs how many of those fsyncs to choose from, beginning with the next one
+     * @param fsyncedPaths a regular expression for the paths whose fsyncs may be interrupted
+     * @param fsyncs the number of upcoming matching fsyncs to choose from
      */
     Moment(String text, String fsyncedPaths, int fsyncs) {
       this.text = text;
@@ -35,7 +35,6 @@ record PowerCut(PowerCut.Moment moment, boolean duringFsync, boolean everywhere)
     }
   }
 
-  /** Returns every combination once. */
   static List<PowerCut> all() {
     List<PowerCut> all = new ArrayList<>();
     for (Moment moment : Moment.values()) {

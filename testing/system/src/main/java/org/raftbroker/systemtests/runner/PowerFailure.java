@@ -16,7 +16,7 @@ import org.raftbroker.systemtests.runner.PowerCut.Moment;
 
 /** Cuts the power of one node or of all nodes, and checks that they recover in time. */
 final class PowerFailure implements Step.Action {
-  /** Serving nodes fsync all the time, so this limit only matters if something is broken. */
+  /** The maximum wait for an fsync. A healthy node under load fsyncs much sooner. */
   private static final Duration FSYNC_TIMEOUT = Duration.ofMinutes(1);
 
   private static final Duration SNAPSHOT_POLL = Duration.ofMillis(10);
@@ -52,7 +52,7 @@ final class PowerFailure implements Step.Action {
     return true;
   }
 
-  /** Returns at the moment when the victim's power must fail, or has failed. */
+  /** Waits until it is time to cut the victim's power, or a scheduled cut has occurred. */
   private static void awaitMoment(Testbed testbed, int victim, PowerCut cut, Random random)
       throws InterruptedException {
     Moment moment = cut.moment();
@@ -80,11 +80,11 @@ final class PowerFailure implements Step.Action {
           .pollInterval(SNAPSHOT_POLL)
           .until(() -> node.log().indexOf("snapshot taken", before) >= 0);
     } else {
-      Thread.sleep(random.nextInt(MAX_DELAY_MILLIS)); // a random point of the activity
+      Thread.sleep(random.nextInt(MAX_DELAY_MILLIS)); // randomize the time of the cut
     }
   }
 
-  /** Counts the shards that have a leader, and another voter that knows the leader. */
+  /** Counts the shards whose leader is recognized by at least one other voter. */
   private static long countQuorums(List<Replica> replicas) {
     return replicas.stream()
         .filter(replica -> !replica.getLeaderId().isEmpty())

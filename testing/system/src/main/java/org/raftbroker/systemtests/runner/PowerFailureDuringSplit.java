@@ -16,7 +16,7 @@ final class PowerFailureDuringSplit implements Step.Action {
   /** Bounds the wait for a split phase, which may end before the power failure is armed. */
   private static final Duration PHASE_TIMEOUT = Duration.ofSeconds(20);
 
-  /** Includes the restart of the nodes that failed during the previous split. */
+  /** The timeout for reaching a split phase when failed nodes must restart first. */
   private static final Duration RESTART_AND_PHASE_TIMEOUT = Duration.ofMinutes(1);
 
   /** The phases of a split, identified by the files that are fsynced; %s is the new shard. */
@@ -89,7 +89,7 @@ final class PowerFailureDuringSplit implements Step.Action {
     if (isFirst) {
       testbed.brokers().requestSplit(2 * shards);
     } else {
-      // The next split starts automatically as soon as all nodes are back.
+      // Restart the failed nodes. The next split starts automatically once all nodes are up.
       testbed.brokers().all().stream()
           .map(cluster::node)
           .filter(node -> !node.isRunning())

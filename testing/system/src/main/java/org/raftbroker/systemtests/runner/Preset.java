@@ -71,7 +71,6 @@ enum Preset {
     this.settings = settings;
   }
 
-  /** Returns the value of each option, by its name. */
   Map<String, String> options() {
     return Stream.of(options.strip().split("\\s+", -1))
         .map(option -> option.split("=", 2))

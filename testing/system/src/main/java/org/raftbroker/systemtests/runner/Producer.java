@@ -18,7 +18,6 @@ import org.raftbroker.systemtests.load.Pacer;
 
 /** Publishes numbered messages to random subjects with the Java client, on its own thread. */
 final class Producer implements AutoCloseable {
-  /** Receives each message that the cluster has acknowledged. */
   interface Listener {
     void acknowledged(String subject, long id, String body);
   }

@@ -5,9 +5,9 @@ import org.raftbroker.systemtests.history.Verdict;
 import org.raftbroker.systemtests.load.Load;
 import org.raftbroker.systemtests.load.LoadPlan;
 
-/** The clients of a {@link Load}, whose history the history checker verifies. */
+/** Runs the clients of a {@link Load} and verifies their history. */
 final class PublishWorkload implements Workload {
-  /** Spans several disk pages, so that a power failure can lose the middle of a log entry. */
+  /** A body size of several disk pages, so that a power failure can tear a log entry. */
   private static final int POWER_BODY_BYTES = 10_000;
 
   private final Load load;

@@ -46,7 +46,7 @@ final class QueueWorkload implements Workload.WithWorkers {
     this.testbed = testbed;
     leasesSurvive =
         plan.operations.isEmpty() && plan.faults.stream().allMatch(Fault::preservesLeases);
-    // Each lost lease costs a message an attempt, and only poison messages may be dead-lettered.
+    // Allow more attempts if leases can be lost, so that only poison messages are dead-lettered.
     maxAttempts = leasesSurvive ? 5 : 20;
     effects =
         exactlyOnce

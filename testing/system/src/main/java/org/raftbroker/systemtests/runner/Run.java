@@ -8,7 +8,7 @@ import java.util.Random;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 
-/** The lifecycle of one cluster: startup, faults and operations under load, and verification. */
+/** One test run: starts a cluster, injects faults under load, and verifies the results. */
 final class Run {
   private final Plan plan;
   private final Schedule schedule;
@@ -35,7 +35,7 @@ final class Run {
         report.print(testbed.brokerctl().check().output());
       }
       if (!report.passed() && plan.cutsPower()) {
-        // The disks are in memory, and disappear with the testbed.
+        // Save the in-memory disks now, because closing the testbed discards them.
         testbed.cluster().killAll();
         testbed.brokers().power().copyDisks(testbed.brokers().all(), "at-the-end");
       }

@@ -37,7 +37,7 @@ final class Schedule {
     }
   }
 
-  /** Executes every step once. The first failure interrupts the other lane. */
+  /** Executes every step once. A failure interrupts the steps that are running concurrently. */
   void runRound(Testbed testbed) throws Exception {
     if (stepsByLane.isEmpty()) {
       TimeUnit.SECONDS.sleep(plan.intervalSeconds); // a round with load but no faults
@@ -54,7 +54,7 @@ final class Schedule {
       }
     } finally {
       threads.shutdownNow();
-      // A step that is still running could start a process after the testbed is closed.
+      // Wait for running steps, so that none starts a process after the testbed is closed.
       threads.awaitTermination(Wait.WAIT_LIMIT.toSeconds(), TimeUnit.SECONDS);
     }
     runLane(Step.Lane.EXCLUSIVE, testbed);

@@ -14,7 +14,6 @@ final class StallDetector {
   private Duration advancedAt = Duration.ZERO;
   private @Nullable Duration healthySince;
 
-  /** Records the workload's counter. */
   void progressed(long count, Duration now) {
     if (count > progress) {
       progress = count;

@@ -6,7 +6,7 @@ import java.util.Random;
 interface Step {
   /** A sequence of steps that run one at a time. Different lanes may run concurrently. */
   enum Lane {
-    /** Only this lane and {@link #EXCLUSIVE} may use the testbed's {@code LocalCluster}. */
+    /** Broker steps. Only this lane and {@link #EXCLUSIVE} may use the {@code LocalCluster}. */
     BROKERS,
     /** Database and worker faults. */
     BACKGROUND,

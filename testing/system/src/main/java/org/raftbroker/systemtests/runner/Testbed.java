@@ -68,10 +68,8 @@ final class Testbed implements AutoCloseable {
     return plan.cutsPower() ? ForgetfulDisk.prepare() : Optional.empty();
   }
 
-  /** Creates a temporary directory for testbeds. */
   static Path createDirectory() throws IOException {
-    // If this user is root, PostgreSQL runs as another user, who must be able to access the
-    // directory.
+    // Make the directory accessible to others, because under root PostgreSQL runs as another user.
     return Files.createTempDirectory(
         "raftbroker-run",
         PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwxr-xr-x")));
@@ -113,7 +111,7 @@ final class Testbed implements AutoCloseable {
             certificates.map(Brokerctl::clientCertificates).orElse(null));
     client = own(access.connect());
     for (int n : brokers.all()) {
-      // The cluster's own clients reconnect as soon as a node is back, so prefer them.
+      // Prefer the cluster's own clients, which reconnect as soon as a node has restarted.
       nodeClients.add(certificates.isEmpty() ? cluster().client(n) : own(access.connectTo(n)));
     }
     report.print("the cluster is ready");
@@ -205,7 +203,7 @@ final class Testbed implements AutoCloseable {
     return leaks;
   }
 
-  /** Waits until no subject with the prefix has a local copy. */
+  /** Waits until all subjects with the prefix have been evicted from local storage. */
   void awaitEvicted(String prefix) {
     Wait.until(
         "the local copies are evicted",
@@ -221,7 +219,7 @@ final class Testbed implements AutoCloseable {
     try {
       node.awaitReady(CATCH_UP);
     } catch (IllegalStateException late) {
-      // An unthrottled publisher can leave a node no CPU time to catch up.
+      // Pause the load, because an unthrottled publisher can starve a recovering node of CPU.
       report.print(node.id() + " is not ready yet; pausing jobs: " + node.readiness().strip());
       workloads(RetentionWorkload.class).forEach(jobs -> jobs.setPaused(true));
       node.awaitReady(Wait.WAIT_LIMIT);

@@ -8,8 +8,8 @@ import org.raftbroker.client.StartAt;
 import org.raftbroker.client.Subscription;
 
 /**
- * Measures an embedded and a tiered cluster in turn. The tier's publish time lasts until the last
- * message is archived, read back and evicted, so its rate leaves no backlog. Not thread-safe.
+ * Compares the throughput of embedded and tiered storage. The tiered measurement includes
+ * archiving, verifying and evicting every message, so its rate is sustainable. Not thread-safe.
  */
 final class TierSpeed {
   private static final int ROUNDS = 3;

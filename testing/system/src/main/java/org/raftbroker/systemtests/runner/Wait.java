@@ -18,7 +18,7 @@ final class Wait {
   }
 
   static void until(String what, Duration bound, Callable<Boolean> condition) {
-    // Awaitility would otherwise replace the JVM's uncaught exception handler from several threads.
+    // Stop Awaitility from replacing the JVM's uncaught exception handler from several threads.
     Awaitility.await(what)
         .dontCatchUncaughtExceptions()
         .atMost(bound)

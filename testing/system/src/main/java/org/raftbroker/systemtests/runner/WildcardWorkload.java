@@ -102,7 +102,7 @@ final class WildcardWorkload implements Workload {
     return live.bodies.size();
   }
 
-  /** The subscriber only ends early after a failure, which {@link #verify} throws. */
+  /** Returns true only after a subscriber failure, which {@link #verify} rethrows. */
   @Override
   public boolean isFinished() {
     return live.reading.isDone();

@@ -36,9 +36,8 @@ interface Workload extends AutoCloseable {
     }
   }
 
-  /** A workload with worker processes. */
   interface WithWorkers extends Workload {
-    /** Kills the worker that has run longest, and starts another. */
+    /** Kills the oldest worker and starts a replacement. */
     void replaceOldestWorker() throws IOException;
   }
 
@@ -54,7 +53,6 @@ interface Workload extends AutoCloseable {
     return false;
   }
 
-  /** Stops producing new work. */
   void stop();
 
   /** Waits for the remaining work, and reports violations. All nodes are running. */

@@ -14,7 +14,7 @@ import org.raftbroker.proto.admin.Replica.Role;
 import org.raftbroker.systemtests.cluster.GrowingCluster;
 
 /**
- * The number of replicas of each node, as the nodes report it. The lists are in node order.
+ * The replica and leader counts that the nodes report, in node order.
  *
  * @param replicas how many replicas each node has
  * @param leads how many shards each node leads
@@ -33,7 +33,7 @@ public record Balance(List<Integer> replicas, List<Integer> leads) {
         .until(() -> settled(cluster), balance -> balance.replicas.size() == cluster.size());
   }
 
-  /** Returns an empty balance if replicas or leaders are still moving. */
+  /** Returns the current balance, or an empty balance while replicas or leaders are moving. */
   private static Balance settled(GrowingCluster cluster) {
     Balance unsettled = new Balance(List.of(), List.of());
     ClusterDescription map = map(cluster);
@@ -54,7 +54,6 @@ public record Balance(List<Integer> replicas, List<Integer> leads) {
         .describeCluster(DescribeClusterRequest.newBuilder().build());
   }
 
-  /** Returns the current replica and leader counts. */
   public static Balance now(GrowingCluster cluster) {
     List<Integer> replicas = new ArrayList<>();
     List<Integer> leads = new ArrayList<>();

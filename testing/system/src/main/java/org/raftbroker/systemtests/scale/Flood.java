@@ -22,10 +22,10 @@ import org.raftbroker.systemtests.cluster.NodePlace;
 public final class Flood implements AutoCloseable {
   private static final int SUBJECTS = 10_000;
 
-  /** A slow disk may need longer than the default timeout to write one store file. */
+  /** Longer than the default timeout, because a throttled disk writes store files slowly. */
   private static final Duration ATTEMPT_TIMEOUT = Duration.ofSeconds(30);
 
-  /** Long enough for a node with a full disk to reclaim space, such as old log segments. */
+  /** The retry period, which lets a node with a full disk delete old log segments. */
   private static final Duration RETRY_FOR = Duration.ofSeconds(5);
 
   private final List<BrokerClient> clients = new ArrayList<>();
@@ -88,12 +88,11 @@ public final class Flood implements AutoCloseable {
     room.release();
   }
 
-  /** Returns how many messages were acknowledged so far. */
   public long acknowledged() {
     return acknowledged.sum();
   }
 
-  /** Completes when a publish has failed. All clients stop then. */
+  /** Returns a future for the first publish failure, which stops all clients. */
   public CompletableFuture<Throwable> firstFailure() {
     return firstFailure;
   }

@@ -40,7 +40,7 @@ public final class Throttle {
   /**
    * Sets the limits.
    *
-   * @param cpuPercent of one CPU; 0 for no limit
+   * @param cpuPercent the CPU limit as a percentage of one core; 0 for no limit
    */
   public void limit(long bytesPerSecond, int cpuPercent) throws IOException {
     String device = Files.readString(disk.resolve("dev")).strip();

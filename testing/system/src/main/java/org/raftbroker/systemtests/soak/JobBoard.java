@@ -21,7 +21,7 @@ public final class JobBoard {
 
   private final ByteBuffer memory;
 
-  /** Maps the file, which is sparse and has room for every job number. */
+  /** Memory-maps the file, which is sparse and large enough for every job number. */
   public JobBoard(Path file) throws IOException {
     try (FileChannel channel =
         FileChannel.open(

@@ -31,7 +31,6 @@ public final class JobWorker {
         .start();
   }
 
-  /** Runs the worker with the arguments passed by {@link #start}. */
   public static void main(String[] args) throws IOException, InterruptedException {
     JobBoard board = new JobBoard(Path.of(args[0]));
     try (BrokerClient broker = ClientAccess.parse(args[1]).connect();

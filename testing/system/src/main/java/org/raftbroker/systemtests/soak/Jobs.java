@@ -20,10 +20,10 @@ public final class Jobs {
   public static final String GROUP = "jobs";
   public static final String SUBJECTS = "jobs.>";
 
-  /** Five million bodies add up to 20 GiB. */
+  /** The job body size, chosen so that five million jobs total 20 GiB. */
   public static final int BODY_BYTES = 4_300;
 
-  /** This backlog fills a twelfth of a 1 GiB disk. */
+  /** The maximum number of unfinished jobs, about a twelfth of a 1 GiB disk. */
   private static final int MAX_BACKLOG = 20_000;
 
   private static final Duration MAX_STANDSTILL = Duration.ofMinutes(3);
@@ -40,7 +40,7 @@ public final class Jobs {
     this.board = board;
   }
 
-  /** Returns the number of the job with this body. */
+  /** Extracts the job number from a message body. */
   static int number(ByteString body) {
     return body.asReadOnlyByteBuffer().getInt();
   }
@@ -52,7 +52,7 @@ public final class Jobs {
     byte[] body = new byte[BODY_BYTES];
     for (int job = 0; job < limit && !stopped; job++) {
       while (paused && !stopped) {
-        Thread.sleep(POLL.toMillis()); // until a restarted node has caught up
+        Thread.sleep(POLL.toMillis()); // paused while a restarted node catches up
       }
       pace.await();
       awaitFewerThan(MAX_BACKLOG);

@@ -8,9 +8,9 @@ import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
-/** The resources of each node, sampled at about equal intervals. Not thread-safe. */
+/** Per-node resource usage, sampled at roughly equal intervals. Not thread-safe. */
 public final class Samples {
-  /** Ten samples per quarter of the run, to average out compactions and snapshots. */
+  /** The minimum sample count. Ten per quarter average out compactions and snapshots. */
   private static final int ENOUGH = 40;
 
   private static final double MAX_GROWTH = 1.1;
@@ -22,7 +22,7 @@ public final class Samples {
     of(resource).computeIfAbsent(node, name -> new ArrayList<>()).add(value);
   }
 
-  /** Returns the samples of each node, by its name. */
+  /** Returns a resource's samples, keyed by node name. */
   SortedMap<String, List<Double>> of(Resource resource) {
     return values.computeIfAbsent(resource, absent -> new TreeMap<>());
   }

@@ -29,7 +29,6 @@ public final class SoakChart {
 
   private SoakChart() {}
 
-  /** Returns the chart of a run that took the given number of minutes. */
   public static String svg(Samples samples, String title, long minutes) {
     StringBuilder svg = new StringBuilder(HEAD.formatted(title));
     int panel = 0;

@@ -15,7 +15,6 @@ import java.util.stream.Collectors;
  * effects.
  */
 public final class WorkCheck {
-  /** A violated guarantee. */
   public enum Violation {
     /** An acknowledged message was neither handled successfully nor dead-lettered. */
     UNSETTLED,

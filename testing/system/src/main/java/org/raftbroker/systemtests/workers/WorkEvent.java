@@ -6,13 +6,9 @@ package org.raftbroker.systemtests.workers;
  * @param nanos from {@link System#nanoTime}, which all processes of a machine share
  */
 public record WorkEvent(long nanos, int worker, Kind kind, String subject, long id, int attempt) {
-  /** The event type. */
   public enum Kind {
-    /** The handler started. */
     BEGAN,
-    /** The handler returned. */
     SUCCEEDED,
-    /** The handler threw. */
     FAILED,
     /** The broker confirmed the settlement {@code ACK}. */
     SETTLED,

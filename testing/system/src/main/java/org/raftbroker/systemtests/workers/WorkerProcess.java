@@ -72,7 +72,7 @@ public final class WorkerProcess implements AutoCloseable {
             .start();
   }
 
-  /** Kills the process without warning. */
+  /** Kills the process with SIGKILL. */
   @Override
   public void close() {
     if (killedNanos == 0) {
@@ -90,7 +90,6 @@ public final class WorkerProcess implements AutoCloseable {
         .toList();
   }
 
-  /** Runs the worker with the arguments passed by the constructor. */
   public static void main(String[] args) throws IOException, InterruptedException {
     MessageHandler effect = args[3].isEmpty() ? delivery -> {} : new ExactlyOnce(args[3]);
     try (FileOutputStream file = new FileOutputStream(args[1], true);

@@ -45,7 +45,7 @@ class BrowserClientTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
   private static final Duration POLL = Duration.ofMillis(10);
 
-  /** Less than the number of messages that the page keeps. */
+  /** The number of lines to publish, kept below the page's message history limit. */
   private static final int LINES = 150;
 
   private static final int FEW = 20;

@@ -123,7 +123,7 @@ class ClientBehaviourTest {
 
   @Test
   void streamsAndLeasesSurviveLeaderFailure() throws InterruptedException {
-    int count = 15_000; // more than any publisher's window
+    int count = 15_000; // exceeds every client's in-flight limit
     int leader = cluster.leaderOf(0);
     String[] leaderFirst = {
       address(leader), address(leader % 3 + 1), address((leader + 1) % 3 + 1)
@@ -189,7 +189,7 @@ class ClientBehaviourTest {
         .containsExactly(tuple(1L, 3, "boom"), tuple(2L, 2, "hopeless"));
     deleteGroupOfWorker();
     assertThat(handled(client, "a"))
-        .map(line -> line.replaceAll("\\S+: ", "")) // the exception's class
+        .map(line -> line.replaceAll("\\S+: ", "")) // strip the exception class name
         .containsExactly("1 1", "1 2 boom", "1 3 boom", "2 1", "2 1", "2 2 later", "3 1");
   }
 
@@ -279,7 +279,7 @@ class ClientBehaviourTest {
     }
   }
 
-  /** A worker used to swallow SIGTERM, so that the web server around it never stopped. */
+  /** Regression test: a worker swallowed SIGTERM, so its host web server never stopped. */
   @Test
   @EnabledIf(value = "isDynamic", disabledReason = "the others install no handler")
   void passesSigtermToTheProgramsOwnHandler() throws InterruptedException {

@@ -43,7 +43,7 @@ import org.raftbroker.systemtests.support.SharedCluster;
 import org.raftbroker.systemtests.support.TestLogs;
 
 /**
- * Tests node and link failures for clients that know only one address. All languages run
+ * Tests node and link failures for clients configured with only one address. All languages run
  * concurrently, because the tests mostly wait for timers.
  */
 @Tag("system")
@@ -152,7 +152,7 @@ class ClientConnectionsTest {
     wires.values().forEach(LossyProxy::silence);
 
     askAll(client -> client.send("publish", "silent-" + client, "a", "", 0), "1");
-    // Only keepalive can detect the failure before the stream's 25 s idle timeout.
+    // Expect keepalive to detect the failure before the stream's 25 s idle timeout.
     Awaitility.await("the subscriptions have resumed")
         .atMost(Duration.ofSeconds(17))
         .until(() -> clients.stream().noneMatch(client -> client.printed("received").isEmpty()));

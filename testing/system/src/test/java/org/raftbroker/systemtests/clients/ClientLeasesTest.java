@@ -155,7 +155,7 @@ class ClientLeasesTest {
   }
 
   @Test
-  void failsOverFromASilentNodeBeforeTheDeadline() throws InterruptedException {
+  void failsOverFromUnresponsiveNodeBeforeTheDeadline() throws InterruptedException {
     Call silent = consume(1);
 
     silent.send(frame().setHeldMillis(5000).addBatches(batch(1, "hang")));
@@ -168,7 +168,7 @@ class ClientLeasesTest {
   }
 
   @Test
-  void handlesASuspectOnlyAfterStartIsConfirmed() throws InterruptedException {
+  void handlesSuspectMessageOnlyAfterStartIsConfirmed() throws InterruptedException {
     Call first = consume(1);
     assertThat(first.first().getWorker().getReportsStart()).isTrue();
     first.send(frame().addBatches(batch(1, "").setAlone(true)));

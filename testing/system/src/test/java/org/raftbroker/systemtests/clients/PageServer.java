@@ -10,7 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
 
-/** A web server for the files of one directory, like the one that hosts a client's pages. */
+/** A static file server that hosts the browser client's pages. */
 final class PageServer implements AutoCloseable {
   private static final Map<String, String> TYPES =
       Map.of("html", "text/html", "css", "text/css", "js", "text/javascript");

@@ -39,7 +39,6 @@ final class ScriptedNode extends BrokerGrpc.BrokerImplBase implements AutoClosea
     return "127.0.0.1:" + server.getPort();
   }
 
-  /** Waits for the next Consume or Receive call. */
   Call nextCall() throws InterruptedException {
     return Objects.requireNonNull(calls.poll(TIMEOUT.toSeconds(), TimeUnit.SECONDS), "no call");
   }
@@ -61,7 +60,7 @@ final class ScriptedNode extends BrokerGrpc.BrokerImplBase implements AutoClosea
     server.shutdownNow();
   }
 
-  /** A worker's stream, which ends when the worker leaves. */
+  /** A worker's stream, which closes when the worker shuts down. */
   static final class Call implements StreamObserver<ConsumeRequest> {
     final List<ConsumeRequest> frames = new CopyOnWriteArrayList<>();
     private final StreamObserver<ConsumeResponse> responses;
@@ -82,7 +81,6 @@ final class ScriptedNode extends BrokerGrpc.BrokerImplBase implements AutoClosea
       return await(frame -> true);
     }
 
-    /** Waits for the first matching frame and returns it. */
     ConsumeRequest await(Predicate<ConsumeRequest> wanted) {
       return Awaitility.await()
           .atMost(TIMEOUT)

@@ -83,13 +83,13 @@ class ResultsTest {
   }
 
   @Test
-  void theSlowestSystemIsAtTheTopOfTheLatencyChart() {
+  void latencyChartPlotsSlowestSystemHighest() {
     assertThat(LatencyChart.svg(TWO_SYSTEMS))
         .contains(">40 ms<", "points=\"80,50 176,50 390,50\"", "points=\"80,160 176,160 390,160\"");
   }
 
   @Test
-  void withoutNatsThereIsNoRatioAndNoChart() {
+  void omitsRatioAndChartWithoutNatsBaseline() {
     Results alone = new Results(List.of(turn(Contender.RAFTBROKER, 1)));
 
     assertThat(alone.ratio(Row.P50_AT_100)).isEmpty();
@@ -106,7 +106,7 @@ class ResultsTest {
     assertThat(Results.read(file)).isEqualTo(TWO_SYSTEMS);
   }
 
-  /** Returns a turn in which all figures are the same. */
+  /** Returns a benchmark result with the same value in every row. */
   private static Turn turn(Contender contender, double figure) {
     Map<Row, Double> figures = new EnumMap<>(Row.class);
     Arrays.stream(Row.values()).forEach(row -> figures.put(row, figure));

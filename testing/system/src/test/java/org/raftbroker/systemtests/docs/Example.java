@@ -11,7 +11,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.raftbroker.systemtests.support.Shell;
 
-/** A command on a page, and the standard output that the page shows. "…" matches any text. */
+/** A documented command and its expected standard output, in which "…" matches any text. */
 record Example(String command, String output) {
   private static final Pattern COMMAND = Pattern.compile("(?m)^\\$ (.*)\n((?:(?!\\$ ).*\n)*)");
 
@@ -27,7 +27,7 @@ record Example(String command, String output) {
     return examples;
   }
 
-  /** Returns the contents of all blocks of a language, joined. */
+  /** Returns the concatenated contents of a page's code blocks in the given language. */
   static String code(String language, String page) {
     return Pattern.compile("(?s)```" + language + "\n(.*?)```")
         .matcher(page)

@@ -25,7 +25,7 @@ import org.raftbroker.systemtests.support.Shell;
 @Tag("slow")
 @ResourceLock(FixedPorts.LOCK)
 class ExamplesTest {
-  /** These pages share the tutorial's first node, so each needs its own subjects and groups. */
+  /** The guides to test. They share one node, so their subject and group names must differ. */
   private static final List<String> GUIDES =
       List.of("guides/groups.md", "guides/retention.md", "guides/console.md");
 
@@ -75,7 +75,7 @@ class ExamplesTest {
   @Test
   void exampleApplicationsPrintTheDocumentedOutput(@TempDir Path database) throws Exception {
     String page = page("../examples/README.md");
-    // Other tests may be using the client, so it must not be built a second time.
+    // Use the shared client build, because a rebuild would disrupt concurrent tests.
     ClientProgram.build("python");
     Files.createSymbolicLink(directory.resolve("clients"), Repository.ROOT.resolve("clients"));
     new Example(Example.code("sh", page).replace("clients/build python", ""), "").check(directory);

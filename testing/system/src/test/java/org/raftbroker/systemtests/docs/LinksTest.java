@@ -25,7 +25,7 @@ class LinksTest {
   private static final Pattern HEADING = Pattern.compile("(?m)^#+ (.+)$");
 
   @Test
-  void everyLinkLeadsToAFileOrAHeading() throws IOException {
+  void allInternalLinksResolve() throws IOException {
     List<Path> pages = Repository.files().stream().filter(LinksTest::isPage).toList();
     List<String> broken = new ArrayList<>();
 

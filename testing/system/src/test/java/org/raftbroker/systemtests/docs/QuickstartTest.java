@@ -36,7 +36,7 @@ class QuickstartTest {
     Program.skipUnless(
         !Files.exists(DATA), "a working copy without ./data (./quickstart --clean deletes yours)");
     ownsData = true;
-    // Maven has just built the programs. A second build would replace jars that other tests use.
+    // Prevent a rebuild, which would replace jars that other tests are using.
     Path target = Files.createDirectories(Repository.ROOT.resolve("target"));
     Files.writeString(target.resolve("quickstart-built"), "built by the tests\n");
   }
@@ -82,7 +82,7 @@ class QuickstartTest {
 
   /** The script fails unless its nodes reject an unauthenticated client and a forbidden subject. */
   @Test
-  void aSecureClusterAcceptsOnlyItsKey() throws Exception {
+  void secureClusterRequiresItsApiKey() throws Exception {
     Shell.run("./quickstart --secure --detach");
   }
 
@@ -102,8 +102,7 @@ class QuickstartTest {
   }
 
   private static void runUntilCtrlC() throws Exception {
-    // If the tests run in the background of a script, they ignore SIGINT. Only GNU env can undo
-    // that.
+    // Restore SIGINT handling, which shells disable for background jobs. This needs GNU env.
     String listening = "env --default-signal=INT ";
     try (Shell quickstart =
         Shell.start((Shell.succeeds(listening + "true") ? listening : "") + "./quickstart")) {
@@ -125,7 +124,7 @@ class QuickstartTest {
     return Long.parseLong(Files.readString(DATA.resolve("n" + node + "/broker.pid")).strip());
   }
 
-  /** Returns the command lines that name a path in {@code ./data} that begins with a prefix. */
+  /** Returns the command lines of processes that use a {@code ./data} path with the prefix. */
   private static List<String> processesIn(String prefix) {
     return ProcessHandle.allProcesses()
         .flatMap(process -> process.info().commandLine().stream())

@@ -15,7 +15,7 @@ class SiteTest {
   private static final Path SITE = Repository.ROOT.resolve("target/site");
 
   @Test
-  void theSiteBuildsAndItsSearchCoversPagesOutsideDocs() throws Exception {
+  void siteSearchIndexIncludesPagesOutsideDocsDirectory() throws Exception {
     Program.skipUnless(
         Shell.succeeds("docs/site install"), "python3 with venv and pip (docs/site install)");
 

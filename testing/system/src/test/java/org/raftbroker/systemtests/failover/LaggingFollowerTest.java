@@ -25,8 +25,8 @@ class LaggingFollowerTest {
   private static final Duration TIMEOUT = Duration.ofMinutes(2);
 
   /**
-   * The leader takes a snapshot every 2 MiB of log. Log segments are smaller than 3 MiB, so it has
-   * then deleted the segments that the follower needs.
+   * Enough snapshots for the leader to delete the log segments that the follower needs. Snapshots
+   * are taken every 2 MiB, and segments are smaller than 3 MiB.
    */
   private static final int SNAPSHOTS_BEHIND = 4;
 

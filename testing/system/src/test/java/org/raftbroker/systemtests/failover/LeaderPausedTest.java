@@ -13,8 +13,8 @@ import org.raftbroker.systemtests.support.FinalChecks;
 import org.raftbroker.systemtests.support.SharedCluster;
 
 /**
- * A leader is paused for longer than an election takes, and still believes that it leads when it
- * resumes. Clients, subscribers and reads must not notice more than a delay.
+ * Tests a leader that is paused, deposed, and then resumed while it still considers itself the
+ * leader. Clients must observe only a delay.
  */
 @Tag("system")
 @SharedCluster.Usual

@@ -38,9 +38,8 @@ class MajorityLostTest {
     cluster.node(2).kill();
     cluster.node(3).kill();
 
-    // The survivor gets the first calls before it has noticed the failure, and the last calls
-    // afterwards. There are more subjects than shards, so the survivor led some of them, but not
-    // all.
+    // Send calls both before and after the survivor detects the failure. Use enough subjects to
+    // cover shards that it led and shards that it followed.
     for (int i = 0; i < 6; i++) {
       String subject = "majority-lost." + i;
       assertThat(Rejection.of(() -> survivor(cluster).publish(publish(subject, "lost?"))))

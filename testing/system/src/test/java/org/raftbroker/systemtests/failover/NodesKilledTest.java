@@ -14,7 +14,6 @@ import org.raftbroker.systemtests.load.LoadPlan;
 import org.raftbroker.systemtests.support.FinalChecks;
 import org.raftbroker.systemtests.support.SharedCluster;
 
-/** One node, or all nodes, are killed with SIGKILL. */
 @Tag("system")
 @SharedCluster.Usual
 class NodesKilledTest {
@@ -54,8 +53,8 @@ class NodesKilledTest {
   }
 
   /**
-   * A starting node reads all entries since its newest snapshot, which may be more than its memory
-   * can hold. Regression test: such a node crashed at every start.
+   * Regression test: a node crash-looped if the log entries since its latest snapshot, which it
+   * reads at startup, did not fit in memory.
    */
   @Test
   @Tag("slow")

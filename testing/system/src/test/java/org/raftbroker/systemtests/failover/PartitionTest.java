@@ -94,7 +94,7 @@ class PartitionTest {
    * had reassigned the batch.
    */
   @Test
-  void twoWorkersNeverOverlapOnASubject() throws InterruptedException {
+  void twoWorkersNeverProcessASubjectConcurrently() throws InterruptedException {
     PrivateNetwork net = PrivateNetwork.create(3);
     network = net;
     List<NodePlace> places =

@@ -25,7 +25,6 @@ final class PrivateNetwork implements AutoCloseable {
 
   private PrivateNetwork() {}
 
-  /** Returns whether this machine allows such networks. */
   static boolean isPossible() {
     return "root".equals(System.getProperty("user.name"))
         && List.of("/usr/sbin/ip", "/sbin/ip", "/usr/bin/ip", "/bin/ip").stream()
@@ -112,7 +111,7 @@ final class PrivateNetwork implements AutoCloseable {
 
   @Override
   public void close() {
-    // A namespace outlives its deletion while it has sockets, and the next test needs these names.
+    // Delete the links explicitly to free their names, as open sockets keep a namespace alive.
     clientLinks.forEach(name -> ip("link", "del", name));
     clientLinks.clear();
     namespaces.forEach(name -> ip("netns", "del", name));

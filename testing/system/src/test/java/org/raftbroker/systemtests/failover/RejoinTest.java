@@ -24,8 +24,8 @@ class RejoinTest {
   private static final int VICTIM = 3;
 
   /**
-   * Regression test: such a node was ready immediately, and a rolling restart continued with the
-   * next node too early.
+   * Regression test: a node with a new disk reported ready immediately, so a rolling restart moved
+   * on to the next node too early.
    */
   @Test
   void aNodeWithANewDiskIsReadyWhenAllItsReplicasVote(LocalCluster cluster) {
@@ -59,7 +59,7 @@ class RejoinTest {
     assertThat(cluster.client(VICTIM).publish("coming-back.removed", "x")).isEqualTo(1);
   }
 
-  /** Regression test: such a node became a member, and looked for subjects in the wrong shards. */
+  /** Regression test: the node was admitted and then routed subjects to the wrong shards. */
   @Test
   void nodeWithADifferentShardCountCannotJoin(LocalCluster cluster) {
     BrokerProcess node = cluster.node(VICTIM);

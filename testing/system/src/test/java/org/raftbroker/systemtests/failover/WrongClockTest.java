@@ -29,8 +29,8 @@ import org.raftbroker.systemtests.support.Program;
 import org.raftbroker.systemtests.support.SharedCluster;
 
 /**
- * The clock of one node jumps ten years ahead while it leads. Regression test: a few seconds of
- * this deleted messages on every node that should have lived for a week.
+ * Sets the leader's clock ten years ahead. Regression test: within seconds, every node deleted
+ * messages that should have been retained for a week.
  */
 @Tag("system")
 @SharedCluster.Usual

@@ -49,7 +49,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void messageStoredUnderADifferentIdIsLost() {
+  void reportsLossWhenMessageIsStoredUnderADifferentId() {
     acknowledged("a", "key-a", 2, 0, 10);
     everywhere(messages("a"));
 
@@ -67,7 +67,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void uncertainMessageWithAKeyMayBeStoredOnce() {
+  void keyedPublishWithUnknownOutcomeMayBeStoredOnce() {
     Publish publish = publish("a", "key-a");
     publish.attempt(0).unknown("UNAVAILABLE", 10);
     publish.attempt(20).unknown("DEADLINE_EXCEEDED", 30);
@@ -77,7 +77,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void uncertainMessageWithAKeyMayBeAbsent() {
+  void keyedPublishWithUnknownOutcomeMayBeAbsent() {
     publish("a", "key-a").attempt(0).unknown("UNAVAILABLE", 10);
     everywhere(List.of());
 
@@ -106,7 +106,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void unkeyedMessageMayBeStoredOncePerUncertainAttempt() {
+  void unkeyedMessageMayBeStoredOncePerAttemptWithUnknownOutcome() {
     Publish publish = publish("a", null);
     publish.attempt(0).unknown("UNAVAILABLE", 10);
     publish.attempt(20).acknowledged(2, 30);
@@ -139,7 +139,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void laterPublishWithLowerIdIsReordered() {
+  void detectsLaterPublishWithLowerId() {
     acknowledged("b", "key-b", 2, 0, 10);
     acknowledged("a", "key-a", 1, 20, 30);
     everywhere(messages("a", "b"));
@@ -148,7 +148,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void overlappingPublishesMayGetTheirIdsInAnyOrder() {
+  void concurrentPublishesMayReceiveIdsInAnyOrder() {
     acknowledged("b", "key-b", 2, 0, 25);
     acknowledged("a", "key-a", 1, 20, 30);
     everywhere(messages("a", "b"));
@@ -157,7 +157,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void uncertainPublishMustNotGetAnIdAssignedBeforeItStarted() {
+  void detectsUnacknowledgedPublishWithIdThatPredatesIt() {
     acknowledged("b", "key-b", 2, 0, 10);
     publish("a", "key-a").attempt(20).unknown("UNAVAILABLE", 30);
     everywhere(messages("a", "b"));
@@ -166,7 +166,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void idsOutOfStreamOrderAreReordered() {
+  void detectsIdsOutOfPublishStreamOrder() {
     publish("b", "key-b").attempt("stream", 0).acknowledged(2, 30);
     publish("a", "key-a").attempt("stream", 1).acknowledged(1, 30);
     everywhere(messages("a", "b"));
@@ -212,7 +212,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void uncertainReservationAccountsForItsIds() {
+  void reservationWithUnknownOutcomeMayExplainIdGap() {
     acknowledged("a", "key-a", 1, 0, 10);
     history.reservation(ORDERS, 2, 12).attempt().unknown("UNAVAILABLE", 15);
     acknowledged("b", "key-b", 4, 20, 30);
@@ -223,7 +223,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void differentTimestampOnOneNodeIsADivergence() {
+  void detectsTimestampMismatchBetweenNodes() {
     acknowledged("a", "key-a", 1, 0, 10);
     Received a = messages("a").get(0);
     onNode("n1", List.of(a));
@@ -253,7 +253,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void messageMissingInAStreamIsAGap() {
+  void detectsGapWithinSubscription() {
     threeEverywhere();
     List<Received> all = messages("a", "b", "c");
     subscriber("s", new Begin.FromId(1), List.of(all.get(0), all.get(2)));
@@ -262,7 +262,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void missingTrailingMessageIsAGapIfItWasExpected() {
+  void detectsMissingLastMessageWhenAllMessagesAreExpected() {
     threeEverywhere();
     List<Received> all = messages("a", "b", "c");
     subscriber("broken-off", new Begin.FromId(1), all.subList(0, 2));
@@ -273,7 +273,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void messageMissingAtTheBeginningIsAGap() {
+  void detectsGapAtStartOfSubscription() {
     threeEverywhere();
     subscriber("s", new Begin.FromId(1), messages("a", "b", "c").subList(1, 3));
 
@@ -281,7 +281,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void newSubscriberMustReceiveMessagesPublishedAfterItWasEstablished() {
+  void newSubscriberMustReceiveAllSubsequentMessages() {
     threeEverywhere();
     SubscriberRecord subscriber = history.subscriber("s", ORDERS, new Begin.New());
     subscriber.asked(11);
@@ -303,7 +303,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void messageDeliveredTwiceInAStreamIsADuplicate() {
+  void detectsDuplicateDelivery() {
     threeEverywhere();
     List<Received> all = messages("a", "b", "c");
     subscriber("s", new Begin.FromId(1), List.of(all.get(0), all.get(1), all.get(1), all.get(2)));
@@ -312,7 +312,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void streamThatGoesBackwardsIsReordered() {
+  void detectsOutOfOrderDelivery() {
     threeEverywhere();
     List<Received> all = messages("a", "b", "c");
     subscriber("s", new Begin.FromId(1), List.of(all.get(0), all.get(2), all.get(1)));
@@ -331,7 +331,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void deliveredMessageMissingFromTheFinalReadIsLost() {
+  void detectsDeliveredMessageMissingFromFinalRead() {
     everywhere(List.of());
     publish("a", null).attempt(0).unknown("UNAVAILABLE", 10);
     subscriber("s", new Begin.FromId(1), messages("a"));
@@ -340,7 +340,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void fetchThatDoesNotSeeAnAcknowledgedMessageIsStale() {
+  void detectsStaleFetchOfAcknowledgedMessage() {
     threeEverywhere();
     fetched(1, 11, new FetchCall.Absent("ID_NOT_PUBLISHED"));
 
@@ -348,7 +348,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void fetchMissingAPreviouslyFetchedMessageIsStale() {
+  void detectsStaleFetchOfPreviouslyFetchedMessage() {
     threeEverywhere();
     // The publish is acknowledged at time 30, but another fetch saw the message at time 25.
     Received b = messages("a", "b").get(1);
@@ -361,7 +361,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void fetchThatOverlapsThePublishMayMissIt() {
+  void fetchConcurrentWithPublishMayReturnNotFound() {
     threeEverywhere();
     fetched(1, 9, new FetchCall.Absent("ID_NOT_PUBLISHED"));
 
@@ -378,7 +378,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void detectsStatusThatNoFaultExplains() {
+  void detectsUnexpectedStatusCode() {
     publish("a", null).attempt(0).unknown("INTERNAL", 10);
     everywhere(List.of());
 
@@ -386,7 +386,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void historyWithoutEveryNodesContentIsIncomplete() {
+  void reportsIncompleteHistoryWhenANodeWasNotRead() {
     acknowledged("a", "key-a", 1, 0, 10);
     onNode("n1", messages("a"));
     onNode("n2", messages("a"));

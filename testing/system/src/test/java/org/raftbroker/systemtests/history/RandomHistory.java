@@ -28,13 +28,11 @@ final class RandomHistory {
     }
   }
 
-  /** A message and its attempts. */
   record Wanted(ByteString body, @Nullable String key, List<Try> tries) {}
 
   /** A reservation. A lastId of 0 means no response. */
   record Reserved(int count, long from, long to, long lastId) {}
 
-  /** A subscriber with its deliveries. */
   record Stream(String name, Begin begin, long asked, long inPlace, List<Received> deliveries) {}
 
   final List<Wanted> wanted = new ArrayList<>();

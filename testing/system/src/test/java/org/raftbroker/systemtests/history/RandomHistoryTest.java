@@ -9,7 +9,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** The checker finds every violated guarantee, and reports nothing in correct histories. */
 @Tag("integration")
 class RandomHistoryTest {
   private static final int STEPS = 60;

@@ -49,7 +49,7 @@ class BufferLeakTest {
         .atMost(TIMEOUT)
         .until(() -> !node.httpBody("/api/subscriptions").contains("orders"));
     for (int i = 0; i < COLLECTIONS; i++) {
-      Usage.of(node); // collects garbage
+      Usage.of(node); // forces a garbage collection
       node.httpBody("/healthz"); // leaks are reported on the next buffer allocation
     }
 

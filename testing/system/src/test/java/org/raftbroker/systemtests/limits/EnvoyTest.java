@@ -65,9 +65,8 @@ import org.raftbroker.systemtests.support.SteadyPublisher;
 import org.raftbroker.systemtests.support.TestLogs;
 
 /**
- * A real Envoy between clients and real nodes, with the configuration of {@code deploy/envoy}.
- * Checks which calls it lets through, how it rejects others, and that it loses or duplicates
- * nothing.
+ * Tests real nodes behind an Envoy configured from {@code deploy/envoy}: which calls Envoy admits,
+ * how it rejects calls, and that no messages are lost or duplicated.
  */
 @Tag("system")
 @Isolated // timing-sensitive
@@ -301,7 +300,6 @@ class EnvoyTest {
     }
   }
 
-  /** Returns how many messages were published through a node. */
   private static double publishedAt(BrokerProcess node) {
     return node.httpBody("/metrics")
         .lines()

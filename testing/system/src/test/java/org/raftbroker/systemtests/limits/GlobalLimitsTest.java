@@ -21,9 +21,8 @@ import org.raftbroker.systemtests.support.SteadyPublisher;
 import org.raftbroker.systemtests.support.TestLogs;
 
 /**
- * Two real Envoys that share one real rate limit service, with the component {@code
- * deploy/envoy-global-limits}. A client has one limit for both Envoys. Without the service there is
- * no global limit.
+ * Tests {@code deploy/envoy-global-limits} with two Envoys and a real rate limit service. A
+ * client's limit is shared by both Envoys, and is not enforced while the service is down.
  */
 @Tag("system")
 @Isolated // timing-sensitive
@@ -40,7 +39,7 @@ class GlobalLimitsTest {
   @TempDir Path directory;
 
   @Test
-  void envoysShareALimitAndFailOpenWithoutTheService(LocalCluster cluster, TestReporter reporter)
+  void globalLimitIsSharedByEnvoysAndFailsOpen(LocalCluster cluster, TestReporter reporter)
       throws IOException {
     Path program = Envoy.programOrSkip();
     RateLimitService.requireOrSkip();
@@ -78,8 +77,7 @@ class GlobalLimitsTest {
               String.format(
                   "%d/s offered at two Envoys over %.1f s, limit %d/s: %.0f got through",
                   4 * LIMIT, offered, LIMIT, admitted));
-          // The service counts in whole seconds of its clock. The first and the last second may be
-          // incomplete.
+          // Allow for partial first and last windows, because the service counts per clock second.
           assertThat(admitted).isBetween(LIMIT * (offered - 2), LIMIT * (responded + 2));
         }
 

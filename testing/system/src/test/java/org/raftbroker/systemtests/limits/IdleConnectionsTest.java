@@ -18,8 +18,8 @@ import org.raftbroker.systemtests.cluster.NodeClient;
 import org.raftbroker.systemtests.support.OwnCluster;
 
 /**
- * Clients that connect and then do nothing do not block others. Regression test: 20,000 of them
- * used up a node's file descriptors, and a shard stopped because it could not open its own files.
+ * Tests that idle connections do not block other clients. Regression test: 20,000 idle connections
+ * exhausted a node's file descriptors, which stopped a shard.
  */
 @Tag("system")
 @Tag("slow")
@@ -36,7 +36,7 @@ class IdleConnectionsTest {
   @RegisterExtension final OwnCluster own = new OwnCluster();
 
   @Test
-  void evictsIdleConnectionsForActiveClients(@TempDir Path directory) throws IOException {
+  void evictsIdleConnectionsToAdmitActiveClients(@TempDir Path directory) throws IOException {
     LocalCluster cluster =
         own.start(new ClusterSpec(1, 1, ""), directory, place -> place.withFiles(MAX_FILES));
     List<Socket> idle = new ArrayList<>();

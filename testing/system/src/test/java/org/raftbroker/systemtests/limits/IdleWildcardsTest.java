@@ -24,7 +24,7 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 import org.raftbroker.systemtests.support.OwnCluster;
 
-/** A wildcard subscription polls every shard, but used to be charged as if it polled only one. */
+/** Regression test: a wildcard subscription polls all shards but was charged for one shard. */
 @Tag("system")
 @Tag("slow")
 class IdleWildcardsTest {
@@ -35,7 +35,7 @@ class IdleWildcardsTest {
   @RegisterExtension final OwnCluster own = new OwnCluster();
 
   @Test
-  void idleWildcardsExhaustTheCallBudgetBeforeTheHeap(@TempDir Path directory) {
+  void callBudgetPreventsIdleWildcardsFromExhaustingHeap(@TempDir Path directory) {
     LocalCluster cluster = own.start(new ClusterSpec(1, SHARDS, ""), directory, place -> place);
     Queue<Status> ended = new ConcurrentLinkedQueue<>();
     List<NodeClient> clients =

@@ -31,7 +31,6 @@ final class RateLimitService implements AutoCloseable {
     this.directory = directory;
   }
 
-  /** Skips the test, with a message, if the programs are not installed. */
   static void requireOrSkip() {
     Program.requireOrSkip(
         "ratelimit: the result of \"go install github.com/envoyproxy/ratelimit/src/service_cmd@latest\"",
@@ -107,7 +106,6 @@ final class RateLimitService implements AutoCloseable {
     return program;
   }
 
-  /** Returns the address to which Envoy connects. */
   String address() {
     return address(2);
   }
@@ -136,7 +134,6 @@ final class RateLimitService implements AutoCloseable {
     }
   }
 
-  /** Kills the service, so that Envoys get no more responses. */
   void kill() {
     started.getFirst().close();
   }

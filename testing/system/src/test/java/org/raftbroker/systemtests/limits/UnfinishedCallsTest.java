@@ -84,7 +84,7 @@ class UnfinishedCallsTest {
 
   /** Each offending connection holds less memory than the well-behaved client's single publish. */
   @Test
-  void callsWithoutARequestAffectOnlyTheirOwnClient() throws IOException {
+  void callsThatNeverSendARequestDoNotAffectOtherClients() throws IOException {
     cluster.client(1).publish("watched", "before");
     Iterator<MessageResponse> subscription =
         cluster
@@ -209,7 +209,7 @@ class UnfinishedCallsTest {
    * the client was reading.
    */
   @Test
-  void deliversABroadcastToManySubscribersOfOneConnection() throws IOException {
+  void deliversBroadcastToManySubscribersOnOneConnection() throws IOException {
     Connection connection = subscribe("wide", 800);
 
     var unused =

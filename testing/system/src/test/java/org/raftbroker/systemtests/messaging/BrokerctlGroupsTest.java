@@ -231,7 +231,7 @@ class BrokerctlGroupsTest {
         .containsExactly("ctl.events.b\tsecond");
   }
 
-  /** Runs brokerctl, which must succeed, and returns its lines. */
+  /** Runs brokerctl, asserts that it succeeds, and returns its output lines. */
   private List<String> ctl(String words) {
     return Command.run(command(words)).lines().toList();
   }
@@ -241,7 +241,7 @@ class BrokerctlGroupsTest {
   }
 
   private List<String> command(String words) {
-    // On a busy machine, the start of the JVM can use up the default timeout.
+    // Raise the timeout, because JVM startup on a busy machine can exceed the default.
     String line = "../../bin/brokerctl --timeout 1m --server " + address + " " + words;
     return List.of(line.split(" ", -1));
   }

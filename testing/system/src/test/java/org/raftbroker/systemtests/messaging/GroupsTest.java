@@ -279,7 +279,7 @@ class GroupsTest {
     assertThat(received).allMatch(name -> name.matches("wild\\.\\d#[123]"));
   }
 
-  /** Requires each message to be new and to follow its predecessor; returns the last one. */
+  /** Reads messages, asserts that they have no gaps or duplicates, and returns the last message. */
   private static MessageResponse read(
       Inbox<MessageResponse> inbox, int messages, Set<String> received)
       throws InterruptedException {

@@ -5,7 +5,6 @@ import org.junit.jupiter.api.Test;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.support.SharedCluster;
 
-/** A publish stream keeps the order of its requests. */
 @Tag("system")
 @SharedCluster.Usual
 class PublishStreamTest {
@@ -14,7 +13,7 @@ class PublishStreamTest {
       Integer.getInteger("raftbroker.publishStreamMessages", 200_000);
 
   @Test
-  void idsAreDenseAndInRequestOrder(LocalCluster cluster) throws InterruptedException {
+  void idsAreConsecutiveInRequestOrder(LocalCluster cluster) throws InterruptedException {
     // Asserts that the responses have consecutive IDs.
     PublishBurst.publish(cluster.client(1), "publish-stream.orders", MESSAGES, 64);
   }

@@ -22,7 +22,6 @@ import org.raftbroker.systemtests.load.FinalRead;
 import org.raftbroker.systemtests.load.Subscriber;
 import org.raftbroker.systemtests.support.SharedCluster;
 
-/** A subscriber that reads very slowly costs its node no memory, and loses no message. */
 @Tag("system")
 @SharedCluster.Usual
 @Tag("slow")

@@ -26,7 +26,7 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.support.Rejection;
 import org.raftbroker.systemtests.support.SharedCluster;
 
-/** Subjects can be administered at any node, and the changes apply on every node. */
+/** Tests that subject changes made through any node take effect on every node. */
 @Tag("system")
 @SharedCluster.Usual
 class SubjectsTest {

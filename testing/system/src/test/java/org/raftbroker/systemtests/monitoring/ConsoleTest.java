@@ -171,8 +171,8 @@ class ConsoleTest {
   }
 
   /**
-   * This must be the last test: members that have just found each other do not watch each other's
-   * processes yet, and only notice missing heartbeats, after membership.jgroups.failureTimeout.
+   * Must run last: just after a restart, members do not monitor each other's processes yet, so they
+   * detect a crash only after membership.jgroups.failureTimeout.
    */
   @Test
   @Order(Integer.MAX_VALUE)

@@ -24,7 +24,7 @@ public record Dashboard(String file, String uid, List<Yaml> variables, List<Pane
     panels = List.copyOf(panels);
   }
 
-  /** A rectangle on a grid of 24 columns. */
+  /** A dashboard panel, positioned on a 24-column grid. */
   public record Panel(String title, int x, int y, int width, int height, Yaml json) {
     public boolean overlaps(Panel other) {
       return x < other.x + other.width

@@ -58,7 +58,7 @@ public final class Expression {
     return matchedLabelsByMetric.computeIfAbsent(metric, name -> new TreeSet<>());
   }
 
-  /** Returns each metric with the labels that select it. */
+  /** Returns the label names in each metric's selectors. */
   public SortedMap<String, SortedSet<String>> matchedLabelsByMetric() {
     return matchedLabelsByMetric;
   }

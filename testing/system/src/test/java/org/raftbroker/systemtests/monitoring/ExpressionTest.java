@@ -19,7 +19,7 @@ class ExpressionTest {
   }
 
   @Test
-  void joinsDurationsAndKeywordsAreNotMetrics() {
+  void doesNotParseJoinsDurationsOrKeywordsAsMetrics() {
     Expression expression =
         new Expression(
             "clamp_min((a offset 1m) - on (job, shard) group_right () b, 0) or c unless d > 1"

@@ -47,7 +47,6 @@ final class Prometheus implements AutoCloseable {
     }
   }
 
-  /** Skips the test, with a message, if Prometheus is not installed. */
   static void requireOrSkip() {
     Program.requireOrSkip("apt-get install prometheus", "prometheus");
   }
@@ -55,7 +54,7 @@ final class Prometheus implements AutoCloseable {
   /**
    * Starts a Prometheus, and waits until it responds.
    *
-   * @param directory for its data
+   * @param directory the data directory
    */
   static Prometheus start(Path config, Path directory, Path log) {
     Prometheus prometheus = new Prometheus(config, directory, log);

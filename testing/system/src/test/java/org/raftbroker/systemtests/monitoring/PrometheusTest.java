@@ -50,15 +50,13 @@ import org.raftbroker.systemtests.support.TestLogs;
 class PrometheusTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(40);
 
-  /**
-   * Matches an alert's pending period: minutes to hours in the rules, which is too long for a test.
-   */
+  /** Matches an alert's {@code for} duration, which the test must shorten. */
   private static final Pattern PENDING = Pattern.compile("(?m)^( +for:) .+$");
 
   /**
    * Selects alerts that would have paged an operator. Excludes alerts about this machine's disk and
-   * speed, and the one for missing targets: Prometheus looks for targets only five seconds after
-   * its start.
+   * speed, and the missing-target alert, because target discovery begins five seconds after
+   * startup.
    */
   private static final String PAGING_ALERTS =
       "last_over_time(ALERTS{severity=\"page\", alertstate=\"firing\","
@@ -78,7 +76,7 @@ class PrometheusTest {
   void ruleAndDashboardMetricsExistAndAlertsFireWhenNodesFail() throws IOException {
     Prometheus.requireOrSkip();
     LocalCluster cluster = own.start(ClusterSpec.DEFAULT, directory);
-    // Without a group, the nodes export no group metrics.
+    // Create a group, so that the nodes export group metrics.
     cluster
         .client(1)
         .admin(TIMEOUT)
@@ -112,7 +110,7 @@ class PrometheusTest {
                 useAllNodes(cluster);
                 assertThat(withoutValues(prometheus)).isEmpty();
               });
-      // Rules record a new value only at their next evaluation.
+      // Poll, because recording rules produce values only at their next evaluation.
       Awaitility.await("all metrics and labels in use exist")
           .atMost(TIMEOUT)
           .untilAsserted(() -> assertThat(unknownNames(prometheus.labelsByMetric())).isEmpty());
@@ -252,7 +250,7 @@ class PrometheusTest {
         SubscribeRequest.newBuilder().setSubject("watched").setFromId(1).build());
   }
 
-  /** Publishes, fetches and causes a rejection at each node. */
+  /** Sends a publish, a fetch and a rejected request to each node. */
   private static void useAllNodes(LocalCluster cluster) {
     for (NodeClient node : cluster.clients()) {
       long id = node.publish("watched", "closely");

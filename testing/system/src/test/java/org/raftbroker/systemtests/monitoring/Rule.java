@@ -4,9 +4,9 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * A rule of {@code deploy/prometheus}.
+ * A rule in {@code deploy/prometheus}.
  *
- * @param name of the alert, or of the recorded metric
+ * @param name the name of the alert or recorded metric
  * @param pending how long the condition must hold before the alert fires; empty if not set
  */
 public record Rule(

@@ -17,7 +17,7 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.support.OwnCluster;
 
 /**
- * A node of an earlier cluster returns alongside a new cluster with the same name and addresses.
+ * Tests a node from an old cluster that contacts a new cluster with the same name and addresses.
  */
 @Tag("system")
 @Tag("slow")
@@ -28,7 +28,7 @@ class ForeignNodeTest {
   @TempDir Path directory;
 
   @Test
-  void foreignNodeIsRejectedUntilItsDiskIsEmpty() {
+  void rejectsNodeFromAnotherClusterUntilItsDiskIsWiped() {
     LocalCluster cluster = own.start(new ClusterSpec(3, 1, ""), directory);
     BrokerProcess survivor = cluster.node(3);
     Path data = survivor.place().dataDirectory();

@@ -24,7 +24,6 @@ import org.raftbroker.systemtests.load.LoadPlan;
 import org.raftbroker.systemtests.support.FinalChecks;
 import org.raftbroker.systemtests.support.OwnCluster;
 
-/** A cluster grows from three nodes to five, and shrinks back to three, under client load. */
 @Tag("system")
 @Tag("slow")
 class GrowAndShrinkTest {
@@ -58,7 +57,7 @@ class GrowAndShrinkTest {
       cluster.awaitSpreadOver(5);
       load.awaitAcknowledged(100, TIMEOUT);
       assertThat(cluster.client(4).publish("late", "from a node that came later")).isEqualTo(1);
-      // On a busy machine, a new replica may still be too far behind, and rejects the fetch.
+      // Retry, because a new replica rejects fetches while it lags too far behind.
       Awaitility.await("fetch at another node that came later")
           .atMost(TIMEOUT)
           .ignoreExceptionsInstanceOf(StatusRuntimeException.class)

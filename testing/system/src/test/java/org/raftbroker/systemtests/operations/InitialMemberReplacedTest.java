@@ -17,9 +17,9 @@ import org.raftbroker.systemtests.cluster.NodeClient;
 import org.raftbroker.systemtests.support.TestLogs;
 
 /**
- * The only initial member of a grown cluster gets a new disk. It used to bootstrap a second
- * cluster, which reused IDs. Static membership is the hardest case, because no gossip reveals the
- * others.
+ * Replaces the disk of a cluster's only initial member. Regression test: the node bootstrapped a
+ * second cluster and reused IDs. Uses static membership, so the node cannot discover its peers
+ * through gossip.
  */
 @Tag("system")
 @Tag("slow")
@@ -27,7 +27,7 @@ class InitialMemberReplacedTest {
   private static final Duration TIMEOUT = Duration.ofMinutes(2);
 
   @Test
-  void rejoinsItsClusterAndReportsMembersThatWereUnreachable(@TempDir Path directory) {
+  void initialMemberWithNewDiskRejoinsExistingCluster(@TempDir Path directory) {
     ClusterSpec spec = new ClusterSpec(3, 1, "membership: {provider: static}\n");
     try (GrowingCluster cluster =
         GrowingCluster.bootstrap(

@@ -12,7 +12,6 @@ import org.raftbroker.systemtests.load.LoadPlan;
 import org.raftbroker.systemtests.support.FinalChecks;
 import org.raftbroker.systemtests.support.SharedCluster;
 
-/** Tests a rolling restart under client load. */
 @Tag("system")
 @SharedCluster.Usual
 @Tag("slow")
@@ -23,7 +22,7 @@ class RollingRestartTest {
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(25);
 
   @Test
-  void rollingRestartFailsNoRetryablePublish(LocalCluster cluster, TestReporter reporter)
+  void retryablePublishesSucceedDuringRollingRestart(LocalCluster cluster, TestReporter reporter)
       throws InterruptedException {
     try (Load load = Load.start(LoadPlan.mixed("rolling"), cluster.clients(), 4)) {
       for (int n = 1; n <= cluster.size(); n++) {

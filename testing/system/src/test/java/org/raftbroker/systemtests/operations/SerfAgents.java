@@ -19,7 +19,6 @@ final class SerfAgents implements AutoCloseable {
     this.logs = logs;
   }
 
-  /** Skips the test, with a message, if Serf is not installed. */
   static void requireOrSkip() {
     Program.requireOrSkip("apt-get install serf", "serf");
   }
@@ -50,7 +49,6 @@ final class SerfAgents implements AutoCloseable {
     return "127.0.0.1:" + ports.port(2 * n);
   }
 
-  /** Returns the output of the command {@code serf members}. */
   String members(int n) throws IOException {
     Process process = new ProcessBuilder("serf", "members", "-rpc-addr=" + rpc(n)).start();
     return new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
@@ -60,7 +58,6 @@ final class SerfAgents implements AutoCloseable {
     Command.run(List.of("serf", "leave", "-rpc-addr=" + rpc(n)));
   }
 
-  /** Kills an agent with SIGKILL. */
   void kill(int n) {
     agents.get(n - 1).close();
   }

@@ -21,14 +21,14 @@ import org.raftbroker.systemtests.support.OwnCluster;
 @Tag("system")
 @Tag("slow")
 class SerfTest {
-  /** Generous, because Serf reports a failure later if few agents can confirm it. */
+  /** A long timeout, because Serf detects failures slowly when few agents can confirm them. */
   private static final Duration TIMEOUT = Duration.ofSeconds(90);
 
   @RegisterExtension final OwnCluster own = new OwnCluster();
   @TempDir Path directory;
 
   @Test
-  void serfListsTheBrokersAndBrokersDistinguishLeftFromFailedAgents() {
+  void brokersAndSerfAgentsAgreeOnMembership() {
     SerfAgents.requireOrSkip();
     try (SerfAgents agents = SerfAgents.start(3, directory)) {
       LocalCluster cluster =

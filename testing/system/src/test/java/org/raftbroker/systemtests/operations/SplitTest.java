@@ -16,7 +16,7 @@ import org.raftbroker.testservers.NeedsPostgres;
 @NeedsPostgres
 class SplitTest {
   @Test
-  void splitsWithPowerFailuresLoseNothing() throws Exception {
+  void powerFailuresDuringSplitsLoseNoData() throws Exception {
     Optional<String> missing = ForgetfulDisk.prepare();
     Program.skipUnless(missing.isEmpty(), missing.orElse(""));
 

@@ -11,7 +11,7 @@ import org.raftbroker.systemtests.support.FixedPorts;
 import org.raftbroker.systemtests.support.Program;
 import org.raftbroker.systemtests.support.Shell;
 
-/** Uses {@code docker/compose.yaml} with a Docker engine. */
+/** Tests {@code docker/compose.yaml} against a Docker engine. */
 @Tag("system")
 @Tag("slow")
 @ResourceLock(FixedPorts.LOCK)
@@ -27,7 +27,7 @@ class ComposeTest {
   }
 
   @Test
-  void composeAcceptsTheFile() throws Exception {
+  void composeFileIsValid() throws Exception {
     Shell.run(COMPOSE + "config --quiet");
   }
 

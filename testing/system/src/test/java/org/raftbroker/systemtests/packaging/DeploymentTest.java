@@ -21,7 +21,7 @@ class DeploymentTest {
   }
 
   @Test
-  void theManifestsMatchTheirSchemasAndEachOther() throws Exception {
+  void manifestsAreValidAndConsistent() throws Exception {
     String output = Shell.run("deploy/validate");
 
     Program.skipUnless(!output.contains("skipped"), "more tools for deploy/validate:\n" + output);

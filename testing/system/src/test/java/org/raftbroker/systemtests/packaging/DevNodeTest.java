@@ -87,7 +87,7 @@ class DevNodeTest {
   }
 
   @Test
-  void bothProgramsAcceptAGarbageCollectorSetInTheEnvironment() throws Exception {
+  void serverAndCliAcceptGarbageCollectorFromEnvironment() throws Exception {
     Shell.run("env JAVA_TOOL_OPTIONS=-XX:+UseParallelGC bin/broker-server --version");
     Shell.run("env JDK_JAVA_OPTIONS=-XX:+UseParallelGC bin/brokerctl --version");
   }

@@ -61,7 +61,7 @@ class SourceChecksTest {
   }
 
   @Test
-  void theApiReferenceMatchesTheContract() throws Exception {
+  void apiReferenceMatchesProtoDefinitions() throws Exception {
     Program.requireOrSkip("apt-get install python3", "python3");
 
     Shell.run("proto/api-reference --check");
@@ -75,7 +75,7 @@ class SourceChecksTest {
 
   @Test
   @Tag("integration")
-  void everyAlertFiresWhenItShouldAndOnlyThen() throws Exception {
+  void alertRulesPassTheirUnitTests() throws Exception {
     Program.requireOrSkip("testing/install-tools", "promtool");
 
     Shell.run("promtool check config deploy/prometheus/prometheus.yaml");
@@ -85,7 +85,7 @@ class SourceChecksTest {
 
   @Test
   @Tag("system")
-  void theProgramsContainOnlyTheReviewedLibraries() throws Exception {
+  void programsBundleOnlyApprovedLibraries() throws Exception {
     Shell.run(".mvn/libraries/check");
   }
 }

@@ -186,7 +186,7 @@ class BackupTest {
   }
 
   @Test
-  void backupOfThePreviousReleaseRestoresWithInt32Ids() throws IOException, InterruptedException {
+  void restoresPreviousReleaseBackupWithInt32Ids() throws IOException, InterruptedException {
     Path bin = Path.of(Shell.run("testing/previous-release"), "bin");
     Path backups = directory.resolve("backups");
     LocalCluster old =
@@ -240,7 +240,7 @@ class BackupTest {
   }
 
   @Test
-  void aDamagedBackupIsReportedAndRejectedUntilItIsRepaired() throws IOException {
+  void rejectsCorruptBackupUntilRepaired() throws IOException {
     LocalCluster cluster = clusters.start(new ClusterSpec(1, 1, ""), directory.resolve("one"));
     Path backups = directory.resolve("backups");
     cluster.client(1).publish("orders", "kept");
@@ -283,7 +283,7 @@ class BackupTest {
     ctl(cluster, "cluster split");
     for (String subject : SUBJECTS) {
       cluster.client(1).publish(subject, "kept");
-      assertThat(fetch(cluster, subject, 1)).isEqualTo("kept"); // ensures node 1 has applied it
+      assertThat(fetch(cluster, subject, 1)).isEqualTo("kept"); // waits for node 1 to apply it
     }
     cluster.node(1).kill();
     long lostId = Long.parseLong(ctl(cluster, "publish load.a lost").strip());

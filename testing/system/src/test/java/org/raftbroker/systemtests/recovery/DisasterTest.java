@@ -46,7 +46,7 @@ class DisasterTest {
 
   @ParameterizedTest
   @MethodSource("combinations")
-  void int32ClientsAndWorkersContinueWithoutReusedIds(String storage, int nodes, String disaster)
+  void int32ClientsAndWorkersResumeAfterRecoveryWithoutIdReuse(String storage, int nodes, String disaster)
       throws Exception {
     String printed =
         Shell.run(

@@ -17,7 +17,7 @@ class OriginalHistoryTest {
   }
 
   @Test
-  void aSubscriptionMayBeginLateAndIncludeUnacknowledgedMessages() {
+  void allowsLateSubscriptionsAndUnacknowledgedMessages() {
     List.of("b", "timed out", "c").forEach(history.newStream());
 
     assertThat(history.violations()).isEmpty();

@@ -21,7 +21,7 @@ class PlanTest {
   }
 
   @Test
-  void optionsReplaceTheValuesOfThePreset() {
+  void commandLineOptionsOverridePreset() {
     Plan plan =
         parse("--faults=kill-leader,pause", "--preset=production", "--operations", "--shards=4");
 
@@ -32,7 +32,7 @@ class PlanTest {
   }
 
   @Test
-  void aLimitReplacesAllLimitsOfThePreset() {
+  void commandLineLimitOverridesAllPresetLimits() {
     Duration day = Duration.ofDays(1);
 
     assertThat(parse("--preset=soak").isOver(1, day)).isTrue();

@@ -18,7 +18,7 @@ import org.raftbroker.testservers.NeedsPostgres;
 @NeedsPostgres
 class ProductionTest {
   @Test
-  void theRecommendedDeploymentSurvivesBrokerAndDatabaseFailuresAndASplit() throws Exception {
+  void recommendedDeploymentSurvivesFaultsAndShardSplit() throws Exception {
     var unused = Envoy.programOrSkip();
 
     String printed =

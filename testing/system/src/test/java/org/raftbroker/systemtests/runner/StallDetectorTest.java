@@ -9,7 +9,7 @@ class StallDetectorTest {
   private final StallDetector detector = new StallDetector();
 
   @Test
-  void healthyReportsThroughoutAStallAreAContradiction() {
+  void detectsClusterReportingHealthyDuringStall() {
     detector.progressed(7, ofSeconds(0));
     detector.progressed(7, ofSeconds(9));
 
@@ -19,7 +19,7 @@ class StallDetectorTest {
   }
 
   @Test
-  void theGracePeriodBeginsWhenTheReportsTurnHealthy() {
+  void gracePeriodStartsAtFirstHealthyReport() {
     detector.progressed(7, ofSeconds(0));
     detector.contradicts(true, ofSeconds(10));
 
@@ -29,7 +29,7 @@ class StallDetectorTest {
   }
 
   @Test
-  void progressEndsAStall() {
+  void progressResetsStallTimer() {
     detector.progressed(7, ofSeconds(0));
     detector.contradicts(true, ofSeconds(10));
 

@@ -20,8 +20,8 @@ import javax.net.ssl.SSLSocket;
 import org.raftbroker.systemtests.security.HostileRequests.Attack;
 
 /**
- * Attacks ports on loopback from its own address. It never reads, and keeps its connections open
- * until newer ones replace them. One thread attacks; another may close it.
+ * Attacks local ports from a dedicated source address. Never reads responses, and closes old
+ * connections only to open new connections. Only {@code close} is thread-safe.
  */
 final class HostileClient implements AutoCloseable {
   // Types and flags of HTTP/2 frames.
@@ -34,7 +34,7 @@ final class HostileClient implements AutoCloseable {
   private static final int END_HEADERS = 4;
   private static final int MAX_FRAME_BYTES = 16_384;
 
-  /** Stays within the server's initial flow-control window. */
+  /** The maximum burst size, which fits in the server's initial flow-control window. */
   private static final int MAX_BURST_BYTES = 900_000;
 
   private static final int MAX_BURST_CALLS = 1_000;
@@ -45,7 +45,6 @@ final class HostileClient implements AutoCloseable {
   private final int maxOpen;
   private final Queue<Socket> open = new ConcurrentLinkedQueue<>();
 
-  /** Creates a client that keeps up to {@code maxOpen} connections. */
   HostileClient(SSLContext tls, String token, int maxOpen) {
     this.tls = tls;
     this.token = token;

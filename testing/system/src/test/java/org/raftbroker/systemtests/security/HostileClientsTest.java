@@ -74,7 +74,7 @@ class HostileClientsTest {
 
   private static final long WARM_UP_JOBS = 100;
 
-  /** Matches the Helm chart. */
+  /** The same probe timeout as in the Helm chart. */
   private static final int PROBE_TIMEOUT_MILLIS = 5_000;
 
   private static final Action[] ACTIONS = {
@@ -226,7 +226,7 @@ class HostileClientsTest {
     return key;
   }
 
-  /** At each port, publishes, fetches and processes jobs. Some fetches open a new connection. */
+  /** Starts publishes, fetches and workers on every port. Some fetches use a new connection. */
   private void startHonestTenant(SecuredCluster cluster, List<Integer> ports) throws Exception {
     cluster.tenant("shop", Tenant.newBuilder());
     Map<String, String> headers = Map.of("authorization", "Bearer " + cluster.key("shop", ACTIONS));

@@ -24,7 +24,7 @@ import java.util.Base64;
 import java.util.Date;
 import java.util.List;
 
-/** A small OpenID Connect provider on loopback. It logs in everyone as alice, and checks PKCE. */
+/** A local OpenID Connect stub. It authenticates every user as alice, and checks PKCE. */
 final class IdentityProvider implements AutoCloseable {
   private final RSAKey key = new RSAKeyGenerator(2048).generate();
   private final HttpServer server =
@@ -61,7 +61,7 @@ final class IdentityProvider implements AutoCloseable {
     return token.serialize();
   }
 
-  /** Uses the challenge as the code, so that no state is needed. */
+  /** Returns the PKCE challenge as the authorization code, which keeps the provider stateless. */
   private static void authorize(HttpExchange request) throws IOException {
     String query = request.getRequestURI().getRawQuery();
     request

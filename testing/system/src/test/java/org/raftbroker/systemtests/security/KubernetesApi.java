@@ -33,7 +33,6 @@ final class KubernetesApi implements AutoCloseable {
   private final List<Program> programs = new ArrayList<>();
   private final Path directory;
 
-  /** Creates the server without starting it. */
   KubernetesApi(Path directory) {
     this.directory = directory;
     certificates.writeServers(directory);

@@ -167,7 +167,7 @@ final class SecuredCluster implements AutoCloseable {
     return key;
   }
 
-  /** Makes {@code NAME.>} a tenant. */
+  /** Creates a tenant that owns the subjects {@code NAME.>}. */
   void tenant(String name, Tenant.Builder quotas) {
     change(
         ChangeAccessRequest.newBuilder()

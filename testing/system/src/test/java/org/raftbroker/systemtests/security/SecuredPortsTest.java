@@ -188,7 +188,7 @@ class SecuredPortsTest {
     }
   }
 
-  /** Regression test: fifty such connections filled the heap. */
+  /** Regression test: fifty connections with open rejected calls exhausted the heap. */
   @Test
   void disconnectsUnauthenticatedClientThatKeepsRejectedCallsOpen() throws Exception {
     NodeClient known = cluster.client(cluster.key("known", Action.PUBLISH));
@@ -391,7 +391,7 @@ class SecuredPortsTest {
       Awaitility.await("every port has a new certificate")
           .atMost(TIMEOUT)
           .until(() -> Collections.disjoint(before, presented()));
-      // An election opens new connections between the nodes.
+      // Force an election, so that the nodes open new peer connections.
       var unused =
           cluster
               .nodes

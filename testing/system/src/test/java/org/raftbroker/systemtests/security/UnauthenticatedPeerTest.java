@@ -104,7 +104,7 @@ class UnauthenticatedPeerTest {
         // The response does not matter.
       }
     } catch (SocketTimeoutException | SocketException e) {
-      // The node waits for more, or has closed the connection. Both are correct.
+      // The node may either wait for more input or close the connection.
     }
   }
 }

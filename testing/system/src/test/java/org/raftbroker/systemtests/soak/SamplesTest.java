@@ -15,7 +15,7 @@ class SamplesTest {
   }
 
   @Test
-  void warmUpAndSawtoothAreNotGrowth() {
+  void ignoresWarmUpAndPeriodicFluctuations() {
     assertThat(showsGrowth(40, i -> i < 10 ? 10 * i : 100 + 20 * (i % 3))).isFalse();
   }
 

@@ -19,7 +19,6 @@ import org.raftbroker.systemtests.load.LoadPlan;
 import org.raftbroker.systemtests.support.FinalChecks;
 import org.raftbroker.systemtests.support.OwnCluster;
 
-/** Tests bit flips on disk. */
 @Tag("system")
 @Tag("slow")
 class BitFlipTest {
@@ -30,15 +29,12 @@ class BitFlipTest {
   private static final String MANIFEST = "store/*/*/MANIFEST-*";
   private static final String TABLE = "store/*/*/*.sst";
 
-  /** Enough to hit data that the node reads again soon. */
+  /** The number of bit flips in SST files; enough to corrupt data that is read again soon. */
   private static final int TABLE_FLIPS = 40;
 
   private static final String NOTICED = "replica taken out of service";
 
-  /**
-   * Frequent snapshots write messages to SST files, and with little memory nodes have to read them
-   * from there.
-   */
+  /** Forces reads from SST files by combining frequent snapshots with little memory. */
   private static final String SETTINGS =
       """
       raft:
@@ -52,7 +48,7 @@ class BitFlipTest {
   @TempDir Path directory;
 
   @Test
-  void damagedReplicasAreRebuiltAndNothingIsLost(TestReporter reporter)
+  void rebuildsCorruptReplicasWithoutDataLoss(TestReporter reporter)
       throws InterruptedException {
     BitFlips flips = new BitFlips(1);
     LocalCluster cluster = own.start(ClusterSpec.DEFAULT.withSettings(SETTINGS), directory);

@@ -49,7 +49,7 @@ class DiskFullTest {
 
   /** Regression test: all replicas stopped together, and no purge could be committed. */
   @Test
-  void fullDisksRejectOnlyPublishesUntilAPurgeFreesThem() throws InterruptedException {
+  void fullDisksRejectOnlyPublishesUntilPurgeFreesSpace() throws InterruptedException {
     LocalCluster cluster = start();
     Receiver.create(cluster.client(1), "jobs", GroupSettings.newBuilder().addSubjects("jobs.>"));
     cluster.client(1).publish("jobs.1", "waits");

@@ -14,11 +14,11 @@ import org.raftbroker.systemtests.support.Shell;
 @Tag("slow")
 class PowerFailureTest {
   @Test
-  void nodesRecoverFromPowerFailuresAndLoseNothing() throws Exception {
+  void nodesRecoverFromPowerFailuresWithoutDataLoss() throws Exception {
     Optional<String> missing = ForgetfulDisk.prepare();
     Program.skipUnless(missing.isEmpty(), missing.orElse(""));
 
-    // Other tests may keep the machine busy, so an outage may be long.
+    // Tolerate long outages, because other tests may keep the machine busy.
     String printed = Shell.run("testing/run --preset power --rounds 2 --max-outage 120 --seed 15");
 
     assertThat(printed).contains("steps {power=2}");

@@ -201,7 +201,7 @@ class SharedStorageTest {
         .isEqualTo("m5");
   }
 
-  /** Rows that Cassandra had lost used to be treated as expired, so groups dropped their jobs. */
+  /** Regression test: rows lost by Cassandra counted as expired, so groups dropped their jobs. */
   @Test
   void aGroupWaitsForLostMessagesUntilAnOperatorSkipsThem() throws Exception {
     NodeClient node = cluster().client(1);
@@ -396,7 +396,6 @@ class SharedStorageTest {
     assertThat(archived(nodes)).isGreaterThan(0);
   }
 
-  /** A temporary database fault. */
   enum Outage {
     PAUSED,
     STOPPED;
@@ -461,7 +460,7 @@ class SharedStorageTest {
             });
   }
 
-  /** Returns how many shards have archived something. */
+  /** Counts the shards that have archived data. */
   private static long archived(LocalCluster nodes) {
     long shards = 0;
     for (int shard = 0; shard < nodes.shards(); shard++) {

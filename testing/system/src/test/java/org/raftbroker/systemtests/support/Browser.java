@@ -37,7 +37,6 @@ public final class Browser implements AutoCloseable {
     this.driver = driver;
   }
 
-  /** Skips the test, with a message, if Chromium is not installed. */
   public static void requireOrSkip() {
     Program.requireOrSkip("apt-get install chromium chromium-driver", "chromium", "chromedriver");
   }
@@ -78,12 +77,12 @@ public final class Browser implements AutoCloseable {
     driver.get(url);
   }
 
-  /** Runs the body of a function in the page; its {@code arguments} are strings. */
+  /** Runs JavaScript in the page, passing the given strings as {@code arguments}. */
   public Yaml script(String body, String... arguments) {
     return new Yaml(driver.executeScript(body, (Object[]) arguments));
   }
 
-  /** Runs the body of a function that returns a list of strings. */
+  /** Runs JavaScript that returns a list of strings. */
   public List<String> texts(String body, String... arguments) {
     return script(body, arguments).items().stream().map(Yaml::text).toList();
   }
@@ -109,7 +108,6 @@ public final class Browser implements AutoCloseable {
     driver.findElement(By.cssSelector(selector)).sendKeys(text);
   }
 
-  /** Sends keys to the focused element. */
   public void press(String keys) {
     new Actions(driver).sendKeys(keys).perform();
   }

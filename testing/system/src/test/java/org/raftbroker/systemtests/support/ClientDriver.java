@@ -9,58 +9,79 @@ import java.util.stream.Stream;
 import org.awaitility.Awaitility;
 
 /**
- * Controls a client through its driver, a small program that is built against the installed
- * package. A driver reads a command per line, and prints {@code response RESULT} or {@code response
- * error REASON TEXT}. Not thread-safe.
+ * Controls a client library through its driver, a small program that is built against the installed
+ * package. A driver reads one command per line, and prints {@code answer RESULT} or {@code answer
+ * error REASON TEXT}. The result is {@code ok} unless stated below. Not thread-safe.
  *
  * <pre>
- * connect ADDRESSES TIMEOUT_MS SECRETS  ok; SECRETS has ca.crt, tls.crt, tls.key and token
- * close -                               ok
- * trace TRACEPARENT                     ok; sets the caller's trace context
- * publish SUBJECT BODY KEY EXPIRES_MS   the ID
- * cancel SUBJECT                        whether a publish ended because it was cancelled
- * stream SUBJECT COUNT                  the IDs of the bodies 1 to COUNT
- * pipe SUBJECT BODY                     the ID, from a publisher
- * awkward SUBJECT                       ok, if the client rejects what it cannot store exactly;
- *                                       publishes abcd with the header h=v, then reuses buffers
- * fetch SUBJECT ID                      ID, body and traceparent
- * subscribe SUBJECT FROM_ID             ok; 0 is now. Later: received, progress, ended
- *                                       and, for subjects under "handled.", rollback
- * unsubscribe -                         ok, when the subscription has ended
- * broadcast SUBJECT BODY                how many subscriptions got it
- * reserve SUBJECT COUNT                 the last ID
- * create, update SUBJECT MAX_MESSAGES   the last ID and MAX_MESSAGES; so does describe SUBJECT
- * list PREFIX                           the names
- * purge SUBJECT ID, delete SUBJECT      the first ID, the next ID
- * append SUBJECT LAST_ID DELAY_MS       the message's delay, and the head with which a
- *                                       publisher's copy of it was rejected
- * resume PATTERN                        the first subject, and the one after its position
- * group NAME PATTERN, backlog NAME      the name, the backlog
- * ungroup NAME                          ok
+ * connect ADDRESSES TIMEOUT_MS SECRETS  Creates the client. SECRETS is empty, or a directory that
+ *                                       contains ca.crt, tls.crt, tls.key and token.
+ * close -                               Closes the client.
+ * trace TRACEPARENT                     Sets the trace context for later calls.
+ * publish SUBJECT BODY KEY EXPIRES_MS   Publishes a message and returns its ID.
+ * cancel SUBJECT                        Starts and cancels a publish. Returns whether the call was
+ *                                       aborted by the cancellation.
+ * stream SUBJECT COUNT                  Streams the bodies 1 to COUNT and returns their IDs.
+ * pipe SUBJECT BODY                     Streams one message and returns its ID.
+ * awkward SUBJECT                       Checks that the client rejects data it cannot send
+ *                                       unaltered. Then publishes "abcd" with the header h=v and
+ *                                       reuses the buffers.
+ * fetch SUBJECT ID                      Returns the message's ID, body and traceparent.
+ * subscribe SUBJECT FROM_ID             Subscribes in the background; FROM_ID 0 means new messages
+ *                                       only. Prints "received", "progress" and "ended" events, and
+ *                                       "rollback" events for subjects that start with "handled.".
+ * unsubscribe -                         Cancels the subscription and waits for it to close.
+ * broadcast SUBJECT BODY                Broadcasts and returns the number of recipients.
+ * reserve SUBJECT COUNT                 Reserves IDs and returns the last reserved ID.
+ * describe SUBJECT                      Returns the subject's last ID and message limit.
+ * create SUBJECT MAX_MESSAGES           Creates the subject; same result as describe.
+ * update SUBJECT MAX_MESSAGES           Sets the message limit; same result as describe.
+ * list PREFIX                           Returns the matching subject names.
+ * purge SUBJECT ID                      Purges up to ID and returns the new first ID.
+ * delete SUBJECT                        Deletes the subject and returns its next ID.
+ * append SUBJECT LAST_ID DELAY_MS       Publishes a delayed message with an expected last ID, then
+ *                                       repeats it on a stream. Returns the stored delay and the
+ *                                       last ID reported in the second publish's error.
+ * resume PATTERN                        Reads one message, then resumes from its position to read
+ *                                       the next message. Returns both subjects.
+ * group NAME PATTERN                    Creates a group and returns its name.
+ * backlog NAME                          Returns the group's backlog.
+ * ungroup NAME                          Deletes the group.
  * consume GROUP CONCURRENCY DRAIN_MS HANDLER_MS
- *                                       ok, after draining. Until then: handling, idle
- * receive GROUP MAX WAIT_MS             ID, body, attempt and last failure of each message
- * settle INDEX ACTION                   ok; ack, retry, release, extend or dead-letter for a
- *                                       message of the last receive
- * inspect GROUP SUBJECT                 whether it is listed, what its workers hold, the last
- *                                       failures of its retries, its next ID in the subject
- * repair GROUP SUBJECT                  pauses, sets 7 attempts, lists the dead letters, reads and
- *                                       resends ID 1, drops ID 2, seeks to now, then the subject
- *                                       to ID 2, and resumes; prints what the calls return
- * retain PATTERN                        what a limit of 1 message would remove, and the added
- *                                       policies after setting and after deleting it
- * lazy GROUP                            Python and Node: consumes with a generator
- * trap -                                Python and Node: ok; prints "trapped" for a SIGTERM
- * fork SUBJECT ADDRESS                  Python only: the results of a parent and its children
- * leave GROUP raise|break               Python only: ID/ATTEMPT of the two loop iterations
+ *                                       Runs a worker, which prints "handling" and "idle" events.
+ *                                       Responds after the worker has drained.
+ * receive GROUP MAX WAIT_MS             Receives messages and returns each message's ID, body,
+ *                                       attempt and last failure.
+ * settle INDEX ACTION                   Applies ack, retry, release, extend or dead-letter to a
+ *                                       message from the last receive command.
+ * inspect GROUP SUBJECT                 Returns whether the group is listed, its in-flight message
+ *                                       count, the last failure of each pending retry, and the
+ *                                       group's next ID in SUBJECT.
+ * repair GROUP SUBJECT                  Pauses the group, sets its maximum attempts to 7, lists its
+ *                                       dead letters, reads and resends ID 1, drops ID 2, seeks the
+ *                                       group to now and SUBJECT to ID 2, and resumes the group.
+ *                                       Returns the results of these calls.
+ * retain PATTERN                        Dry-runs, sets and deletes a one-message retention policy.
+ *                                       Returns the dry run's removal count, and the number of
+ *                                       added policies after the set and the delete.
+ * lazy GROUP                            Python and Node: uses a generator as the handler.
+ * trap -                                Python and Node: prints "trapped" on a later SIGTERM.
+ * fork SUBJECT ADDRESS                  Python: publishes from a parent process and its forked
+ *                                       children, and returns the results.
+ * leave GROUP raise|break               Python: exits a consume loop at the second message. Returns
+ *                                       ID/ATTEMPT for both messages.
  * </pre>
  *
- * <p>A handler prints {@code handling SUBJECT ID ATTEMPT LAST_FAILURE} and acts on the body: {@code
- * fail} throws, in attempt 2 with the language's most severe error; {@code choose} releases, then
- * retries, then dead-letters; {@code hang} waits in the first attempt until it must stop, and
- * throws; {@code stuck} prints {@code stopped} then, and returns only after a message {@code free};
- * {@code hold} waits for a message on the subject that has the group's name; {@code close} closes
- * the client in the background, and waits for that message too.
+ * <p>A handler prints {@code handling SUBJECT ID ATTEMPT LAST_FAILURE}, then acts on the body:
+ *
+ * <pre>
+ * fail    Throws. The second attempt throws the language's most severe error type.
+ * choose  Releases, retries and dead-letters the message on successive deliveries.
+ * hang    On the first attempt, blocks until the handler is cancelled, and then throws.
+ * stuck   Prints "stopped" when cancelled, but blocks until a "free" message is handled.
+ * hold    Blocks until a message is published to the subject named after the group.
+ * close   Closes the client in the background, and then behaves like hold.
+ * </pre>
  *
  * <p>The driver's observer prints {@code event METHOD NODE COUNT HAS_DURATION SUCCEEDED}.
  */
@@ -77,18 +98,18 @@ public final class ClientDriver implements AutoCloseable {
     this.program = ClientProgram.start(name);
   }
 
-  /** Builds and starts a driver of {@code clients/run}. */
+  /** Builds the named client and starts its driver with {@code clients/run}. */
   public static ClientDriver start(String name) throws InterruptedException {
     ClientProgram.build(name.replace("-blocking", ""));
     return new ClientDriver(name);
   }
 
-  /** Replaces the client with a plaintext client. */
+  /** Reconnects the driver to the given addresses without TLS. */
   public void connect(String... addresses) {
     connect(String.join(",", addresses), TIMEOUT.dividedBy(2), "");
   }
 
-  /** Replaces the client and clears the recorded output. */
+  /** Reconnects the driver with a new client and clears the recorded output. */
   public void connect(String addresses, Duration timeout, String secrets) {
     if (connected) {
       assertThat(ask("close", "-")).isEqualTo("ok");

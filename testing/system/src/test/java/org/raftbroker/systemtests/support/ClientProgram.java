@@ -18,12 +18,9 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import org.raftbroker.systemtests.cluster.ServerProgram;
 
-/** A program of {@code clients}, started with {@code clients/run}. Not thread-safe. */
+/** A program under {@code clients}, started with {@code clients/run}. Not thread-safe. */
 public final class ClientProgram implements AutoCloseable {
-  /**
-   * The exit code of {@code clients/build} if a language, or something else that a client needs, is
-   * missing.
-   */
+  /** The exit code of {@code clients/build} if a toolchain or other prerequisite is missing. */
   private static final int EXIT_MISSING_TOOLCHAIN = 3;
 
   private static final Path CLIENTS =
@@ -134,7 +131,6 @@ public final class ClientProgram implements AutoCloseable {
         .toList();
   }
 
-  /** Returns the program's standard error output so far. */
   public String errorOutput() {
     return String.join("\n", errorOutput);
   }

@@ -92,7 +92,7 @@ public final class Envoy implements AutoCloseable {
    * Starts an Envoy, and waits until it accepts clients.
    *
    * @param changes string replacements for the configuration files
-   * @param directory for its configuration
+   * @param directory the configuration directory
    */
   public static Envoy start(
       Path program,
@@ -108,7 +108,7 @@ public final class Envoy implements AutoCloseable {
     }
   }
 
-  /** Returns the URI for clients. They must trust {@link #certificates}. */
+  /** Returns Envoy's client-facing URI. Clients must trust {@link #certificates}. */
   public URI uri(String path) {
     return URI.create("https://127.0.0.1:" + envoy.port() + path);
   }
@@ -117,12 +117,11 @@ public final class Envoy implements AutoCloseable {
     return certificates;
   }
 
-  /** Returns a client with its own certificate. */
   public NodeClient clientWithCertificate(String name) {
     return client(name, name, "127.0.0.1");
   }
 
-  /** Returns a client without a certificate, with its own address. */
+  /** Returns a client that connects from the given source address, without a certificate. */
   public NodeClient clientAt(String address) {
     return client(address, null, address);
   }
@@ -161,18 +160,17 @@ public final class Envoy implements AutoCloseable {
     }
   }
 
-  /** Returns a value of Envoy's Prometheus metrics, as {@link EnvoyProcess#metric} does. */
   public double metric(String series) {
     return envoy.metric(series);
   }
 
   /**
-   * A call, as Envoy has logged it.
+   * An Envoy access log entry.
    *
    * @param at start of the call, on Envoy's clock
-   * @param client its address and port
-   * @param certificate name in the client's certificate; empty without one
-   * @param status gRPC's name for the outcome
+   * @param client the client's address and port
+   * @param certificate name in the client's certificate; empty if there is no certificate
+   * @param status the gRPC status name
    */
   public record Call(Instant at, String method, String client, String certificate, String status) {
     private static Call parse(String line) {

@@ -67,7 +67,7 @@ public final class LossyProxy implements AutoCloseable {
     nodePort = otherPort;
   }
 
-  /** Breaks all connections, and accepts no new ones. */
+  /** Closes all connections and stops accepting new connections. */
   public synchronized void cut() {
     close(server);
     sockets.forEach(LossyProxy::close);

@@ -36,11 +36,6 @@ public final class OwnCluster
     return start(spec, directory, UnaryOperator.identity());
   }
 
-  /**
-   * Starts a cluster.
-   *
-   * @param elsewhere customizes each node's default {@code NodePlace}
-   */
   public LocalCluster start(ClusterSpec spec, Path directory, UnaryOperator<NodePlace> elsewhere) {
     return add(LocalCluster.start(spec, directory, logs, elsewhere));
   }

@@ -32,7 +32,6 @@ public final class Program implements AutoCloseable {
         String.join(", ", names) + " (" + how + ")");
   }
 
-  /** Skips the test, with a message, if something that it needs is missing. */
   public static void skipUnless(boolean isThere, String needed) {
     String text = "skipped: needs " + needed;
     if (!isThere) {
@@ -49,11 +48,7 @@ public final class Program implements AutoCloseable {
         .findFirst();
   }
 
-  /**
-   * Starts a program.
-   *
-   * @param log file for all its output
-   */
+  /** Starts a program and redirects all its output to {@code log}. */
   public static Program start(Path log, String... command) {
     try {
       Files.createDirectories(log.toAbsolutePath().getParent());
@@ -68,11 +63,6 @@ public final class Program implements AutoCloseable {
     }
   }
 
-  /**
-   * Checks that the program is running.
-   *
-   * @throws IllegalStateException if it has exited
-   */
   public void requireRunning() {
     if (!process.isAlive()) {
       throw new IllegalStateException(name + " has ended with " + process.exitValue());

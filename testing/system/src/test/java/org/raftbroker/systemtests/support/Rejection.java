@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The error of a failed call, as a client sees it.
  *
- * @param reason of the {@code google.rpc.ErrorInfo}; empty if there is none
+ * @param reason the reason in the {@code google.rpc.ErrorInfo}; empty if there is none
  * @param hasRetryInfo whether {@code google.rpc.RetryInfo} is among the details
  */
 public record Rejection(Status.Code code, String reason, String message, boolean hasRetryInfo) {
@@ -32,7 +32,7 @@ public record Rejection(Status.Code code, String reason, String message, boolean
   /**
    * Converts a status.
    *
-   * @param details from the trailers, or from a result inside a response
+   * @param details the error details from the trailers or from a per-message result
    */
   public static Rejection of(com.google.rpc.@Nullable Status details, Status plain) {
     String reason = "";

@@ -32,8 +32,8 @@ public final class SharedCluster
     implements BeforeEachCallback, ParameterResolver, TestExecutionExceptionHandler {
 
   /**
-   * Three nodes with default settings, which run until the last test has ended. Test classes use
-   * this cluster one after the other, because they kill its nodes.
+   * Selects the default three-node cluster, which runs until all tests finish. Test classes use it
+   * sequentially, because they kill its nodes.
    */
   @Retention(RetentionPolicy.RUNTIME)
   @Target(ElementType.TYPE)
@@ -41,7 +41,7 @@ public final class SharedCluster
   @ResourceLock("the usual cluster")
   public @interface Usual {}
 
-  /** A cluster for the tests of one class. */
+  /** Selects a dedicated cluster of the given size for one test class. */
   @Retention(RetentionPolicy.RUNTIME)
   @Target(ElementType.TYPE)
   @ExtendWith(SharedCluster.class)

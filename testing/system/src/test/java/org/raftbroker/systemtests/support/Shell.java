@@ -19,7 +19,7 @@ import org.junit.jupiter.api.DynamicTest;
  * A command line that runs in the root of the repository, as a user would type it. Not thread-safe.
  */
 public final class Shell implements AutoCloseable {
-  /** Enough to build an image on a slow machine. */
+  /** The command timeout, long enough to build a container image on a slow machine. */
   private static final Duration TIMEOUT = Duration.ofMinutes(20);
 
   private static final Duration CLEANUP_TIMEOUT = Duration.ofMinutes(1);
@@ -35,7 +35,7 @@ public final class Shell implements AutoCloseable {
     this.process = process;
   }
 
-  /** Starts one command, which replaces the shell and so receives its signals. */
+  /** Starts a command with {@code exec}, so that the command receives signals directly. */
   public static Shell start(String line) throws IOException {
     // Use a file, because servers that outlive the command could keep a pipe open.
     Path output = Files.createTempFile("raftbroker-shell", ".log");
@@ -96,7 +96,6 @@ public final class Shell implements AutoCloseable {
     return process.isAlive();
   }
 
-  /** Sends SIGTERM. */
   public void terminate() {
     process.destroy();
   }

@@ -21,8 +21,8 @@ import org.raftbroker.proto.PublishResponse;
 import org.raftbroker.systemtests.cluster.NodeClient;
 
 /**
- * Publishes at a constant rate, no matter how fast the responses are. It publishes each body once,
- * without a key, and records the responses. Any thread may read them.
+ * Publishes at a constant rate regardless of response times, without retries or idempotency keys.
+ * Any thread may read the recorded responses.
  */
 public final class SteadyPublisher implements AutoCloseable {
   private static final Duration DEADLINE = Duration.ofSeconds(20);
