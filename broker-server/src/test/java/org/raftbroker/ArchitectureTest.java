@@ -204,7 +204,8 @@ final class ArchitectureTest {
                   "is a clock, a hidden timer or the common pool",
                   ArchitectureTest::escapesTheScheduler));
 
-  /** An executor silently cancels a periodic task after its first exception. */
+  /**  Bans periodic executor tasks, which are silently cancelled after their first exception.
+ */
   @ArchTest
   static final ArchRule periodicTasksUseTheScheduler =
       noClasses()
@@ -225,7 +226,8 @@ final class ArchitectureTest {
         || (target.matches("java\\..*Async\\(.*") && !target.endsWith("Executor)"));
   }
 
-  /** Applying an entry reads only the view. Readers are for other packages. */
+  /**  Code that applies entries must read through the store view, never through a reader.
+ */
   @ArchTest
   static final ArchRule applyReadsThroughTheViewOnly =
       noClasses()
@@ -300,7 +302,8 @@ final class ArchitectureTest {
   static final ArchRule serfMembership =
       mayDependOn("server.membership.serf", ours("server.membership"), LOGGING, "org.msgpack..");
 
-  /** Works with any provider, so it must not depend on a specific provider. */
+  /**  The Kubernetes source supplements any provider, so it must not depend on a specific one.
+ */
   @ArchTest
   static final ArchRule kubernetesMembership =
       mayDependOn(
@@ -314,7 +317,8 @@ final class ArchitectureTest {
   static final ArchRule delivery =
       mayDependOn("engine.subscription", ours("raft"), ours("storage"), PROTOBUF, LOGGING);
 
-  /** The transport is behind {@code Outbound}. */
+  /**  Delivery code may access the transport only through {@code Outbound}.
+ */
   @ArchTest
   static final ArchRule deliveryKnowsNoTransport =
       noClasses()
@@ -335,7 +339,8 @@ final class ArchitectureTest {
           PROTOBUF,
           LOGGING);
 
-  /** Uses the frames that nodes exchange, but must not depend on a transport. */
+  /**  Dispatch code may use the peer protocol's messages, but not a transport.
+ */
   @ArchTest
   static final ArchRule dispatch =
       mayDependOn(
@@ -554,7 +559,8 @@ final class ArchitectureTest {
   @ArchTest
   static final ArchRule onlyOnePackageKnowsOpenTelemetry = onlyIn("server.tracing", OPEN_TELEMETRY);
 
-  /** Depends on other packages for the observer interfaces that it implements. */
+  /**  The metrics package depends on the packages whose observer interfaces it implements.
+ */
   @ArchTest
   static final ArchRule metrics =
       mayDependOn(
@@ -575,7 +581,8 @@ final class ArchitectureTest {
   @ArchTest
   static final ArchRule onlyOnePackageKnowsMicrometer = onlyIn("server.metrics", MICROMETER);
 
-  /** Collects all configuration records, so it depends on every package that defines one. */
+  /**  The configuration loader depends on every package that defines a configuration record.
+ */
   @ArchTest
   static final ArchRule serverConfig =
       mayDependOn(

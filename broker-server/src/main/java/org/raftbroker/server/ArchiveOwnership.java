@@ -30,8 +30,9 @@ record ArchiveOwnership(MapEditor editor, CassandraArchive archive, Catalog cata
     if (!map.archiveId().isEmpty()) {
       return new KeyspaceOwner(map.archiveId(), Claim.RECORDED, localCopies);
     }
-    // A low feature level alone does not identify a cluster from an earlier release: a new cluster
-    // also starts at a low level, but is about to claim the keyspace.
+    // Determine whether the cluster was created by an earlier release. A low feature level alone
+    // does not prove this, because a new cluster also starts at a low level, just before it claims
+    // the keyspace.
     Levels levels = map.levels();
     boolean isFromEarlierRelease =
         current.isKnown()

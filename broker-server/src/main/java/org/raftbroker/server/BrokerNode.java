@@ -93,7 +93,8 @@ public final class BrokerNode {
   private static final Duration READINESS_PERIOD = Duration.ofMillis(500);
   private static final Duration HURRIED_PERIOD = Duration.ofMillis(20);
 
-  /** How long a node that serves its first shard waits for the other shards' leaders. */
+  /**  How long a node waits for the remaining shards to elect leaders once it can serve one shard.
+ */
   private static final Duration LEADER_WAIT = Duration.ofSeconds(30);
 
   private static final Set<ReplicaStatus.Role> VOTING =
@@ -128,7 +129,8 @@ public final class BrokerNode {
   private final HttpFront http;
   private final Scheduler scheduler = SystemScheduler.create("timer", 1);
 
-  /** Has one thread per periodic check, because checks may block on disks and other nodes. */
+  /**  Runs the periodic checks. Each check has its own thread, because it may block on disk or network I/O.
+ */
   private final Scheduler maintenance = scheduler.fork("maintenance", 11);
 
   private final Int32Limit int32Limit = new Int32Limit();
@@ -139,11 +141,9 @@ public final class BrokerNode {
   private volatile long servedNothingNanos = System.nanoTime();
   private volatile boolean stopping;
 
-  /**
-   * Opens the data directory and the stores. Nothing runs yet.
-   *
-   * @throws IOException if the data directory cannot be used; the message says why
-   */
+  /**  Opens the data directory and the stores, without starting any component.
+ * @throws IOException if the data directory cannot be used; the message says why
+ */
   public BrokerNode(NodeConfig config, String version) throws IOException {
     this.config = config;
 
@@ -345,7 +345,8 @@ public final class BrokerNode {
     metrics.watchConnections(port, connections::connections, connections::rejected);
   }
 
-  /** Returns the other members, without initial members that have been removed. */
+  /**  Returns the other members, excluding initial members that have been removed.
+ */
   private List<String> currentMembers() {
     return peers.peers().stream()
         .filter(id -> !map.isKnown() || map.map().member(id) != null)
@@ -429,7 +430,8 @@ public final class BrokerNode {
         .log("node started");
   }
 
-  /** Completes with the reason if this node must stop, because its version is too old. */
+  /**  Returns a future that completes with an error message if this node must stop because its version is too old for the cluster.
+ */
   CompletableFuture<String> tooOld() {
     return controlPlane.join().tooOld();
   }
@@ -455,17 +457,14 @@ public final class BrokerNode {
             && !VOTING.contains(shard.status().role()));
   }
 
-  /**
-   * Waits until the started node is ready or the timeout expires. While waiting, runs the startup
-   * steps without their usual delays, which add up to a second. For single-node clusters only,
-   * because it would flood peers with calls.
-   */
+  /**  Waits until the started node is ready or the timeout expires. While waiting, runs the startup steps without their usual delays, which add up to a second. For single-node clusters only, because running without delays would flood peers with calls.
+ */
   Readiness expedite(Duration waitTime) throws InterruptedException {
     controlPlane.discovery().skipListening();
     clock.skipConfirmation();
     CountDownLatch ready = new CountDownLatch(1);
-    // Not registered with the node's tasks, because it is short-lived. The periodic tasks report
-    // persistent failures.
+    // This task is short-lived, so keep it out of the node's task registry. Persistent failures are
+    // reported by the periodic tasks.
     BackgroundTask startup = new BackgroundTasks(System::nanoTime).register("startup");
     Scheduler.Timer steps =
         maintenance.every(
@@ -482,11 +481,8 @@ public final class BrokerNode {
     return readiness();
   }
 
-  /**
-   * Returns all problems that an operator should check. Unlike {@code /readyz}, it is only for
-   * authorized callers, because a task's error may contain a subject name. Thread-safe and
-   * non-blocking.
-   */
+  /**  Returns all problems that an operator should check. Unlike {@code /readyz}, this list is restricted to authorized callers, because a task's error may contain a subject name. Thread-safe and non-blocking.
+ */
   private List<String> problems() {
     List<String> problems = new ArrayList<>(readiness().reasons());
     problems.addAll(own.foreignNodes());
@@ -580,8 +576,8 @@ public final class BrokerNode {
       return null; // other nodes serve the shard meanwhile
     }
     if (status.leaderId() == null) {
-      // An election only delays requests. Failing the probe would take all nodes out of service
-      // simultaneously.
+      // Stay ready during an election, which only delays requests. Failing the readiness probe
+      // would take all nodes out of service simultaneously.
       return wasReady && shard.toleratesElection() ? null : "has no leader";
     }
     return !status.isAbsent() && shard.awaitsArchiveInitialization()
@@ -639,7 +635,7 @@ public final class BrokerNode {
     }
     loops.close(Duration.ofSeconds(1));
     if (controlPlane.join().wasRemoved()) {
-      membership.leave(); // so that the other nodes do not wait for its return
+      membership.leave(); // tell the other nodes not to wait for this node
     }
     membership.close();
     http.close();

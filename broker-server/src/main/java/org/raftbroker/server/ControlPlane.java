@@ -145,10 +145,8 @@ final class ControlPlane {
                 diskCalls));
   }
 
-  /**
-   * Returns whether a local shard is still reading the catalog, so that its feature level cannot be
-   * raised yet.
-   */
+  /**  Returns whether any local shard is still reading the catalog. The shard's feature level cannot be raised until it has finished.
+ */
   private boolean isOpening() {
     return ratis.shards().all().stream()
         .anyMatch(shard -> shard.servesLocally() && shard.awaitsArchiveInitialization());
@@ -210,7 +208,8 @@ final class ControlPlane {
         .build();
   }
 
-  /** Ignores the map of another cluster, which a node with an empty disk may pass on. */
+  /**  Discards the response if its map belongs to another cluster. A node with an empty disk may relay such a map.
+ */
   private MapVersion unlessForeign(MapVersion response) {
     String own = ratis.clusterId();
     String other = response.getMap().getClusterId();

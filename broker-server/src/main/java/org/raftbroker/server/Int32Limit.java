@@ -15,7 +15,8 @@ import org.slf4j.LoggerFactory;
 final class Int32Limit implements ApplyListener {
   private static final Logger log = LoggerFactory.getLogger(Int32Limit.class);
 
-  /** The warning threshold. It leaves room for the IDs that five disaster recoveries would skip. */
+  /**  The message ID at which warnings start. The remaining headroom covers the IDs that five disaster recoveries would skip.
+ */
   private static final long WARNING_ID = 3L << 29;
 
   private static final long LOG_PAUSE_MILLIS = Duration.ofMinutes(10).toMillis();
@@ -46,7 +47,8 @@ final class Int32Limit implements ApplyListener {
     }
   }
 
-  /** Returns the number of changes to subjects near the limit since startup. */
+  /**  Returns how many times since startup a subject was updated while its IDs were close to the limit.
+ */
   long approaches() {
     return approaches.sum();
   }

@@ -60,10 +60,8 @@ public final class Main implements Callable<Integer> {
   private static final int EXIT_FAILED = 1;
   private static final int EXIT_USAGE = 2;
 
-  /**
-   * The process is killed if shutdown exceeds its timeouts by this much. Acknowledged messages are
-   * already on disk.
-   */
+  /**  Grace period after the shutdown timeouts, after which the process is killed. This is safe because acknowledged messages are already on disk.
+ */
   private static final long STOP_GRACE_SECONDS = 10;
 
   /** How often a development node reports why it is not ready. */
@@ -121,7 +119,8 @@ public final class Main implements Callable<Integer> {
       // read once, before the first such stage.
       System.setProperty("java.util.concurrent.ForkJoinPool.common.parallelism", "2");
     }
-    // gRPC and the JDK use java.util.logging; earlier events go to standard error unformatted.
+    // Redirect java.util.logging, which gRPC and the JDK use, to SLF4J. Events logged before this
+    // point go to standard error unformatted.
     SLF4JBridgeHandler.removeHandlersForRootLogger();
     SLF4JBridgeHandler.install();
     int code = commandLine().execute(args);
@@ -252,7 +251,7 @@ public final class Main implements Callable<Integer> {
         System.err.println(
             "To run a second node, use a different --port, --http-port and --data-dir.");
       }
-      // Some components are already running, and their threads would keep the process alive.
+      // Halt the JVM, because threads of already started components would keep the process alive.
       Runtime.getRuntime().halt(cleanUp(EXIT_FAILED));
       throw new AssertionError("the process has exited", e);
     }
@@ -302,7 +301,8 @@ public final class Main implements Callable<Integer> {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
-    // A requested shutdown is a success, but the JVM would exit with 128 plus the signal number.
+    // Halt with an explicit exit code. Otherwise the JVM would exit with 128 plus the signal
+    // number, even after a clean shutdown.
     Runtime.getRuntime().halt(cleanUp(code));
   }
 

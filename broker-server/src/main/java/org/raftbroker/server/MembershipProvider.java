@@ -34,7 +34,7 @@ final class MembershipProvider {
       contacts = () -> gossip == null ? List.of() : kubernetes.contacts(gossip.port());
     }
     String cluster = config.cluster().name();
-    // A static list cannot tell which members are up, so all of them count as up.
+    // A static member list provides no liveness information, so it treats all members as up.
     Presence unseen = Presence.UNSEEN;
     switch (config.membership().provider()) {
       case STATIC -> unseen = Presence.UP;

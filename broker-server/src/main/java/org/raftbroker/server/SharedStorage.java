@@ -65,7 +65,8 @@ final class SharedStorage implements StorageAdmin.Databases {
     return new SharedArchive(archive, config.archive().maxBacklogBytes());
   }
 
-  /** Archives the shards that this node leads. */
+  /**  Starts archiving the shards that this node leads.
+ */
   void start(
       RatisNode ratis, MapEditor editor, LongSupplier clockMillis, ArchiveObserver observer) {
     ArchiveContext context =
@@ -90,7 +91,8 @@ final class SharedStorage implements StorageAdmin.Databases {
     return new ArchiveOwnership(editor, archive, catalog);
   }
 
-  /** Migrates both databases to a feature level; fails while one is down. Thread-safe; blocks. */
+  /**  Migrates both databases to a feature level; fails if either database is down. Thread-safe; blocks.
+ */
   void raiseLevel(int level, MapEditor editor) {
     if (map.map().archiveId().isEmpty() && map.map().levels().level() >= FeatureLevel.ISOLATION) {
       return; // enabling the archive will migrate the databases
@@ -100,12 +102,13 @@ final class SharedStorage implements StorageAdmin.Databases {
     }
     String archiveId = map.map().archiveId();
     if (archiveId.isEmpty() || catalog.isClaimedBy(archiveId)) { // skip another cluster's catalog
-      catalog.raiseLevel(level); // first, to stop older versions from recovering shards
+      catalog.raiseLevel(level); // catalog first, so older versions cannot recover shards
     }
     archive.raiseLevel(level);
   }
 
-  /** Returns the problems that an operator should know of. Thread-safe. */
+  /**  Returns the storage problems that need an operator's attention. Thread-safe.
+ */
   List<String> problems() {
     Archiver running = archiver;
     List<String> problems = new ArrayList<>(running == null ? List.of() : running.problems());

@@ -43,7 +43,7 @@ record TemporaryDirectory(Path path, FileChannel lock) implements AutoCloseable 
             delete(other);
           }
         } catch (IOException e) {
-          // The directory belongs to another user, or its node is just starting or stopping.
+          // Skip the directory: it belongs to another user, or its node is starting or stopping.
           log.atDebug()
               .setCause(e)
               .addKeyValue("directory", other)

@@ -31,7 +31,8 @@ final class WarmUp {
   /** The reason reported for not being ready when there is no other problem. */
   static final String REASON = "the node is warming up";
 
-  /** The JIT compiles a method after 200 calls. Each round produces at least one log entry. */
+  /**  The number of warm-up rounds, chosen to exceed the JIT's compilation threshold of 200 calls. Each round produces at least one log entry.
+ */
   private static final int ROUNDS = 250;
 
   private final Duration limit;
@@ -76,7 +77,8 @@ final class WarmUp {
           }
           responded++;
         } catch (ExecutionException e) {
-          // A round can fail because of a full disk, for example. Other shards may still respond.
+          // Continue after a failed round (caused by a full disk, for example), because other
+          // shards may still respond.
           log.atDebug().setCause(e).log("warm-up round failed");
         }
       }
@@ -95,7 +97,8 @@ final class WarmUp {
     }
   }
 
-  /** Each round has its own subject, so the rounds spread over the shards. */
+  /**  Sends one round of warm-up requests. Each round uses a different subject to spread the requests across shards.
+ */
   private List<Future<?>> send(ManagedChannel channel, Subject subject) {
     long neverReached = Long.MAX_VALUE - 1;
     NewMessage rejected =

@@ -73,9 +73,8 @@ public final class Access {
     }
   }
 
-  /**
-   * Grants nodes full access, because a node's key could write any permission into the log anyway.
-   */
+  /**  Returns the principal for a certificate identity. Nodes have full access, because anyone with a node's key could write any permission to the Raft log anyway.
+ */
   private static Principal principal(@Nullable PeerIdentity holder) {
     if (holder == null) {
       throw missing();

@@ -28,14 +28,16 @@ public final class AuditLog {
     write(caller, method, "OK", request.get());
   }
 
-  /** Logs a successful call, unless this caller's use of the method was logged within a minute. */
+  /**  Logs a successful call, unless a call with the same caller and method was logged in the last minute.
+ */
   public void sampled(Caller caller, String method, Supplier<String> request) {
     if (samples.admits(caller.principal().name(), caller.address(), method)) {
       succeeded(caller, method, request);
     }
   }
 
-  /** Logs a failed call with the beginning of its request. */
+  /**  Logs a failed call, including a truncated copy of the request.
+ */
   public void rejected(Caller caller, String method, Throwable cause, Supplier<String> request) {
     String outcome = outcome(cause);
     if (rejections.admits(caller.principal().name(), method, outcome)) {

@@ -55,7 +55,8 @@ public record Caller(
         .allMatch(subjects -> access.policy.get().allows(principal, action, subjects));
   }
 
-  /** Returns the share that a new group or retention policy of this caller is charged to. */
+  /**  Returns the quota share to charge when this caller creates a group or retention policy.
+ */
   public Share share(List<SubjectPattern> patterns) {
     return access.policy.get().shareOf(principal, patterns);
   }

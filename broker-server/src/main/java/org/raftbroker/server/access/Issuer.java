@@ -43,7 +43,8 @@ import org.slf4j.LoggerFactory;
 final class Issuer {
   private static final Logger log = LoggerFactory.getLogger(Issuer.class);
 
-  /** Asymmetric algorithms only: with HMAC, anyone could sign a token with the public key. */
+  /**  The accepted signature algorithms. HMAC is excluded, because anyone could then sign a token with the public key.
+ */
   private static final Set<JWSAlgorithm> ALGORITHMS =
       Set.of(
           JWSAlgorithm.RS256,
@@ -56,9 +57,8 @@ final class Issuer {
           JWSAlgorithm.ES384,
           JWSAlgorithm.ES512);
 
-  /**
-   * The keys are loaded at most twice per interval, regardless of how many unknown key IDs arrive.
-   */
+  /**  The rate limit interval for reloading signing keys. Keys are loaded at most twice per interval, regardless of how many unknown key IDs arrive.
+ */
   private static final Duration LOAD_INTERVAL = Duration.ofSeconds(10);
 
   /** How long cached keys remain in use while the issuer is unreachable. */
@@ -178,7 +178,7 @@ final class Issuer {
 
   private static void addNames(String path, @Nullable Object value, List<String> names) {
     if (value instanceof String text) {
-      // Without this, the claim "a" with the value "b:c" would be mistaken for "a:b" with "c".
+      // Escape colons, so that claim "a" with value "b:c" differs from claim "a:b" with value "c".
       names.add(path.replace(":", "%3A") + ":" + text);
     } else if (value instanceof List<?> values) {
       values.forEach(each -> addNames(path, each, names));

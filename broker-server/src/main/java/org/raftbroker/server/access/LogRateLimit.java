@@ -6,9 +6,11 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
-/** Limits the log lines per minute and key, in bounded memory. Thread-safe. */
+/**  Limits the number of log lines per minute for each key, using bounded memory. Thread-safe.
+ */
 final class LogRateLimit {
-  /** Keys tracked per window. All further keys share one limit. */
+  /**  Maximum number of keys tracked per time window. Additional keys share a single limit.
+ */
   static final int MAX_KEYS = 1_000;
 
   private static final long WINDOW_NANOS = TimeUnit.MINUTES.toNanos(1);

@@ -40,7 +40,8 @@ final class Bootstrap {
   /** The cluster exists: join it with an empty disk. */
   record Join(String why) implements Decision {}
 
-  /** The responses are inconclusive: ask again. */
+  /**  The responses are inconclusive: query the members again.
+ */
   record Wait(String why) implements Decision {}
 
   /**
@@ -110,10 +111,8 @@ final class Bootstrap {
                 String.join(", ", silent), silent.size() == 1 ? " does" : " do"));
   }
 
-  /**
-   * A node that is joining only because its own member list omits it does not prove that a cluster
-   * exists.
-   */
+  /**  Returns whether a peer's response proves that a cluster already exists. It does not if the peer is joining only because it is missing from its own configured member list.
+ */
   private static boolean indicatesCluster(BootstrapResponse own, BootstrapResponse other) {
     return other.getBootstrapped()
         && (!other.getJoining() || other.getFirstMembersList().equals(own.getFirstMembersList()));

@@ -41,10 +41,12 @@ public final class ClusterClock implements InstantSource {
   /** The interval between comparisons while all clocks agree, unless this node's clock jumps. */
   private static final Duration COMPARE_INTERVAL = Duration.ofSeconds(10);
 
-  /** Maximum number of clocks read per comparison, which is enough for a cluster of any size. */
+  /**  Maximum number of peer clocks sampled per comparison, regardless of cluster size.
+ */
   private static final int MAX_ASKED = 6;
 
-  /** After this time without another node's response, a node trusts its own clock. */
+  /**  How long a node waits for a response from any peer before trusting its own clock.
+ */
   private static final Duration ISOLATION_TIMEOUT = Duration.ofSeconds(5);
 
   private static final Duration SAVE_PERIOD = Duration.ofSeconds(10);
@@ -64,8 +66,8 @@ public final class ClusterClock implements InstantSource {
   private volatile boolean confirmsDowntime = true;
   private volatile long logAheadMillis;
 
-  // While false, each comparison recomputes the time from scratch, and other nodes do not rely on
-  // this node's time.
+  // Whether the cluster time has been established. While false, each comparison recomputes the time
+  // from scratch, and other nodes do not rely on this node's time.
   private volatile boolean isEstablished;
 
   // Accessed only by the comparison task.
@@ -75,7 +77,8 @@ public final class ClusterClock implements InstantSource {
   // Accessed only by save().
   private @Nullable ClusterTime saved;
 
-  /** The last comparison; {@code correction} is how far most clocks were ahead of this node's. */
+  /**  The result of the last clock comparison. {@code correction} is how far the majority of clocks were ahead of the local clock.
+ */
   private record Known(ClusterTime time, long correction) {}
 
   private record Response(ClockReading reading, long nanos) {
@@ -119,7 +122,8 @@ public final class ClusterClock implements InstantSource {
     maintenance.repeat("clock-saving", PERIOD, PERIOD, this::save);
   }
 
-  /** Trusts the clock after any downtime, so that a development node starts without delay. */
+  /**  Disables the clock confirmation that follows a long downtime, so that a development node starts without delay.
+ */
   public void skipConfirmation() {
     beforeRestart = null;
     confirmsDowntime = false;
@@ -140,11 +144,8 @@ public final class ClusterClock implements InstantSource {
         : expected;
   }
 
-  /**
-   * Returns the wall clock time of most nodes, even after a jump. Used to validate credentials:
-   * their issuers do not know the cluster time, and rejecting a credential causes no permanent
-   * damage.
-   */
+  /**  Returns the wall clock time on which most nodes agree, even right after a clock jump. Used to validate credentials: their issuers do not know the cluster time, and rejecting a credential causes no permanent damage.
+ */
   public Instant wallTime() {
     ClusterTime last = known.time;
     return Instant.ofEpochMilli(
@@ -186,7 +187,8 @@ public final class ClusterClock implements InstantSource {
     return !isEstablished && confirmsDowntime && beforeRestart == null && logMillis.getAsLong() > 0;
   }
 
-  /** Returns the response to another node's comparison. */
+  /**  Returns this node's clock reading, for a peer that is comparing clocks.
+ */
   public ClockReading reading() {
     return ClockReading.newBuilder()
         .setMillis(own.millis())
@@ -201,12 +203,14 @@ public final class ClusterClock implements InstantSource {
     return ClockVote.agree(skew, 0) ? 0 : skew;
   }
 
-  /** Returns false while the node waits after a long downtime, and cannot append to a log. */
+  /**  Returns whether the time is confirmed. After a long downtime, the node cannot append log entries until then.
+ */
   public boolean isConfirmed() {
     return known.time.isConfirmed();
   }
 
-  /** Returns whether clients may use this node. A jump of all clocks leaves all nodes ready. */
+  /**  Returns whether the clock state allows this node to serve clients. If all clocks jump together, all nodes stay ready.
+ */
   public boolean isReady() {
     Known last = known;
     return last.time.isConfirmed() && (last.correction == 0 || skewMillis() == 0);
@@ -293,7 +297,7 @@ public final class ClusterClock implements InstantSource {
         log.atTrace().setCause(e).log("a member did not report its time");
       }
     }
-    // A reading is stale if this process was paused while it was in transit.
+    // Discard stale readings, which occur if this process was paused while they were in transit.
     responses.removeIf(
         late -> TimeUnit.NANOSECONDS.toMillis(late.nanos - askedNanos) > RESPONSE_MILLIS);
     return responses;
@@ -336,10 +340,8 @@ public final class ClusterClock implements InstantSource {
     }
   }
 
-  /**
-   * Continues from the cluster time of most nodes, or from the saved time if no node knows the
-   * cluster time.
-   */
+  /**  Computes the next cluster time, starting from the time on which most nodes agree, or from the saved time if no node reports a cluster time.
+ */
   private ClusterTime next(ClusterTime time, List<Response> responses, long pastMillis) {
     List<Long> times = new ArrayList<>(isEstablished ? List.of(time.millis()) : List.of());
     for (Response response : responses) {
@@ -352,7 +354,7 @@ public final class ClusterClock implements InstantSource {
       List<Long> ahead = times.stream().skip(1).map(other -> other - first).toList();
       return time.continueFrom(first + ClockVote.correction(ahead, pastMillis - first));
     }
-    // On a version 1.1 node, the cluster time is the wall clock time.
+    // Check for version 1.1 peers, which use their wall clock as the cluster time.
     boolean hasOldPeer = responses.stream().anyMatch(one -> !one.reading.hasClusterMillis());
     SavedTime last = beforeRestart;
     return last == null || hasOldPeer
@@ -360,9 +362,8 @@ public final class ClusterClock implements InstantSource {
         : time.restartFrom(last);
   }
 
-  /**
-   * Saves the time regularly, and after a jump. Separate from comparisons, because a disk may hang.
-   */
+  /**  Persists the cluster time periodically and after a clock jump. Runs separately from clock comparisons, so that a hung disk cannot block them.
+ */
   void save() throws IOException {
     if (!isEstablished) {
       return;

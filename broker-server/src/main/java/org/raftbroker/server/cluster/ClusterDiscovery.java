@@ -34,16 +34,12 @@ public final class ClusterDiscovery {
   private static final Logger log = LoggerFactory.getLogger(ClusterDiscovery.class);
   private static final Duration ANNOUNCE_PERIOD = Duration.ofMillis(500);
 
-  /**
-   * The number of searches before bootstrapping, which take at least 3 s. This is a count rather
-   * than a duration, so that a paused process cannot use up the time without listening.
-   */
+  /**  The number of discovery rounds before bootstrapping (at least 3 s in total). This is a count rather than a duration, so that a paused process cannot use up the time without listening.
+ */
   private static final int SEARCHES = 12;
 
-  /**
-   * A single initial member searches for at least 10 s, because one lost disk is enough to
-   * bootstrap by mistake.
-   */
+  /**  The number of discovery rounds if this node is the only initial member (at least 10 s in total). It is higher because losing a single disk could then cause an accidental bootstrap.
+ */
   private static final int SEARCHES_ALONE = 40;
 
   private final List<String> initialMembers;
@@ -92,7 +88,7 @@ public final class ClusterDiscovery {
     }
     receivers.remove(own.id());
     for (String receiver : receivers) {
-      var unused = peers.announce(receiver); // membership reports the members that are down
+      var unused = peers.announce(receiver); // ignore failures: membership tracks liveness
     }
     List<String> foreign = own.foreignNodes();
     if (!foreign.isEmpty() && !hadForeignNodes) {

@@ -70,7 +70,8 @@ public final class ClusterJoin {
      */
     boolean restore(String point) throws IOException;
 
-    /** Returns whether the configured databases have an earlier cluster's data. */
+    /**  Returns whether the configured databases contain data from a previous cluster.
+ */
     boolean hasUsedDatabases();
 
     /** Applies this disk's forced recovery to the map, if the map predates that recovery. */
@@ -84,7 +85,8 @@ public final class ClusterJoin {
     /** Returns the cluster's ID; empty while it is unknown. */
     String clusterId();
 
-    /** Records the ID and the feature level of a map in which this node has registered. */
+    /**  Records the cluster ID and feature level from a cluster map in which this node is registered.
+ */
     void belongsTo(ClusterMap map) throws IOException;
   }
 
@@ -149,7 +151,7 @@ public final class ClusterJoin {
   }
 
   private void wait(String why) {
-    // The text may contain constantly changing numbers. Log it again only if the problem changes.
+    // Log only when the problem itself changes, not when only the numbers in its message change.
     String before = waitsFor;
     if (before == null || !withoutNumbers(why).equals(withoutNumbers(before))) {
       log.atInfo().addKeyValue("why", why).log("this node is not in the cluster");
@@ -198,7 +200,8 @@ public final class ClusterJoin {
     SortedMap<String, @Nullable BootstrapResponse> responses = discovery.ask(firstMembers);
     List<BootstrapResponse> given =
         responses.values().stream().flatMap(Stream::ofNullable).toList();
-    // A joining node does not need the backup, which may have been deleted long ago.
+    // Choose a backup only for a new cluster. A joining node does not need the backup, which may
+    // have been deleted long ago.
     boolean isNew =
         found.withData().isEmpty() && given.stream().noneMatch(BootstrapResponse::getBootstrapped);
     if (isNew) {
@@ -219,10 +222,8 @@ public final class ClusterJoin {
         : decision;
   }
 
-  /**
-   * Registers this node in the cluster map. Only then does an empty disk get the cluster's ID: the
-   * change needs a majority, so a survivor of an earlier cluster cannot have supplied the map.
-   */
+  /**  Registers this node in the cluster map. The cluster ID is written to an empty disk only afterwards: registration requires a quorum, which proves that the map did not come from a leftover node of a previous cluster.
+ */
   private void register() throws IOException, InterruptedException {
     CurrentMap current = editor.current();
     if (!current.isKnown()) {
@@ -274,10 +275,8 @@ public final class ClusterJoin {
         : String.valueOf(root.getMessage());
   }
 
-  /**
-   * Handles a version that is too old. A node with cluster data could still vote and lead, which
-   * would stall the upgrade.
-   */
+  /**  Handles the case that this node's version is too old for the cluster. If the node has cluster data, it must stop, because it could otherwise vote, become leader and stall the upgrade.
+ */
   private void reject(ClusterMap map) throws IOException {
     String why = FeatureLevel.tooHigh("the cluster", map.levels().target());
     wait(why);
@@ -287,7 +286,8 @@ public final class ClusterJoin {
     }
   }
 
-  /** Completes with the reason if this node's version is too old for the cluster. */
+  /**  Returns a future that completes with an error message if this node's version is too old for the cluster.
+ */
   public CompletableFuture<String> tooOld() {
     return tooOld;
   }

@@ -20,7 +20,8 @@ import java.util.concurrent.TimeUnit;
  */
 record ClusterTime(
     long nanos, long millis, long wallMillis, long stableSinceNanos, boolean isConfirmed) {
-  /** Time for NTP or an operator to correct a wrong clock. */
+  /**  How long the wall clock must be stable after a jump before cluster time follows it. This gives NTP or an operator time to correct a wrong clock.
+ */
   static final Duration HOLD = Duration.ofMinutes(15);
 
   /**
@@ -41,14 +42,16 @@ record ClusterTime(
    */
   private static final Duration SMALL_STEP = Duration.ofMinutes(1);
 
-  /** While slewing, cluster time runs slower by the reciprocal of this value. */
+  /**  Sets the slew rate: while slewing, cluster time loses 1 ms in every {@code SLEW_DIVISOR} ms.
+ */
   private static final int SLEW_DIVISOR = 10;
 
   static ClusterTime of(long nanos, long wallMillis) {
     return new ClusterTime(nanos, wallMillis, wallMillis, nanos, true);
   }
 
-  /** Returns how far the wall clock is ahead; 0 while cluster time follows it. */
+  /**  Returns how far the wall clock is ahead of cluster time, or 0 if they are in sync.
+ */
   long offsetMillis() {
     return wallMillis - millis;
   }
@@ -65,7 +68,8 @@ record ClusterTime(
     return wallMillis + TimeUnit.NANOSECONDS.toMillis(nowNanos - nanos);
   }
 
-  /** Advances to a new reading of the wall clock, without adopting it. */
+  /**  Records a new wall clock reading, without stepping the cluster time to that reading.
+ */
   ClusterTime advance(long nowNanos, long wall) {
     boolean isStable = ClockVote.agree(wall, wallMillisAt(nowNanos));
     return new ClusterTime(
@@ -80,7 +84,8 @@ record ClusterTime(
     return at(adopts ? wallMillis : knownMillis, true);
   }
 
-  /** Determines the time after a restart, when no running node knows it. */
+  /**  Determines the cluster time after a restart, when no running node can provide it.
+ */
   ClusterTime restartFrom(SavedTime saved) {
     for (long candidate : List.of(wallMillis, wallMillis - saved.offsetMillis())) {
       long downtime = candidate - saved.millis();
@@ -88,8 +93,8 @@ record ClusterTime(
         return at(candidate, true);
       }
     }
-    // Serving with the saved time is not an option: after a real outage, new messages would get old
-    // timestamps, and expire as soon as the time is corrected.
+    // Wait for a stable wall clock instead of resuming from the saved time. Otherwise, after a real
+    // outage, new messages would get old timestamps and expire as soon as the time is corrected.
     return isStableFor(CONFIRMATION)
         ? at(Math.max(wallMillis, saved.millis()), true)
         : at(saved.millis(), false);

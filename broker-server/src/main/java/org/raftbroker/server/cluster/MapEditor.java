@@ -41,7 +41,8 @@ public record MapEditor(CurrentMap current, Shard shard) {
     } catch (BrokerException rejection) {
       return CompletableFuture.failedFuture(rejection);
     }
-    // Written even if nothing changed: only a successful write proves that this map was the newest.
+    // Write the map even if it is unchanged, because only a successful write proves that it was the
+    // latest version.
     return shard
         .submit(new ReplaceClusterMap(before.version(), ClusterMapCodec.encode(changed)))
         .thenCompose(
@@ -63,9 +64,8 @@ public record MapEditor(CurrentMap current, Shard shard) {
             });
   }
 
-  /**
-   * Keeps outdated versions out of the cluster: a node that cannot change the map cannot register.
-   */
+  /**  Throws if this node does not support the cluster's feature levels. This prevents outdated nodes from registering, because registration updates the map.
+ */
   private static void requireSupported(Levels levels) {
     if (!levels.isSupported()) {
       throw new BrokerException(

@@ -24,9 +24,7 @@ import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Keeps {@link CurrentMap} up to date: from this node's replica of the shard that stores the map,
- * or from other nodes if this node has no such replica or it is behind. Its task may block.
+/**  Keeps {@link CurrentMap} up to date: from this node's replica of the shard that stores the map, or from other nodes if this node has no such replica or it is behind. The background task may block.
  */
 public final class MapWatcher {
   private static final Logger log = LoggerFactory.getLogger(MapWatcher.class);
@@ -41,7 +39,7 @@ public final class MapWatcher {
   private final Supplier<List<String>> peers;
   private final BiFunction<String, Long, CompletableFuture<MapVersion>> ask;
 
-  // Confined to the task.
+  // Confined to the background task.
   private final Map<String, String> lastRejectionByPeer = new HashMap<>();
 
   /**
@@ -65,8 +63,8 @@ public final class MapWatcher {
   }
 
   public void start(Scheduler maintenance) {
-    // The local replica sends no change notifications, but is cheap to poll. Other nodes may reject
-    // calls immediately, and must not be flooded.
+    // Poll at a short interval. The local replica sends no change notifications but is cheap to
+    // read, and the delay avoids flooding peers that reject calls immediately.
     maintenance.repeat("cluster-map", Duration.ZERO, Duration.ofMillis(POLL_MILLIS), this::poll);
   }
 
@@ -132,10 +130,8 @@ public final class MapWatcher {
     }
   }
 
-  /**
-   * Warns if the peer belongs to another cluster or has different settings: this does not resolve
-   * itself.
-   */
+  /**  Warns if the peer belongs to another cluster or has different settings, because an operator must fix these errors.
+ */
   private void warnIfRejected(String peer, @Nullable Throwable cause) {
     Status status = Status.fromThrowable(cause == null ? new TimeoutException() : cause);
     String why = String.valueOf(status.getDescription());
@@ -149,7 +145,8 @@ public final class MapWatcher {
     }
   }
 
-  /** Returns the other members in random order, those with a replica of the map's shard first. */
+  /**  Returns the other members in random order, starting with members that replicate the shard that stores the map.
+ */
   private List<String> inOrder() {
     List<String> others = new ArrayList<>(peers.get());
     Collections.shuffle(others);

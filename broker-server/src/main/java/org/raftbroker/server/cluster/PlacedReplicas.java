@@ -25,7 +25,7 @@ public final class PlacedReplicas implements ReplicaDirectory {
     current.watch(this::follow);
   }
 
-  // Runs on the thread that delivers new maps.
+  // Updates the replica lists from a new cluster map. Runs on the thread that delivers the map.
   private void follow(ClusterMap map) {
     List<List<String>> now = new ArrayList<>();
     for (int shard = 0; shard < map.placements().size(); shard++) {

@@ -24,10 +24,7 @@ import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Writes the initial cluster map, then changes it step by step until all replicas are where they
- * should be. Active on the node that leads the shard with the map. It keeps no important state, so
- * the next leader continues from the map. Its task may block.
+/**  Writes the initial cluster map, then changes it step by step until all replicas reach their target placement. Active on the node that leads the shard with the map. It keeps no important state, so the next leader continues from the map. The background task may block.
  */
 public final class PlacementDriver {
   private static final Logger log = LoggerFactory.getLogger(PlacementDriver.class);
@@ -67,7 +64,8 @@ public final class PlacementDriver {
     maintenance.repeat("placement", PERIOD, PERIOD, this::reconcile);
   }
 
-  /** Makes the next change now, if one is due. Thread-safe; may block. */
+  /**  Makes the next placement change immediately, if one is due. Thread-safe; may block.
+ */
   public synchronized void reconcile()
       throws InterruptedException, ExecutionException, TimeoutException {
     if (!leadsTheMap.getAsBoolean()) {
@@ -89,7 +87,7 @@ public final class PlacementDriver {
     if (before.version() > 0 && next.equals(before.map())) {
       return;
     }
-    // If the map has changed meanwhile, leave it as it is: the next round considers the change.
+    // Skip the update if the map was modified concurrently. The next round uses the new map.
     ClusterMap after =
         editor
             .change(map -> map.equals(before.map()) ? next : map)
@@ -99,10 +97,8 @@ public final class PlacementDriver {
     }
   }
 
-  /**
-   * Removes members that left deliberately. Failed members keep their replicas: without them, new
-   * messages would be acknowledged by fewer disks, only because a node may be slow.
-   */
+  /**  Removes members that left the cluster deliberately. Failed members keep their replicas, because they may only be slow, and removing the replicas would reduce the durability of new messages.
+ */
   private ClusterMap withoutDepartedMembers(ClusterMap map) {
     ClusterMap changed = map;
     for (MemberView view : membership.members()) {

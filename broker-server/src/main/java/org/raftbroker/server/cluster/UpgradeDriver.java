@@ -20,10 +20,7 @@ import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Runs the finalization timer, and raises the archive and all shards to the map's target feature
- * level. Active on the node that leads the shard with the map. Each step is idempotent, so the next
- * leader continues from the map. Its task may block.
+/**  Runs the finalization timer, and raises the archive and all shards to the map's target feature level. Active on the node that leads the shard with the map. Each step is idempotent, so the next leader continues from the map. The background task may block.
  */
 public final class UpgradeDriver {
   private static final Logger log = LoggerFactory.getLogger(UpgradeDriver.class);
@@ -31,7 +28,8 @@ public final class UpgradeDriver {
   private static final Duration PERIOD = Duration.ofSeconds(1);
   private static final long CHANGE_SECONDS = 15;
 
-  /** The retry delay after a failure, because each migration attempt logs heavily. */
+  /**  The retry delay after a failure. It limits log volume, because each migration attempt logs heavily.
+ */
   private static final Duration PAUSE = Duration.ofSeconds(5);
 
   private final UpgradeConfig config;
@@ -133,8 +131,8 @@ public final class UpgradeDriver {
 
   private void raise(int level) throws InterruptedException, ExecutionException, TimeoutException {
     raiseArchive.accept(level);
-    // A shard created by a concurrent split may have been copied before its parent's level was
-    // raised.
+    // Include shards created by a concurrent split, which may have been copied before the parent's
+    // feature level was raised.
     for (int shard = 0; shard < shards.all().size(); shard++) {
       await(shards.get(shard).submit(new RaiseLevel(level)));
     }

@@ -19,9 +19,8 @@ import org.raftbroker.config.ConfigSection;
  * which they were read.
  */
 record ConfigFile<T>(T config, List<Setting> settings) {
-  /**
-   * Larger than any real configuration, but limits memory use if the path points to the wrong file.
-   */
+  /**  Maximum configuration file size. It limits memory use if the path points to the wrong file.
+ */
   private static final int MAX_BYTES = 1 << 20;
 
   /** Reads a whole file. Throws a {@link ConfigException} with all problems, if there are any. */
@@ -31,8 +30,8 @@ record ConfigFile<T>(T config, List<Setting> settings) {
     Optional<Map<KeyPath, YamlNode>> nodes =
         text(file, problems).flatMap(text -> YamlFile.parse(text, problems));
     if (nodes.isEmpty()) {
-      // Without the file, every key would be missing and every variable unknown: report only the
-      // cause.
+      // Report only the file error. Continuing would also report every key as missing and every
+      // variable as unknown.
       throw new ConfigException(file, problems.lines());
     }
     ConfigReading reading = new ConfigReading(nodes.get(), new Environment(environment), problems);
@@ -71,7 +70,8 @@ record ConfigFile<T>(T config, List<Setting> settings) {
     return Optional.empty();
   }
 
-  /** Decodes strictly: replacing unreadable characters would change names and secrets. */
+  /**  Decodes the file and fails on malformed input, because replacement characters would silently alter names and secrets.
+ */
   private static String decode(byte[] bytes) throws CharacterCodingException {
     String text = StandardCharsets.UTF_8.newDecoder().decode(ByteBuffer.wrap(bytes)).toString();
     return text.startsWith("\uFEFF") ? text.substring(1) : text;

@@ -7,9 +7,7 @@ import java.util.Map;
 import java.util.Optional;
 import org.raftbroker.config.Secret;
 
-/**
- * The state of reading one file and its environment overrides: the keys that were requested, and
- * the problems. Shared by all sections of the file. Confined to the reading thread.
+/**  Tracks the requested keys and the validation errors while a file and its environment overrides are read. Shared by all sections of the file. Confined to the reading thread.
  */
 final class ConfigReading {
   private final Map<KeyPath, YamlNode> file;
@@ -28,9 +26,8 @@ final class ConfigReading {
   /** A value, its source line or variable, and its location as shown in error messages. */
   record Found(String source, String where, String text) {}
 
-  /**
-   * Returns whether the file has an entry at this path, or the environment has a variable below it.
-   */
+  /**  Returns whether the file has an entry at this path, or an environment variable sets a key under this path.
+ */
   boolean has(KeyPath path) {
     return file.containsKey(path) || environment.isBelow(path);
   }
@@ -60,7 +57,8 @@ final class ConfigReading {
     return List.copyOf(settings.values());
   }
 
-  /** Returns the value of a key. Reports a section or a list in its place as a problem. */
+  /**  Returns the scalar value of a key. Reports a problem if the key holds a section or a list instead.
+ */
   Optional<Found> find(KnownKey key) {
     KeyPath path = key.path();
     known.put(path, key);

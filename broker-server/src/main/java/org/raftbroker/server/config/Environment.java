@@ -35,7 +35,8 @@ final class Environment {
   Environment(Map<String, String> environment) {
     environment.forEach(
         (name, value) -> {
-          // Compose files and manifests set a variable to an empty string if it has no value.
+          // Ignore empty variables, because Compose files and manifests use an empty string for
+          // "unset".
           if (name.startsWith(KeyPath.VARIABLE_PREFIX) && !value.isEmpty()) {
             valueByName.put(name, value);
           }
@@ -69,7 +70,7 @@ final class Environment {
 
   private static void checkLogVariable(
       String name, String value, List<String> allowed, Problems problems) {
-    // logback accepts a level in any case, but logback.xml compares the format exactly.
+    // Ignore case only for the log level, because logback.xml compares the format case-sensitively.
     boolean isAllowed =
         allowed.contains(name.endsWith("LEVEL") ? value.toUpperCase(Locale.ROOT) : value);
     if (!isAllowed) {

@@ -26,7 +26,8 @@ public record ListenConfig(Address grpc, Address raft, Address http, @Nullable A
         address(yaml, "gossip", keyByAddress).orElse(self.gossip()));
   }
 
-  /** Returns all addresses, except those that are reported as missing. */
+  /**  Returns all listen addresses, excluding placeholders for missing addresses.
+ */
   List<Address> all() {
     return Stream.of(grpc, raft, http, gossip)
         .filter(address -> address != null && !address.equals(Addresses.NONE))

@@ -84,7 +84,8 @@ public record NodeConfig(
     ConfigSection membership = yaml.section("membership");
     boolean hasGossip = self.map(Member::gossip).isPresent();
     MembershipConfig provider = MembershipConfig.read(membership, hasGossip);
-    // Default cache sizes scale with the heap, but must stay within their allowed ranges.
+    // Cap the heap size used to derive default cache sizes, so that the defaults stay within their
+    // allowed ranges.
     long heapBytes = Math.min(Runtime.getRuntime().maxMemory(), 64 * ConfigSection.GIB);
     NodeConfig config =
         new NodeConfig(
@@ -125,11 +126,8 @@ public record NodeConfig(
     return config;
   }
 
-  /**
-   * Limits a setting to half of the heap, so that the rest of the node has enough memory. The
-   * memory may be needed all at the same time, or when a killed node replays its log; without the
-   * limit, the process could fail at each start.
-   */
+  /**  Checks that a memory setting does not exceed half of the heap. The full amount may be in use at once, including during log replay after a crash, so a larger value could cause a crash loop.
+ */
   private static void checkHeap(ConfigSection yaml, String key, long bytes) {
     long max = Runtime.getRuntime().maxMemory() / 2;
     if (bytes > max) {

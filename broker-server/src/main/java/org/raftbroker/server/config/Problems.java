@@ -25,7 +25,8 @@ final class Problems {
     }
   }
 
-  /** Returns whether an enclosing section has a problem, so that its keys cannot be found. */
+  /**  Returns whether a problem was already reported for a section that encloses {@code path}.
+ */
   boolean isAbove(KeyPath path) {
     for (KeyPath above = path.parent(); above != null; above = above.parent()) {
       if (faulty.contains(above)) {

@@ -20,7 +20,8 @@ record YamlNode(Kind kind, String text, int line) {
       this.text = text;
     }
 
-    /** Returns a human-readable name, phrased to follow "is". */
+    /**  Returns the name of this kind as it appears after "is" in error messages.
+ */
     @Override
     public String toString() {
       return text;

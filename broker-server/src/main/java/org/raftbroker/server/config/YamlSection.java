@@ -23,7 +23,7 @@ record YamlSection(ConfigReading reading, KeyPath path) implements ConfigSection
         new KnownKey(
             list, YamlNode.Kind.LIST, "a list of sections, each beginning with \"- \"", ""));
     List<ConfigSection> sections = new ArrayList<>();
-    // The environment can add items to the end of the list.
+    // Continue past the file's last item, because environment variables can append list items.
     for (KeyPath item = list.item(0); reading.has(item); item = list.item(sections.size())) {
       sections.add(section(item, "a section: keys with values"));
     }
@@ -116,7 +116,7 @@ record YamlSection(ConfigReading reading, KeyPath path) implements ConfigSection
     try {
       return Optional.of(Integer.parseInt(text));
     } catch (NumberFormatException e) {
-      return Optional.empty(); // the caller reports it, with the allowed values
+      return Optional.empty(); // the caller reports the error and the allowed values
     }
   }
 }

@@ -254,7 +254,8 @@ public final class Console implements Pages, AutoCloseable {
     headers.set("Cross-Origin-Resource-Policy", "same-origin");
     headers.set("Referrer-Policy", "no-referrer");
     headers.set("X-Content-Type-Options", "nosniff");
-    // A browser would keep six idle connections, which count towards the port's connection limit.
+    // Disable keep-alive. Otherwise each browser would hold six idle connections, which count
+    // towards the port's connection limit.
     headers.set("Connection", "close");
   }
 

@@ -29,7 +29,8 @@ final class Json {
     }
   }
 
-  /** Fills {@code builder} with the body of a request. */
+  /**  Parses a JSON request body into {@code builder}.
+ */
   static <B extends Message.Builder> B read(String json, B builder) throws Rejection {
     try {
       JsonFormat.parser().merge(json, builder);

@@ -29,10 +29,12 @@ import org.raftbroker.tls.NodeCredentials;
  * client. Connects on first use. Calls block, so do not use it on an event loop.
  */
 public final class LocalNodeClient implements AutoCloseable {
-  /** Shorter than the page's own timeout. A read either succeeds quickly or not at all. */
+  /**  The deadline for read calls. It is shorter than the web page's own timeout, because a read either succeeds quickly or not at all.
+ */
   private static final Duration READ_TIMEOUT = Duration.ofMillis(2500);
 
-  /** Longer than a write waits for a quorum, so that the page receives the node's error. */
+  /**  The deadline for write calls. It exceeds the node's quorum timeout, so that the web page receives the node's error.
+ */
   private static final Duration CHANGE_TIMEOUT = Duration.ofSeconds(15);
 
   private static final Metadata.Key<String> AUTHORIZATION =
@@ -124,7 +126,7 @@ public final class LocalNodeClient implements AutoCloseable {
     if (output != null && !reason.equals(status.getCode().name())) {
       return output;
     }
-    // The error comes from gRPC itself, whose description is not helpful to users.
+    // Replace the description of errors raised by gRPC itself, because it is not helpful to users.
     return switch (status.getCode()) {
       case UNAVAILABLE ->
           "the node's gRPC port is not responding: it is starting or stopping; see /readyz";

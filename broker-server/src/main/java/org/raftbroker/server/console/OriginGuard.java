@@ -20,17 +20,15 @@ record OriginGuard(Address listen, boolean isSecured) {
       checkHost(Exchange.hostName(headers));
     }
     if (method.equals("POST") && !isJson(headers.getFirst("Content-Type"))) {
-      // Browsers allow cross-site form and text requests without a CORS preflight, but not JSON
-      // requests.
+      // Require JSON, because browsers send cross-site form and text requests without a CORS
+      // preflight.
       throw new Rejection(
           415, "JSON_REQUIRED", "the body must be JSON, with Content-Type: application/json");
     }
   }
 
-  /**
-   * Rejects cross-site requests. Browsers send the origin; other programs send none and are
-   * harmless here.
-   */
+  /**  Rejects cross-site requests, based on the Origin header. Non-browser clients omit the header and pose no cross-site risk.
+ */
   private static void checkSite(Headers headers) throws Rejection {
     String site = headers.getFirst("Sec-Fetch-Site");
     String origin = headers.getFirst("Origin");
@@ -46,7 +44,8 @@ record OriginGuard(Address listen, boolean isSecured) {
     }
   }
 
-  /** Ignores the scheme, because a proxy in front of the node may handle TLS. */
+  /**  Returns whether the origin is the console's own. Ignores the scheme, because a proxy in front of the node may terminate TLS.
+ */
   private static boolean isOwn(String origin, Headers headers) {
     int authority = origin.indexOf("://");
     return authority > 0

@@ -8,7 +8,8 @@ final class Rejection extends Exception {
   private final String reason;
   private final String message;
 
-  /** Creates the error. The reason is stable; the message says what is wrong, and how to fix it. */
+  /**  Creates the error. The reason is a stable error code; the message says what is wrong, and how to fix it.
+ */
   Rejection(int status, String reason, String message) {
     super(message, null, false, false);
     this.status = status;
@@ -32,6 +33,7 @@ final class Rejection extends Exception {
     return Json.write(new Shown(reason, message));
   }
 
-  /** The fields are serialized in this order. */
+  /**  The JSON body of an error response. Fields are serialized in declaration order.
+ */
   private record Shown(String reason, String message) {}
 }

@@ -32,7 +32,8 @@ final class WatchStream {
 
   private final BlockingClientCall<SubscribeRequest, MessageResponse> subscription;
 
-  /** Starts the subscription. It must end before the HTTP port cuts off the response. */
+  /**  Starts the subscription, whose lifetime must be shorter than the HTTP response timeout.
+ */
   WatchStream(LocalNodeClient node, String subject, long fromId, Duration lifetime) {
     this.subscription =
         node.subscribe(
@@ -70,7 +71,8 @@ final class WatchStream {
     }
   }
 
-  /** Returns the final event in JSON; null if the stream continues. */
+  /**  Writes the next event. Returns the JSON for the final event if the stream has ended, or null otherwise.
+ */
   private @Nullable String writeNext(Exchange page) throws IOException {
     try {
       MessageResponse message = subscription.read(HEARTBEAT.toMillis(), TimeUnit.MILLISECONDS);

@@ -51,11 +51,8 @@ public final class GrpcServer {
 
   private static final long KEEP_ALIVE_TIMEOUT_SECONDS = 10;
 
-  /**
-   * Clients may ping every 3 s, with or without calls, as Envoy does to notice a frozen node.
-   * Clients that keep pinging more often are disconnected. Network delays can shorten the time
-   * between two pings, so the limit allows a margin of one third.
-   */
+  /**  The minimum ping interval; clients that repeatedly ping faster are disconnected. Envoy pings every 3 s, even without active calls, to detect a frozen node. The limit is a third lower to allow for network jitter.
+ */
   private static final long MIN_CLIENT_PING_SECONDS = 2;
 
   /** The grace period for a connection's calls after it reaches {@code maxConnectionAge}. */
@@ -114,7 +111,7 @@ public final class GrpcServer {
             .addTransportFilter(StreamLimit.counting())
             .decompressorRegistry(RequestMarshaller.DEFERRED_GZIP);
     budget.watch(builder, limits.maxResetsPerWindow());
-    builder.addTransportFilter(ofClients); // after the budget's filter, to which it reports
+    builder.addTransportFilter(ofClients); // must follow the budget filter, which it calls
     if (certificates != null) {
       builder.sslContext(PortTls.grpc(certificates));
     }
@@ -161,10 +158,8 @@ public final class GrpcServer {
             Reason.SHUTTING_DOWN, "this node is stopping; resume on another node of the cluster"));
   }
 
-  /**
-   * Drains, and cancels calls that take longer than {@code bound}. Returns whether all calls
-   * finished in time.
-   */
+  /**  Drains the server, and cancels calls that take longer than {@code bound}. Returns whether all calls finished in time.
+ */
   public boolean close(Duration bound) throws InterruptedException {
     drain();
     boolean ended = server.awaitTermination(bound.toNanos(), TimeUnit.NANOSECONDS);

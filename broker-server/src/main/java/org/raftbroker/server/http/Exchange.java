@@ -49,10 +49,10 @@ public final class Exchange implements AutoCloseable {
   private boolean started;
   private boolean ended;
 
-  /**
-   * @param wantsBody requests more of the body
-   * @param onEnd called once, with whether the connection can be reused
-   */
+  /** 
+ * @param wantsBody called to request the next part of the request body
+ * @param onEnd called once when the exchange finishes, with true if the connection can be reused
+ */
   Exchange(
       Channel connection,
       HttpRequest request,
@@ -144,7 +144,8 @@ public final class Exchange implements AutoCloseable {
     return body.toByteArray();
   }
 
-  /** Requests data from the connection only when it is needed. */
+  /**  Returns the next part of the request body, reading from the connection on demand.
+ */
   private byte[] nextPart() throws IOException {
     byte[] next = bodyParts.poll();
     if (next != null) {
@@ -221,7 +222,7 @@ public final class Exchange implements AutoCloseable {
     }
     ended = true;
     if (!started) {
-      var unused = connection.close(); // the client must not mistake it for an empty response
+      var unused = connection.close(); // abort rather than imply an empty response
       return;
     }
     var unused =

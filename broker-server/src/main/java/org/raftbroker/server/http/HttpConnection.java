@@ -13,10 +13,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/**
- * One connection of the HTTP port. Requests are handled sequentially. Each request and response
- * must complete within its timeout, or the connection is closed. No thread waits for a slow client.
- * Confined to its event loop, unless stated otherwise.
+/**  Handles one HTTP connection. Requests are handled sequentially. Each request and response must complete within its timeout, or the connection is closed. No thread waits for a slow client. Confined to its event loop, unless stated otherwise.
  */
 final class HttpConnection extends SimpleChannelInboundHandler<HttpObject> {
   private final HttpLimits limits;
@@ -45,7 +42,7 @@ final class HttpConnection extends SimpleChannelInboundHandler<HttpObject> {
   @Override
   protected void channelRead0(ChannelHandlerContext context, HttpObject part) {
     if (part.decoderResult().isFailure()) {
-      cut(context); // not HTTP, or more than 16 KiB before the body
+      cut(context); // malformed HTTP, or headers larger than 16 KiB
       return;
     }
     if (part instanceof HttpRequest request) {
@@ -152,6 +149,6 @@ final class HttpConnection extends SimpleChannelInboundHandler<HttpObject> {
 
   @Override
   public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-    cut(context); // the client is gone, or does not use HTTP
+    cut(context); // the client disconnected, or does not speak HTTP
   }
 }

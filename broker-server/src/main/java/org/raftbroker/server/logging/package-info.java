@@ -1,4 +1,5 @@
-/** The format of log events. {@code logback.xml} names these classes. Depends only on logback. */
+/**  Log formatting classes, referenced by {@code logback.xml}. Depends only on logback.
+ */
 @NullMarked
 package org.raftbroker.server.logging;
 

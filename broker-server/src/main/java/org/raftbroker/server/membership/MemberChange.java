@@ -2,14 +2,16 @@ package org.raftbroker.server.membership;
 
 import org.jspecify.annotations.Nullable;
 
-/** A membership change, with the member's new state, or its last state if it was forgotten. */
+/**  A membership change, with the member's new state, or its last state if it was removed from the member list.
+ */
 public record MemberChange(Kind kind, MemberView now) {
   public enum Kind {
     /** The member has come up. */
     JOINED("joined"),
     /** The member's addresses or disk have changed; its presence has not. */
     UPDATED("changed"),
-    /** The member failed, stopped, or is known but not seen yet; its presence tells which. */
+    /**  The member has failed, has stopped, or has not been seen yet. Its presence distinguishes these cases.
+ */
     DOWN("is down"),
     LEFT("left permanently"),
     /**

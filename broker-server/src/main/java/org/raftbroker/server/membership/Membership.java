@@ -23,16 +23,9 @@ import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * The nodes of the cluster and whether they are up, as far as this node knows. Several sources
- * report what they learn; reports may repeat or contradict each other. After each report, the old
- * view is compared with the new one, and listeners receive each difference once.
- *
- * <p>Membership does not determine the voters; the Raft log does. A member that is down remains a
- * voter. Only {@link Presence#LEFT} means that it will not return.
- *
- * <p>Thread-safe. Reading never blocks. Listeners are called on the reporting thread, under the
- * lock that keeps changes in order.
+/**  This node's view of the cluster members and their liveness. Several sources report their observations; reports may repeat or contradict each other. After each report, the old view is compared with the new one, and listeners receive each difference once. 
+ * <p>Membership does not determine the voters; the Raft log does. A member that is down remains a voter. Only {@link Presence#LEFT} means that it will not return. 
+ * <p>Thread-safe. Reading never blocks. Listeners are called on the reporting thread, under the lock that keeps changes in order.
  */
 public final class Membership implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(Membership.class);
@@ -58,7 +51,8 @@ public final class Membership implements AutoCloseable {
   private final List<MemberSource> sources;
   private final List<Consumer<MemberChange>> listeners = new CopyOnWriteArrayList<>();
 
-  // The reports of the sources. Guarded by this, as are the next three fields.
+  // The state reported by the sources, keyed by member ID. Guarded by this, as are the next three
+  // fields.
   private final Map<String, Sighting> sightingById = new HashMap<>();
   private final Map<String, Member> contactById = new HashMap<>();
   private Map<String, Member> mappedById = Map.of();
@@ -68,14 +62,11 @@ public final class Membership implements AutoCloseable {
 
   private record Sighting(MemberView view, Instant since) {}
 
-  /**
-   * Creates the membership; {@link #start} starts the sources.
-   *
-   * @param listed the members in the configuration. They are known before they are seen, and never
-   *     forgotten
-   * @param unseen the presence of members that no source has seen
-   * @param sources started in this order
-   */
+  /**  Creates the membership; {@link #start} starts the sources.
+ * @param listed the members in the configuration, which are always listed, even before a source reports them
+ * @param unseen the presence of members that no source has seen
+ * @param sources the membership sources, in startup order
+ */
   public Membership(
       Member self,
       Collection<Member> listed,
@@ -133,18 +124,16 @@ public final class Membership implements AutoCloseable {
     }
   }
 
-  /**
-   * Reports a member's presence. Reports about this node are ignored: it is up, and other nodes may
-   * not know that yet.
-   *
-   * @param member the member, with its latest known addresses
-   */
+  /**  Reports a member's presence. Reports about this node are ignored, because other nodes may still consider it down.
+ * @param member the member, with its latest known addresses
+ */
   public synchronized void report(Member member, Presence presence) {
     note(member, presence);
     update();
   }
 
-  /** Reports all members that are up now. Members that were up and are missing here have failed. */
+  /**  Reports the complete set of live members. Previously live members that are not in {@code present} are marked as failed.
+ */
   public synchronized void reportAll(Collection<Member> present) {
     Set<String> presentIds = new HashSet<>();
     for (Member member : present) {
@@ -182,10 +171,8 @@ public final class Membership implements AutoCloseable {
     }
   }
 
-  /**
-   * Returns the IDs of all nodes that may have data, whether they are up or not. Empty while a
-   * source cannot tell yet.
-   */
+  /**  Returns the IDs of all nodes that may have data, whether they are up or not. Returns empty until every source has provided its IDs.
+ */
   public Optional<Set<String>> expectedIds() {
     Set<String> ids = new TreeSet<>();
     for (MemberSource source : sources) {
@@ -208,16 +195,15 @@ public final class Membership implements AutoCloseable {
     update();
   }
 
-  /**
-   * Reports members that were removed by a scale-down, unless they are up: a deleted pod may still
-   * be running.
-   */
+  /**  Reports members that were removed by a scale-down. Members that are still up are skipped, because a deleted pod may still be running.
+ */
   public synchronized void reportScaledAway(Set<String> ids) {
     scaledAway = Set.copyOf(ids);
     update();
   }
 
-  /** Removes members that have been gone for too long. */
+  /**  Removes members that have been absent for longer than {@link #FORGET_AFTER}.
+ */
   public synchronized void forget() {
     Instant since = clock.instant().minus(FORGET_AFTER);
     sightingById
@@ -231,7 +217,8 @@ public final class Membership implements AutoCloseable {
     update();
   }
 
-  /** Observed state takes precedence over the cluster map, and the map over the configuration. */
+  /**  Builds the merged view of all members. Observed state takes precedence over the cluster map, and the map over the configuration.
+ */
   private SortedMap<String, MemberView> views() {
     SortedMap<String, MemberView> views = new TreeMap<>();
     contactById.forEach((id, member) -> views.put(id, new MemberView(member, unseen)));
@@ -240,7 +227,8 @@ public final class Membership implements AutoCloseable {
     for (Sighting sighting : sightingById.values()) {
       MemberView seen = sighting.view;
       Member mapped = mappedById.get(seen.id());
-      // A member that is not up may have moved; the map then has its newest address.
+      // For a member that is not up, prefer the address in the cluster map, because the member may
+      // have moved since it was last seen.
       views.put(
           seen.id(),
           mapped == null || seen.presence() == Presence.UP
@@ -282,7 +270,8 @@ public final class Membership implements AutoCloseable {
       try {
         listener.accept(change);
       } catch (RuntimeException e) {
-        // A bug in one listener must not affect other listeners or later changes.
+        // Log and continue, so that a bug in one listener does not affect other listeners or later
+        // changes.
         log.atError().setCause(e).addKeyValue("member", change.now().id()).log("listener failed");
       }
     }
@@ -293,11 +282,8 @@ public final class Membership implements AutoCloseable {
     sources.forEach(source -> source.close(true));
   }
 
-  /**
-   * Stops, and tells the other members, so that they need not wait for failure detection: they see
-   * this node as {@link Presence#STOPPED}. Blocks for a few seconds at most. Also works if it was
-   * never started.
-   */
+  /**  Stops the sources and notifies the other members, so that they need not wait for failure detection: they see this node as {@link Presence#STOPPED}. Blocks for a few seconds at most. Safe to call even if the membership was never started.
+ */
   @Override
   public void close() {
     sources.forEach(source -> source.close(false));

@@ -26,8 +26,7 @@ final class ProcessMetrics implements AutoCloseable {
     new FileDescriptorMetrics().bindTo(registry);
     new UptimeMetrics().bindTo(registry);
     if (Files.isReadable(STATUS)) {
-      // The heap is the smaller part of the memory usage, because store and network buffers are
-      // off-heap.
+      // Export the resident set size, because most memory (store and network buffers) is off-heap.
       Gauge.builder("process.resident.memory.bytes", STATUS, ProcessMetrics::residentBytes)
           .description("Resident memory size of the process")
           .register(registry);

@@ -10,7 +10,8 @@ import java.util.TreeMap;
 import org.raftbroker.time.BackgroundTask;
 import org.raftbroker.time.BackgroundTasks;
 
-/** The health of the background tasks. A task that runs per shard reports its worst shard. */
+/**  Exports background task health. For a per-shard task, reports the least healthy shard.
+ */
 record TaskCollector(BackgroundTasks tasks) implements MultiCollector {
   @Override
   public MetricSnapshots collect() {

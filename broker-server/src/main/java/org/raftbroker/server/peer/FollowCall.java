@@ -32,7 +32,8 @@ import org.raftbroker.time.SystemScheduler;
 final class FollowCall extends ServerCall.Listener<FollowRequest> {
   static final long KEEPALIVE_MILLIS = 2_000;
 
-  /** Maximum message bytes waiting for the peer's flow control. A busy stream needs a buffer. */
+  /**  Maximum number of message bytes buffered because of the peer's flow control. The buffer sustains throughput on a busy stream.
+ */
   private static final int MAX_UNSENT_BYTES = 256 * 1024;
 
   private static final int FRAME_BYTES = 64 * 1024;
@@ -146,7 +147,8 @@ final class FollowCall extends ServerCall.Listener<FollowRequest> {
     cancelAll();
   }
 
-  /** A failed write can close the call without going through {@link #end}. */
+  /**  Also cleans up on completion, because a failed write can close the call without going through {@link #end}.
+ */
   @Override
   public void onComplete() {
     onCancel();
@@ -169,7 +171,8 @@ final class FollowCall extends ServerCall.Listener<FollowRequest> {
     all.forEach(SubjectFeed::cancel);
   }
 
-  /** One followed subject. */
+  /**  Streams one subject's messages to the peer.
+ */
   private final class SubjectFeed implements Outbound {
     private final long key;
     private final List<StoredMessage> unsent = new ArrayList<>();
@@ -203,7 +206,7 @@ final class FollowCall extends ServerCall.Listener<FollowRequest> {
 
     @Override
     public boolean hasRoomFor(StoredMessage message) {
-      return true; // peers always read, so their unread messages are not counted
+      return true; // peers are trusted to read, so no memory is reserved
     }
 
     @Override

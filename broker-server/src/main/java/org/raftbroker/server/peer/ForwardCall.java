@@ -100,8 +100,8 @@ final class ForwardCall extends ServerCall.Listener<ForwardRequest> {
           CommandCodec.fromProto(request.getSubmissions().getSubmissionsList());
       return submissions.submit(request.getShard(), decoded);
     } catch (RuntimeException e) {
-      // Only a node with a different version or configuration sends such a request. Return the
-      // reason to that node.
+      // Return the error to the sender. An invalid request can only come from a node with a
+      // different version or configuration.
       return CompletableFuture.failedFuture(e);
     }
   }

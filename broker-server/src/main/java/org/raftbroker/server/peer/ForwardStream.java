@@ -91,8 +91,8 @@ final class ForwardStream extends ClientCall.Listener<ForwardResponse> {
   void cancel(String why) {
     synchronized (this) {
       if (ended == null) {
-        // Set this before the transport reports the close, because a cancelled call accepts no more
-        // messages.
+        // Mark the stream as closed without waiting for the transport's callback, because a
+        // cancelled call accepts no more messages.
         ended = new PeerException("forwarding to peer " + peer + " ended: " + why);
       }
     }
@@ -138,10 +138,8 @@ final class ForwardStream extends ClientCall.Listener<ForwardResponse> {
     failed.forEach(call -> call.outcomes.completeExceptionally(failure));
   }
 
-  /**
-   * Starts the timer, unless it is already running. One timer serves all calls; idle streams have
-   * none.
-   */
+  /**  Starts the timeout timer, unless it is already running. All in-flight calls share this timer, which does not run while the stream is idle.
+ */
   private void watch(long nanos) {
     if (!watching) {
       watching = true;

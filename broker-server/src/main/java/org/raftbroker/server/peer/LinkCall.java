@@ -68,7 +68,8 @@ final class LinkCall extends ServerCall.Listener<LinkRequest> {
     call.request(1);
   }
 
-  /** Thread-safe. */
+  /**  Sends a frame to the peer. Thread-safe.
+ */
   private void send(LinkResponse.Builder frame) {
     loop.execute(
         () -> {

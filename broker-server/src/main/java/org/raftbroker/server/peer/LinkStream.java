@@ -23,9 +23,7 @@ import org.raftbroker.proto.peer.LinkResponse;
 import org.raftbroker.proto.peer.MatchRequest;
 import org.raftbroker.proto.peer.MatchResponse;
 
-/**
- * Multiplexes this node's links to one peer on a single stream. When the stream ends, all its links
- * end. Thread-safe and non-blocking.
+/**  Multiplexes this node's links (worker sessions and pattern reads) to one peer over a single stream. When the stream ends, all its links end. Thread-safe and non-blocking.
  */
 public final class LinkStream {
   /**
@@ -55,7 +53,7 @@ public final class LinkStream {
       end("no route to the peer");
     } else {
       call.start(new Listener(), new Metadata());
-      // Each link does its own flow control.
+      // Disable stream-level flow control, because each link has its own.
       call.request(Integer.MAX_VALUE);
     }
     return this;
@@ -85,7 +83,8 @@ public final class LinkStream {
     };
   }
 
-  /** Reads as {@link PatternReader#read} does; fails if the peer does not respond in time. */
+  /**  Reads pattern matches from the peer, as {@link PatternReader#read} does; fails if the peer does not respond in time.
+ */
   public CompletableFuture<MatchResponse> match(MatchRequest query) {
     CompletableFuture<MatchResponse> response = new CompletableFuture<>();
     long key =

@@ -43,7 +43,8 @@ public record PeerCredentials(
     node.sightings().record(callerId, Objects.requireNonNullElse(headers.get(CLUSTER_ID), ""));
   }
 
-  /** Returns why the caller cannot be in the same cluster as this node; null if it can. */
+  /**  Returns a description of the mismatch between the caller's credentials and this node's, or null if they are compatible.
+ */
   public @Nullable String mismatch(String callerId, Metadata headers) {
     String clusterId = Objects.requireNonNullElse(headers.get(CLUSTER_ID), "");
     if (node.isForeign(clusterId)) {

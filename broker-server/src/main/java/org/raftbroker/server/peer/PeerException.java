@@ -8,7 +8,7 @@ final class PeerException extends RuntimeException {
   private static final long serialVersionUID = 1L;
 
   PeerException(String message) {
-    // Omit the stack trace: this is normal whenever a node stops, and its origin does not matter.
+    // Omit the stack trace, because this exception is expected whenever a node stops.
     super(message, null, false, false);
   }
 }

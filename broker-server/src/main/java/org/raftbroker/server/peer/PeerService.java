@@ -35,9 +35,7 @@ import org.raftbroker.server.transport.EventLoops;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * The service for other nodes. Runs on event loops and never blocks. Callers are authenticated
- * before they reach this service.
+/**  The node-to-node gRPC service. Runs on event loops and never blocks. Callers are authenticated before they reach this service.
  */
 public final class PeerService {
   private static final Logger log = LoggerFactory.getLogger(PeerService.class);
@@ -72,7 +70,7 @@ public final class PeerService {
 
   /** Returns the service definition, without caller authentication. */
   public ServerServiceDefinition definition() {
-    // Bodies are passed on to the log. They alias the receive buffer to avoid a copy.
+    // Let message bodies alias the receive buffer, to avoid copying them on their way to the log.
     MethodDescriptor<ForwardRequest, ForwardResponse> forward =
         PeerGrpc.getForwardMethod().toBuilder(
                 new AliasingMarshaller<>(ForwardRequest.getDefaultInstance()),

@@ -30,7 +30,8 @@ import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.SubjectState;
 
-/** Encodes and decodes the responses of replicas for other nodes. Messages are sent as stored. */
+/**  Encodes and decodes replica query responses sent between nodes. Messages are sent in their storage format.
+ */
 final class ReplicaFormat {
   private ReplicaFormat() {}
 
@@ -38,7 +39,8 @@ final class ReplicaFormat {
     return ReplicaResult.newBuilder().setRefusal(rejection.toProto()).build();
   }
 
-  /** Decodes a rejection. A reason that only newer versions know becomes a failed call. */
+  /**  Decodes a peer's error. An unrecognized reason from a newer version is treated as a generic call failure.
+ */
   static RuntimeException rejection(PeerRefusal rejection) {
     for (Reason reason : Reason.values()) {
       if (reason.name().equals(rejection.getReason())) {
@@ -239,7 +241,8 @@ final class ReplicaFormat {
         .build();
   }
 
-  /** Decodes the state without the incarnation, which readers do not need. */
+  /**  Decodes the archive state. The incarnation is omitted, because readers do not need it.
+ */
   static ArchiveState archive(ArchiveResult proto) {
     return new ArchiveState(
         Incarnation.NONE,

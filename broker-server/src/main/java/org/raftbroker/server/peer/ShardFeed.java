@@ -23,22 +23,15 @@ import org.raftbroker.raft.ReplicaDirectory;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Follows subjects of one shard from a replica on another node. All subjects share one stream, so
- * thousands of subjects use no more connection resources than a single subject. If the stream ends,
- * or is silent for longer than a healthy replica ever is, all subjects resume on the next replica,
- * each from its next ID. No message is lost or delivered twice.
- *
- * <p>Received messages are only kept in the subjects' tail caches, whose size is limited, so they
- * are accepted as fast as they arrive.
- *
- * <p>Thread-safe. State is guarded by this. Receivers are called outside of the lock, on event
- * loops.
+/**  Follows subjects of one shard from a replica on another node. All subjects share one stream, so thousands of subjects use no more connection resources than a single subject. If the stream ends, or its heartbeats time out, all subjects resume on the next replica, each from its next ID. No message is lost or delivered twice. 
+ * <p>Received messages are only kept in the subjects' tail caches, whose size is limited, so they are accepted as fast as they arrive. 
+ * <p>Thread-safe. State is guarded by this. Receivers are called outside of the lock, on event loops.
  */
 final class ShardFeed {
   private static final Logger log = LoggerFactory.getLogger(ShardFeed.class);
 
-  /** How long a replica may be silent before the feed fails over: three heartbeat intervals. */
+  /**  How long the feed waits for a frame from the replica before failing over: three heartbeat intervals.
+ */
   private static final long MAX_SILENCE_NANOS =
       TimeUnit.MILLISECONDS.toNanos(3 * FollowCall.KEEPALIVE_MILLIS);
 
@@ -66,7 +59,7 @@ final class ShardFeed {
     this.directory = directory;
     this.peers = peers;
     this.timer = timer;
-    // Spreads the nodes that have no replica across the available replicas.
+    // Derive the starting replica from the node ID, to spread the load across replicas.
     this.turn = peers.selfId().hashCode() + shard;
   }
 
@@ -112,7 +105,7 @@ final class ShardFeed {
     }
   }
 
-  // -- called with the lock held
+  // -- Methods called with the lock held
 
   private void openUnlessPausing() {
     if (pausing || closed || followedByKey.isEmpty()) {
@@ -164,7 +157,7 @@ final class ShardFeed {
     pauseMillis = Math.min(2 * pauseMillis, MAX_PAUSE_MILLIS);
   }
 
-  // -- received from the replica
+  // -- Handlers for events from the replica
 
   private synchronized void leave(Stream ended, String why) {
     if (stream != ended) {
@@ -207,7 +200,8 @@ final class ShardFeed {
     }
   }
 
-  /** One subject and the next ID that it needs. */
+  /**  A followed subject and its next expected message ID.
+ */
   private final class SubjectFeed implements Feed {
     private final long key;
     private final Subject subject;

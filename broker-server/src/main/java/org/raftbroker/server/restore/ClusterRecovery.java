@@ -55,10 +55,10 @@ public final class ClusterRecovery {
   private final @Nullable PostgresCatalog catalog;
   private volatile @Nullable String progress;
 
-  /**
-   * @param firstMap the map that an empty cluster would start with
-   * @param catalog null with embedded storage
-   */
+  /** 
+ * @param firstMap the map that an empty cluster would start with
+ * @param catalog the catalog, or null with embedded storage
+ */
   public ClusterRecovery(
       RestoreConfig config,
       ClusterMap firstMap,
@@ -72,12 +72,14 @@ public final class ClusterRecovery {
     this.catalog = catalog;
   }
 
-  /** Returns what is being staged, for operators; null if nothing is. Thread-safe. */
+  /**  Returns a human-readable description of the staging progress, or null if nothing is being staged. Thread-safe.
+ */
   public @Nullable String progress() {
     return progress;
   }
 
-  /** Plans the recovery of empty nodes; fails if no source has a cluster. */
+  /**  Plans a recovery onto empty nodes. Fails if no source contains cluster data.
+ */
   public RecoveryPlan planForEmptyNodes() throws IOException {
     RecoveryPlanner planner = planner();
     if (planner.stored().isEmpty()) {
@@ -89,7 +91,8 @@ public final class ClusterRecovery {
     return aboveEarlierRecoveries(planner.forEmptyNodes(firstMap));
   }
 
-  /** Plans the recovery of a lost quorum. The first report is this node's. */
+  /**  Plans a recovery from quorum loss. The first disk report must be this node's.
+ */
   public RecoveryPlan planForSurvivors(List<DiskReport> survivors) throws IOException {
     return aboveEarlierRecoveries(planner().forSurvivors(survivors, UUID.randomUUID().toString()));
   }
@@ -209,7 +212,8 @@ public final class ClusterRecovery {
   }
 
   private void stageBackup(RecoveryPlan plan, StagedShards shards) throws IOException {
-    // Every initial member reads the log, because all must find the same splits.
+    // Every initial member reads the backed-up log, so that all members discover the same shard
+    // splits.
     Optional<ShardRecovery> point =
         plan.getShardsList().stream()
             .filter(

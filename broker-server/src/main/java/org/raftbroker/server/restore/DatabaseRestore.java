@@ -70,7 +70,8 @@ record DatabaseRestore(PostgresCatalog catalog, ClusterMap firstMap) {
     return offers;
   }
 
-  /** Returns the newest snapshot that contains a range. It may be from before a split. */
+  /**  Returns the newest snapshot that covers a hash range. The snapshot may predate a split.
+ */
   private static Optional<Snapshot> newest(List<Snapshot> snapshots, HashRange range) {
     return snapshots.stream()
         .filter(
@@ -86,7 +87,7 @@ record DatabaseRestore(PostgresCatalog catalog, ClusterMap firstMap) {
             .orElse(new Snapshot(range, 0, List.of()));
     Incarnation incarnation = Incarnation.ofRecovery(plan.getTimeMillis());
     // Download the snapshot first, because during a recovery drill the original cluster keeps
-    // running and soon replaces it.
+    // running and soon replaces the snapshot.
     Path file = replica.scratchFile();
     try (OutputStream out = Files.newOutputStream(file)) {
       for (String hash : snapshot.pages()) {
@@ -115,7 +116,8 @@ record DatabaseRestore(PostgresCatalog catalog, ClusterMap firstMap) {
     }
   }
 
-  /** Completes a snapshot's first page with the data available in a release 1.1 catalog. */
+  /**  Fills in a snapshot's first page with the data available in a release 1.1 catalog.
+ */
   private LogMetadataPage header(@Nullable LogMetadataPage saved, HashRange range) {
     LogMetadataPage.Builder header =
         saved != null

@@ -58,7 +58,8 @@ record RecoveryPlanner(RestoreConfig config, long timeMillis, List<List<ShardRec
     for (List<String> placement : Placement.of(empty)) {
       ShardRecovery best =
           storedCopies(plan.getShardsCount(), shards).max(BY_RECENCY).orElseThrow();
-      // The databases may change while they are read, so one node reads and the others replicate.
+      // Restore from the databases on one node only and replicate to the others, because the
+      // databases may change between reads.
       plan.addShards(
           withSkip(best)
               .addAllMembers(
@@ -158,7 +159,8 @@ record RecoveryPlanner(RestoreConfig config, long timeMillis, List<List<ShardRec
         || copy.getBackupClusterId().equals(survivor.getClusterId());
   }
 
-  /** Returns whether a backup is from before the recovery that created the survivors' cluster. */
+  /**  Returns whether a backup predates the recovery that created the surviving nodes' current cluster.
+ */
   private static boolean isOfPredecessor(ShardRecovery backup, List<DiskReport> survivors) {
     return survivors.stream()
         .map(DiskReport::getApplied)

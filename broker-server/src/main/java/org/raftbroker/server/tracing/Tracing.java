@@ -145,7 +145,8 @@ public final class Tracing implements MessageTracer, AutoCloseable {
         .end();
   }
 
-  /** Sends the queued spans, if the collector accepts them within two seconds. */
+  /**  Flushes the queued spans, waiting at most two seconds for the collector.
+ */
   @Override
   public void close() {
     provider.shutdown().join(CLOSE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);

@@ -22,21 +22,15 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Limits the number of open connections of a port. At the limit, a new connection evicts a
- * connection of the {@link ConnectionOwner} that has the most, so no client can lock out another.
- *
- * <p>Installed as a handler on the listening channel, where it sees each accepted connection.
- * Thread-safe.
+/**  Limits the number of open connections on a port. At the limit, a new connection evicts a connection of the {@link ConnectionOwner} with the most connections, so no client can lock out another. 
+ * <p>Installed as a handler on the listening channel, where it sees each accepted connection. Thread-safe.
  */
 @ChannelHandler.Sharable
 public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
   private static final Logger log = LoggerFactory.getLogger(ConnectionLimit.class);
 
-  /**
-   * Connections that have not authenticated yet are entitled to an eighth of the slots. Beyond that
-   * they only replace each other.
-   */
+  /**  Unauthenticated connections may claim one eighth of the connection limit. Beyond that share, they can only evict each other.
+ */
   private static final int UNAUTHENTICATED_FRACTION = 8;
 
   /**
@@ -50,27 +44,26 @@ public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
   private final Predicate<Channel> isIdle;
   private final LongAdder rejected = new LongAdder();
 
-  // Guarded by this. Oldest first.
+  // The open connections, oldest first. Guarded by this.
   private final Set<Channel> open = new LinkedHashSet<>();
   private boolean isFull;
 
-  /**
-   * Creates the limit.
-   *
-   * @param limit where the limit comes from, for the operator
-   * @param isIdle whether an authenticated connection has no open calls; called on any thread
-   */
+  /**  Creates the limit.
+ * @param limit a human-readable description of what determines the limit
+ * @param isIdle whether an authenticated connection has no open calls; called on any thread
+ */
   public ConnectionLimit(int maxConnections, String limit, Predicate<Channel> isIdle) {
     this.maxConnections = maxConnections;
     this.limit = limit;
     this.isIdle = isIdle;
   }
 
-  /** Returns a limit that fits the heap and half of the process's file descriptor limit. */
+  /**  Returns a connection limit derived from the heap size and half of the process's file descriptor limit.
+ */
   public static ConnectionLimit ofThisProcess(Predicate<Channel> isIdle) {
     long byHeap = Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_CONNECTION;
-    // The store, the log and peer connections need the other half: a shard stops if it runs out of
-    // file descriptors.
+    // Reserve half of the file descriptors for the store, the log and peer connections, because a
+    // shard stops if it runs out of them.
     long byFiles =
         ManagementFactory.getOperatingSystemMXBean() instanceof UnixOperatingSystemMXBean system
             ? system.getMaxFileDescriptorCount() / 2
@@ -97,7 +90,8 @@ public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
       Channel evicted = chooseEviction();
       open.remove(evicted);
       rejected.increment();
-      // Bypasses the handlers, whose graceful shutdown would wait for the client.
+      // Close the channel directly, because the handlers' graceful shutdown would wait for the
+      // client.
       evicted.eventLoop().execute(() -> evicted.unsafe().close(evicted.voidPromise()));
     }
     open.add(connection);
@@ -153,7 +147,7 @@ public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
   public synchronized void close(@Nullable SocketAddress client) {
     for (Channel connection : open) {
       if (Objects.equals(connection.remoteAddress(), client)) {
-        // Deferred, so that the response to the current call is sent first.
+        // Defer the close, so that the response to the current call is sent first.
         connection
             .eventLoop()
             .execute(

@@ -27,15 +27,12 @@ public final class FairScheduler {
    */
   static final long QUANTUM_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
-  /**
-   * The time that a task may waste without penalty. Ordinary errors take less time, so they never
-   * suspend a client.
-   */
+  /**  The CPU time that a task may spend on wasted work, such as rejected requests, without penalty. Ordinary errors take less time, so they never suspend a client.
+ */
   private static final long FREE_WASTE_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
 
-  /**
-   * A client may waste a twentieth of the loop's time, averaged over {@link #WASTE_WINDOW_NANOS}.
-   */
+  /**  Limits a client's wasted work to one twentieth of the event loop's time, averaged over {@link #WASTE_WINDOW_NANOS}.
+ */
   static final int WASTE_FRACTION = 20;
 
   static final long WASTE_WINDOW_NANOS = TimeUnit.SECONDS.toNanos(5);
@@ -67,7 +64,7 @@ public final class FairScheduler {
   }
 
   public FairScheduler(EventExecutor loop) {
-    // Unlike execute, schedule lets the loop poll its sockets first.
+    // Use schedule() rather than execute(), so that the event loop polls its sockets first.
     this(
         (task, nanos) -> {
           var unused = loop.schedule(task, nanos, TimeUnit.NANOSECONDS);
@@ -80,10 +77,8 @@ public final class FairScheduler {
     this.nanoTime = nanoTime;
   }
 
-  /**
-   * Runs a task now or when the client is next scheduled. A task that is already waiting keeps its
-   * place.
-   */
+  /**  Runs a task now or when the client is next scheduled. A task that is already queued keeps its queue position.
+ */
   public void submit(Object client, Runnable task) {
     Account account = accountOf(client);
     if (account.mayRun() && account.waiting.isEmpty()) {
@@ -94,7 +89,8 @@ public final class FairScheduler {
     }
   }
 
-  /** Runs a task that cannot wait. Its time delays the client's later tasks. */
+  /**  Runs a task immediately. Its run time is still charged to the client, which delays the client's later tasks.
+ */
   public void runNow(Object client, Runnable task) {
     run(accountOf(client), task);
   }
@@ -103,7 +99,8 @@ public final class FairScheduler {
     return accounts.computeIfAbsent(client, key -> new Account(nanoTime.getAsLong()));
   }
 
-  /** Removes a task if it is waiting. */
+  /**  Removes a task from the queue, if it has not run yet.
+ */
   public void cancel(Object client, Runnable task) {
     Account account = accounts.get(client);
     if (account != null) {
@@ -136,7 +133,7 @@ public final class FairScheduler {
   }
 
   private void chargeWaste(Account account, long wasted, long now) {
-    // The cap keeps one task that hit a garbage collection pause from suspending its client.
+    // Cap the penalty, so that a single task that hits a GC pause does not suspend its client.
     long debt =
         Math.max(0, account.wasteRepaidAtNanos - now)
             + Math.min(wasted * WASTE_FRACTION, WASTE_WINDOW_NANOS);

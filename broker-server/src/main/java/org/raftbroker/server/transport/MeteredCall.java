@@ -8,10 +8,7 @@ import java.util.Objects;
 import java.util.Queue;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Counts the memory of one call for the {@link CallBudget}: buffered requests, what its handler
- * retains, and unread responses that have no reservation in the {@link ResponseBudget}. Confined to
- * the call's event loop.
+/**  Tracks the memory usage of one call for the {@link CallBudget}: buffered requests, objects retained by the handler, and unread responses that have no reservation in the {@link ResponseBudget}. Confined to the call's event loop.
  */
 public final class MeteredCall {
   private static final Context.Key<Tracer> CURRENT = Context.key("raftbroker-metered-call");
@@ -21,7 +18,8 @@ public final class MeteredCall {
   private static final long FRAME_BYTES = 256;
   private static final long SHARD_BYTES = 2 << 10;
 
-  /** gRPC's flag and length before each message. */
+  /**  The size of gRPC's message prefix (compression flag and length).
+ */
   private static final int PREFIX_BYTES = 5;
 
   private final MeteredConnection connection;
@@ -74,7 +72,8 @@ public final class MeteredCall {
     return Objects.requireNonNull(CURRENT.get().call, "the server has no call budget");
   }
 
-  /** Charges the call to its authenticated client, and also the connection if it has no owner. */
+  /**  Charges the call to its authenticated client. That client also becomes the connection's owner, unless there already is an owner.
+ */
   public void chargeToClient(String client) {
     countsResponses = true;
     chargeTo(client);
@@ -107,7 +106,8 @@ public final class MeteredCall {
     recount();
   }
 
-  /** Accounts for the per-shard poll or link that wildcard subscriptions and workers retain. */
+  /**  Accounts for the per-shard state that pattern subscriptions and workers retain.
+ */
   public void spanShards(int shards) {
     shardBytes = (shards - 1) * SHARD_BYTES;
     recount();
@@ -139,8 +139,8 @@ public final class MeteredCall {
 
   private long unreadBytes() {
     if (!ended) {
-      // Netty does not expose a stream's queue, but each byte that leaves it consumes flow-control
-      // window.
+      // Infer the bytes sent from the consumed flow-control window, because Netty does not expose a
+      // stream's outbound queue.
       responses.removeUpTo(windowUpdates + connection.windowDecrease(stream));
     }
     return responses.bytes();
@@ -181,7 +181,8 @@ public final class MeteredCall {
     }
   }
 
-  /** Releases what has been written to the socket. Returns whether nothing is left to release. */
+  /**  Releases the memory charged for responses already written to the socket. Returns true if the remaining unread bytes need no reservation.
+ */
   boolean releaseWritten() {
     long unread = unreadBytes();
     if (reservation != null) {

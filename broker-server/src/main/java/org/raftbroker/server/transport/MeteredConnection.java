@@ -26,15 +26,13 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Counts the memory of one connection for the {@link CallBudget}, and frees it on demand. A proxy's
- * connection carries calls of many clients, so each client has its own {@link Share}. Confined to
- * the event loop, except for what the budget reads to choose a share.
+/**  Tracks the memory usage of one connection for the {@link CallBudget}, and frees memory on demand. A proxy's connection carries calls of many clients, so each client has its own {@link Share}. Confined to the event loop, except for the fields that the budget reads to choose a share.
  */
 final class MeteredConnection extends ChannelDuplexHandler {
   static final Attributes.Key<MeteredConnection> KEY = Attributes.Key.create("raftbroker-meter");
 
-  /** All unauthenticated connections and calls count as this one client. */
+  /**  The client name under which all unauthenticated connections and calls are accounted.
+ */
   static final String UNAUTHENTICATED = "unauthenticated";
 
   /** The estimated memory used by a handshake, including the TLS buffers. */
@@ -85,7 +83,8 @@ final class MeteredConnection extends ChannelDuplexHandler {
     return shares.values().stream();
   }
 
-  /** Makes a client the owner, unless the connection already has one. */
+  /**  Makes the client this connection's owner, unless the connection already has an owner.
+ */
   void authenticate(String client) {
     if (owner == unauthenticated) {
       owner.count(-handshakeBytes - unsentBytes);
@@ -161,7 +160,8 @@ final class MeteredConnection extends ChannelDuplexHandler {
     context.fireChannelWritabilityChanged();
   }
 
-  /** Counts the socket's backlog, because errors and ping responses bypass flow control. */
+  /**  Accounts for the socket's unsent bytes, because errors and ping responses bypass flow control.
+ */
   private void countUnsent() {
     long unsent = channel.isActive() ? channel.bytesBeforeWritable() : 0;
     if (unsent != Long.MAX_VALUE) { // Netty returns this value while closing the channel
@@ -203,7 +203,8 @@ final class MeteredConnection extends ChannelDuplexHandler {
             });
   }
 
-  /** Closes the connection, bypassing its handlers, which would wait for its calls. */
+  /**  Closes the connection immediately, bypassing the handlers' graceful shutdown, which would wait for open calls.
+ */
   private void abort() {
     releaseAll();
     channel.unsafe().close(channel.voidPromise());
@@ -262,7 +263,7 @@ final class MeteredConnection extends ChannelDuplexHandler {
         return;
       }
       budget.count(more);
-      bytes = more + bytes(); // only this thread writes it
+      bytes = more + bytes(); // safe: this thread is the only writer
       if (more > 0) {
         enforceOnItsLoop();
       } else if (bytes == 0 && this != owner && this != unauthenticated) {
@@ -303,7 +304,8 @@ final class MeteredConnection extends ChannelDuplexHandler {
     }
   }
 
-  /** Sees each frame of a call before gRPC does. */
+  /**  Intercepts each HTTP/2 frame before it reaches gRPC.
+ */
   private final class Frames extends Http2FrameListenerDecorator {
     private final Http2ConnectionHandler http2;
     private final int maxResets;
@@ -355,7 +357,8 @@ final class MeteredConnection extends ChannelDuplexHandler {
       }
       super.onHeadersRead(
           context, stream, headers, dependency, estimatedBytes, exclusive, padding, last);
-      // With header compression, one read can start thousands of calls that have large headers.
+      // Enforce the budget for each call, because header compression lets a single read start
+      // thousands of calls with large headers.
       budget.enforce();
     }
 
@@ -372,7 +375,7 @@ final class MeteredConnection extends ChannelDuplexHandler {
         return data.readableBytes() + padding;
       }
       call.onData(data.readableBytes());
-      // Without a copy, a single buffered byte would retain the entire read buffer.
+      // Copy the data, because even a one-byte slice would retain the entire read buffer.
       ByteBuf copy = context.alloc().buffer(data.readableBytes());
       try {
         return super.onDataRead(context, stream, copy.writeBytes(data), padding, last);

@@ -4,7 +4,7 @@ import {currentToken, replaceToken} from "./login.js";
 
 const BASE = new URL("../api/", new URL(".", document.baseURI));
 const TIMEOUT_MILLIS = 3000;
-// Writes get a longer timeout, because they may wait for quorum and the node's error contains the reason.
+// Writes have a longer timeout, so that a write waiting for quorum fails with the node's more specific error.
 const CHANGE_TIMEOUT_MILLIS = 20000;
 
 /** A failed request: an error response, or no response (reason UNREACHABLE). The message is human-readable. */

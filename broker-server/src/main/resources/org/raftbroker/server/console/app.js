@@ -149,11 +149,11 @@ window.addEventListener("hashchange", () => {
   main.focus();
   window.scrollTo(0, 0);
 });
-// The back/forward cache would otherwise keep the page's streams open.
+// Close the page's streams, which the back/forward cache would otherwise keep open.
 window.addEventListener("pagehide", () => page?.close?.());
 window.addEventListener("pageshow", (event) => event.persisted && route());
 byId("skip").addEventListener("click", (event) => {
-  event.preventDefault(); // the link would change the address, which selects the page
+  event.preventDefault(); // following the link would change the URL and navigate away
   main.focus();
 });
 

@@ -2,7 +2,7 @@
 
 import {setText} from "./dom.js";
 
-/** Runs an action, and shows the text that it returns, or its error, in an element. Ignores the second click of a double click. */
+/** Runs an action and displays its result text or error in the `result` element. Ignores the second click of a double click. */
 export async function change(result, action) {
   if (result.changing) return;
   result.changing = true;

@@ -143,7 +143,7 @@ export class Chart {
     this.plot.setAttribute("aria-label", `${this.title}, up to the last five minutes. ${chosen ? this.said(chosen) : "Nothing yet."} Use the arrow keys to read other times.`);
   }
 
-  /** Returns the line's path. Missing values leave a gap, because a line through it would show invented values. h0 draws a single value as a dot. */
+  /** Returns the line's SVG path. Missing values leave a gap instead of being interpolated. "h0" draws an isolated value as a dot. */
   path(line, y) {
     let path = "";
     let down = false;

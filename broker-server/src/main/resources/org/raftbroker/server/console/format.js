@@ -7,7 +7,7 @@ export function count(value) {
   return whole.format(Number(value));
 }
 
-/** Formats as 12, 1.2k, 3.45M. */
+/** Formats a number compactly: 12, 1.2k, 3.45M. */
 export function brief(value) {
   const size = Math.abs(value);
   if (size >= 1e9) return short.format(value / 1e9) + "G";
@@ -44,7 +44,7 @@ export function span(millis) {
 
 const UNIT_MILLIS = {d: 86400000, h: 3600000, m: 60000, s: 1000, ms: 1};
 
-/** Parses a duration as brokerctl does, and rounds it up to whole seconds. Empty is 0. */
+/** Parses a duration in brokerctl syntax, rounding up to whole seconds. Returns 0 for an empty string. */
 export function parseSeconds(text) {
   if (text === "" || text === "0") return 0;
   const [, amount, unit] = /^(\d{1,9})(ms|s|m|h|d)$/.exec(text) ?? [];
@@ -54,7 +54,7 @@ export function parseSeconds(text) {
   return seconds;
 }
 
-/** Formats a setting exactly, as it is entered: 90s, 12h. */
+/** Formats a duration without rounding, in input syntax: 90s, 12h. */
 export function duration(seconds) {
   const millis = Math.round(seconds * 1000);
   const [unit, size] = Object.entries(UNIT_MILLIS).find(([, each]) => millis % each === 0);
@@ -106,7 +106,7 @@ export function readable(data, whole = true) {
 /** Decodes UTF-8; null if the data is not UTF-8 or has control characters. */
 function asText(data, whole) {
   try {
-    // An incomplete body may end in the middle of a character.
+    // Decode a truncated body in streaming mode, because it may end in the middle of a character.
     const text = new TextDecoder("utf-8", {fatal: true}).decode(data, {stream: !whole});
     return /[\u0000-\u0008\u000b\u000c\u000e-\u001f\u007f]/.test(text) ? null : text;
   } catch {
@@ -114,7 +114,7 @@ function asText(data, whole) {
   }
 }
 
-/** Formats as 00000000  68 65 6c 6c 6f  |hello| */
+/** Formats bytes as a hex dump: 00000000  68 65 6c 6c 6f  |hello| */
 function hex(data) {
   const lines = [];
   for (let at = 0; at < data.length; at += 16) {

@@ -127,14 +127,14 @@ export class Group {
   chart(group) {
     const last = this.points.at(-1);
     const point = {at: Date.now(), backlog: Number(group.backlog), inFlight: Number(group.inFlight), settled: Number(group.settled)};
-    // The count decreases if the group was recreated.
+    // Skip the rate if the settled count decreased, which happens when the group is recreated.
     if (last && point.at > last.at && point.settled >= last.settled) point.rate = 1000 * (point.settled - last.settled) / (point.at - last.at);
     this.points = [...this.points.filter((old) => point.at - old.at <= KEPT_MILLIS), point];
     for (const chart of this.charts) chart.update(this.points);
   }
 
   showWorkers(workers) {
-    this.workers.update(workers.map((worker, index) => ({...worker, index}))); // names need not be unique
+    this.workers.update(workers.map((worker, index) => ({...worker, index}))); // key by index: names may repeat
     const held = workers.flatMap((worker) => worker.held.map((message) => ({...message, worker: worker.name})));
     this.held.update(held.sort((a, b) => b.heldMillis - a.heldMillis).slice(0, SHOWN_HELD));
   }

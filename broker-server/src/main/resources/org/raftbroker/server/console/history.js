@@ -21,7 +21,7 @@ export class History {
   /** Adds the descriptions of the nodes that responded. `at` is this browser's time. */
   add(nodes, at) {
     const steps = nodes.flatMap((node) => {
-      // A restart resets a node's counters, so the delta since the last sample is unknown.
+      // Skip nodes that restarted since the last sample, because a restart resets their counters.
       const last = this.nodes.find((old) => old.nodeId === node.nodeId && old.startedAtMillis === node.startedAtMillis);
       const seconds = (node.activity?.atMillis - last?.activity?.atMillis) / 1000;
       return seconds > 0 ? [{at, seconds, before: last.activity, after: node.activity}] : [];

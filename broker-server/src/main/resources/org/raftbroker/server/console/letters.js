@@ -13,7 +13,7 @@ const TYPING_MILLIS = 300;
 const MAX_TOGETHER = 10000;
 
 export class DeadLetters {
-  /** Sends no requests before start(). Calls changed() after each change. */
+  /** Creates the view, which sends no requests until start(). Calls changed() after each modification. */
   constructor(group, changed) {
     Object.assign(this, {group, changed});
     const input = (id, placeholder) => el("input", {id, placeholder, autocomplete: "off", spellcheck: "false", oninput: () => this.typed()});
@@ -89,7 +89,7 @@ export class DeadLetters {
     return `resent ${plural(resent, "dead letter")}`;
   }
 
-  /** Reads the whole list first. Otherwise, resent messages that fail again would keep extending it. */
+  /** Returns all matching dead letters. They are listed up front, because resent messages that fail again would keep extending the list. */
   async matching() {
     const filter = this.filter();
     const letters = [];

@@ -20,7 +20,7 @@ export async function currentToken() {
   return sessionStorage.getItem(TOKEN);
 }
 
-/** Asks for another token. Opens one dialog, even if several requests were rejected. */
+/** Prompts the user for a new token. Opens only one dialog, even if several requests were rejected. */
 export function replaceToken(refused, why) {
   if (byId("token").open || sessionStorage.getItem(TOKEN) !== refused) return;
   sessionStorage.removeItem(TOKEN);

@@ -1,6 +1,6 @@
-// Members, as this page's node sees them.
+// Helpers for displaying cluster members, as seen by the node that serves this page.
 
-/** Returns up, failed, stopped, not seen yet or left. */
+/** Returns the member's state: "up", "failed", "stopped", "not seen yet" or "left". */
 export function stateOf(member) {
   return member.state === "UP" ? "up" : member.downReason || member.state.toLowerCase();
 }
@@ -10,12 +10,12 @@ export function consoleOf(member) {
   return `${location.protocol}//${member.httpAddress}/console/${location.hash}`;
 }
 
-/** Returns the responses of the nodes that responded. */
+/** Returns the nodes' responses, skipping nodes that did not respond. */
 export function answersOf(answerByNode) {
   return Object.values(answerByNode).filter((answer) => answer !== null);
 }
 
-/** Returns a sentence about the nodes that are up but did not respond; empty if there are none. */
+/** Returns a warning that lists live nodes that did not respond, or an empty string if all responded. */
 export function silenceOf(answerByNode) {
   const silent = Object.keys(answerByNode).filter((id) => answerByNode[id] === null);
   return silent.length ? `These numbers exclude ${silent.join(", ")}, which did not respond.` : "";

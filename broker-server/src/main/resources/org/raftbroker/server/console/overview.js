@@ -1,4 +1,4 @@
-// The nodes, the shards and the activity of the whole cluster.
+// The overview page: nodes, shards and cluster-wide activity.
 
 import {get} from "./api.js";
 import {Chart} from "./chart.js";

@@ -26,7 +26,7 @@ export class PagedTable {
     this.element = el("div", {}, this.problem, table.element, this.paging);
   }
 
-  /** Shows the first page of another list. */
+  /** Reloads the table from the first page with new query parameters. */
   restart(parameters) {
     this.parameters = parameters;
     this.tokens = [""];
@@ -47,7 +47,7 @@ export class PagedTable {
       if (asked !== this.asked) return; // a newer request has replaced this one
       const rows = this.rowsOf(answer);
       if (rows.length === 0 && !answer.nextPageToken && this.tokens.length > 1) {
-        this.turn(-1); // the list has ended on the previous page, and is not empty
+        this.turn(-1); // this page is past the end of the list, so go back
         return;
       }
       this.nextToken = answer.nextPageToken;
@@ -59,7 +59,7 @@ export class PagedTable {
       show(this.problem, false);
     } catch (error) {
       if (asked !== this.asked) return;
-      if (error.status === 400) this.table.update([]); // the rows belong to a previous query
+      if (error.status === 400) this.table.update([]); // clear the previous query's rows
       setText(this.problem, error.message);
       show(this.problem, true);
     }

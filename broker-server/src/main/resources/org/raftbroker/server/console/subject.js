@@ -51,7 +51,7 @@ export class Subject {
       show(this.state, true);
       show(this.facts, error.reason !== "SUBJECT_NOT_FOUND");
     }
-    clearTimeout(this.timer); // set by another load that ran at the same time
+    clearTimeout(this.timer); // a concurrent load may have set the timer
     if (!this.closed) this.timer = setTimeout(() => this.load(), PERIOD_MILLIS);
   }
 
@@ -240,7 +240,7 @@ function stateOf(position) {
   return position.holds ? "blocks further removal by remove-settled" : "has work";
 }
 
-/** Returns a unique key. crypto.randomUUID does not exist in pages loaded over plain HTTP. */
+/** Returns a random idempotency key. Avoids crypto.randomUUID, which is unavailable over plain HTTP. */
 function randomKey() {
   return toBase64(crypto.getRandomValues(new Uint8Array(18)));
 }

@@ -14,7 +14,7 @@ function addressOfBranch(prefix) {
   return prefix ? `#/subjects?prefix=${encodeURIComponent(prefix)}` : "#/subjects";
 }
 
-/** Returns the branches of a page, and then its subjects. */
+/** Returns the table rows for a response: branches first, then subjects. */
 function rowsOf(answer) {
   return [...answer.branches.map((branch) => ({branch})), ...answer.subjects];
 }
@@ -55,7 +55,7 @@ export class Subjects {
     this.list(this.search.value);
   }
 
-  /** Shows the level of a prefix, with links to the levels above it. */
+  /** Lists the tree level under a prefix, with breadcrumb links to its parents. */
   list(prefix) {
     const tokens = prefix.split(".").slice(0, -1);
     this.path.replaceChildren(el("a", {href: addressOfBranch("")}, "All subjects"),

@@ -40,7 +40,7 @@ export class Subscriptions {
       const subscriptions = Object.entries(answers)
         .flatMap(([node, answer]) => answer?.subscriptions.map((row) => ({...row, node})) ?? [])
         .sort((a, b) => b.lag - a.lag).slice(0, LIMIT);
-      // Rows need unique keys, but a client may subscribe to a subject twice within a millisecond.
+      // Number duplicates to keep row keys unique, because a client may subscribe to a subject twice within a millisecond.
       const seen = new Map();
       for (const row of subscriptions) {
         const name = `${row.client} ${row.subject} ${row.startedAtMillis}`;

@@ -77,7 +77,7 @@ export class Watch {
       this.say(`Cannot watch: ${error.message}.`);
       return;
     }
-    if (this.starting !== starting) return; // closed or started again meanwhile
+    if (this.starting !== starting) return; // the watch was closed or restarted in the meantime
     this.clear();
     this.nextId = from < 1n ? 1n : from;
     this.goOn();

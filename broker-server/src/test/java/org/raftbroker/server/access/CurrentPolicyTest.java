@@ -35,7 +35,7 @@ class CurrentPolicyTest {
           .build();
 
   @Test
-  void aPolicyWithAnUnknownFieldAllowsNothing(@TempDir Path directory) throws Exception {
+  void policyWithUnknownFieldDeniesAllAccess(@TempDir Path directory) throws Exception {
     try (TestShard replica = new TestShard(directory)) {
       MapEditor editor =
           new MapEditor(new CurrentMap(ClusterMap.of(1, 1, List.of())), replica.shard);
@@ -56,7 +56,7 @@ class CurrentPolicyTest {
   }
 
   @Test
-  void aNewerClientCannotStoreAnUnknownField() {
+  void rejectsPolicyChangeWithUnknownField() {
     ChangeAccessRequest grant = ChangeAccessRequest.newBuilder().setGrant(RESTRICTED).build();
 
     assertThatThrownBy(() -> PolicyChange.apply(AccessPolicy.getDefaultInstance(), grant))

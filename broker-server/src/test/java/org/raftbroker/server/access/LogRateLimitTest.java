@@ -13,7 +13,7 @@ final class LogRateLimitTest {
   private final LogRateLimit limit = new LogRateLimit(1, () -> now);
 
   @Test
-  void admitsARepeatedEventOncePerMinute() {
+  void logsRepeatedEventOncePerMinute() {
     List<Integer> admitted = new ArrayList<>();
     for (int second = 0; second < 150; second++) {
       now = TimeUnit.SECONDS.toNanos(second);
@@ -26,7 +26,7 @@ final class LogRateLimitTest {
   }
 
   @Test
-  void manyAddressesCannotFillTheLog() {
+  void limitsLogVolumeAcrossManyAddresses() {
     assertThat(IntStream.range(0, 5_000).filter(i -> limit.admits("::" + i, "Publish")))
         .hasSize(LogRateLimit.MAX_KEYS + 1);
   }

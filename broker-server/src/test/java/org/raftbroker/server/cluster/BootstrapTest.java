@@ -41,7 +41,7 @@ class BootstrapTest {
   }
 
   @Test
-  void bootstrapsWhenAFasterMemberListsThisDisk() {
+  void bootstrapsWhenAPeerAlreadyBootstrappedWithThisDisk() {
     Map<String, String> disks = Map.of("n1", "d1", "n2", "d2", "n3", "d3");
     SortedMap<String, @Nullable BootstrapResponse> responses =
         responses(response("n2", "d2", SHARDS, true, disks));
@@ -77,7 +77,7 @@ class BootstrapTest {
    * naming the cause.
    */
   @Test
-  void reportsAJoiningNodeWithAnotherMemberList() {
+  void reportsMemberListMismatchWithJoiningNode() {
     BootstrapResponse joining =
         empty("n2", "d2").toBuilder()
             .setBootstrapped(true)
@@ -116,7 +116,7 @@ class BootstrapTest {
    * a second cluster.
    */
   @Test
-  void joinsALaterMemberWithDataAlthoughAllInitialMembersAreEmpty() {
+  void joinsExistingClusterWhenOnlyANonInitialMemberHasData() {
     for (var initial : List.of(responses(), responses(empty("n2", "d2"), empty("n3", "d3")))) {
       assertThat(
               Bootstrap.decide(
@@ -126,7 +126,7 @@ class BootstrapTest {
   }
 
   @Test
-  void waitsForALaterMemberThatIsDown() {
+  void waitsForUnreachableNonInitialMember() {
     assertThat(
             Bootstrap.decide(empty("n1", "d1"), responses(), found(Set.of(), Set.of("n4"), true)))
         .isInstanceOfSatisfying(Wait.class, wait -> assertThat(wait.why()).contains("n4"));
@@ -139,7 +139,7 @@ class BootstrapTest {
   }
 
   @Test
-  void aSlowInitialMemberBootstrapsAfterLaterMembersHaveJoined() {
+  void slowInitialMemberStillBootstrapsAfterNewMembersJoin() {
     Map<String, String> disks = Map.of("n1", "d1", "n2", "d2");
 
     assertThat(

@@ -65,7 +65,7 @@ final class ClockJumpTest {
 
   @ParameterizedTest
   @CsvSource({"1, 1", "1, -1", "3, 1", "3, -1"})
-  void doesNotAdoptATemporaryJumpThatBeganWhileAllNodesWereDown(int size, int months)
+  void ignoresTemporaryClockJumpDuringFullClusterOutage(int size, int months)
       throws Exception {
     startCluster(size);
 
@@ -98,7 +98,7 @@ final class ClockJumpTest {
 
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 3, 9})
-  void adoptsALastingForwardCorrection(int size) throws Exception {
+  void adoptsPermanentForwardClockJump(int size) throws Exception {
     startCluster(size);
 
     errorMillis = MONTH;
@@ -111,7 +111,7 @@ final class ClockJumpTest {
 
   @ParameterizedTest
   @ValueSource(ints = {1, 3})
-  void slowsDownAfterALastingBackwardCorrection(int size) throws Exception {
+  void slewsClusterTimeAfterPermanentBackwardClockJump(int size) throws Exception {
     startCluster(size);
 
     errorMillis = -60_000;
@@ -123,7 +123,7 @@ final class ClockJumpTest {
   }
 
   @Test
-  void aNodeWithANewDiskTakesTheClusterTimeDuringAJump() throws Exception {
+  void nodeWithNewDiskAdoptsClusterTimeDuringClockJump() throws Exception {
     startCluster(3);
     errorMillis = MONTH;
 
@@ -135,7 +135,7 @@ final class ClockJumpTest {
   }
 
   @Test
-  void ignoresADamagedFile() throws Exception {
+  void ignoresCorruptSavedTimeFile() throws Exception {
     startCluster(1);
     byte[] saved = Files.readAllBytes(directory.resolve("n0"));
     saved[1] ^= 1;

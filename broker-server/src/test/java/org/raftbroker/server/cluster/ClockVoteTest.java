@@ -16,7 +16,7 @@ class ClockVoteTest {
   }
 
   @Test
-  void correctsAClockInTheMinority() {
+  void correctsClockThatDisagreesWithTheMajority() {
     assertThat(correction(List.of(YEARS, YEARS + 2))).isEqualTo(YEARS);
     assertThat(correction(List.of(-YEARS, -YEARS + 2))).isEqualTo(-YEARS);
   }

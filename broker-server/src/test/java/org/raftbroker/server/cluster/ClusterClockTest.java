@@ -42,7 +42,7 @@ class ClusterClockTest {
   }
 
   @Test
-  void entriesAreStampedOnlyAfterClocksWereCompared() throws InterruptedException {
+  void issuesTimestampsOnlyAfterComparingClocks() throws InterruptedException {
     assertThatThrownBy(clock::stampMillis).hasMessageContaining("not been compared");
 
     clock.compare();
@@ -61,7 +61,8 @@ class ClusterClockTest {
     assertThat(clock.stampMillis()).isEqualTo(START + 5_000);
   }
 
-  /** A node that booted first with a wrong clock used to impose its time on the others. */
+  /**  Regression test: the first node to boot imposed its wrong clock on the other nodes.
+ */
   @Test
   void isolatedNodeDistrustsItsClockAfterLongDowntime() throws InterruptedException {
     ownMillis += YEARS;
@@ -80,7 +81,7 @@ class ClusterClockTest {
 
   /** A clock that was ahead during a restore used to expire the restored messages. */
   @Test
-  void aRestoredNodeConfirmsAClockThatIsFarAheadOfItsLog(@TempDir Path directory)
+  void clockFarAheadOfRestoredLogRequiresConfirmation(@TempDir Path directory)
       throws IOException, InterruptedException {
     long[] logMillis = {0};
     ownMillis += YEARS;
@@ -126,7 +127,7 @@ class ClusterClockTest {
   }
 
   @Test
-  void comparesAgreeingClocksRarelyUnlessTheLocalClockJumps() throws InterruptedException {
+  void comparesSyncedClocksInfrequentlyUntilLocalClockJumps() throws InterruptedException {
     clock.compare();
     pass(Duration.ofSeconds(9));
     assertThat(clock.isDue()).isFalse();

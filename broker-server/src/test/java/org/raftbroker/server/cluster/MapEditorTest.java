@@ -19,12 +19,10 @@ class MapEditorTest {
   private static final ClusterMap WITHOUT = ClusterMap.of(3, 1, List.of());
   private static final ClusterMap WITH = WITHOUT.withMember(RETURNING);
 
-  /**
-   * Regression test: a node that came back during its removal found itself in an old map. When the
-   * new map arrived, the node was no longer a member.
-   */
+  /**  Regression test: a node that restarted while being removed saw its own entry in a stale map, and so was no longer a member once the new map arrived.
+ */
   @Test
-  void appliesAChangeToTheLatestMapEvenIfAStaleMapContainsIt(@TempDir Path directory)
+  void updatesLatestMapEvenIfChangeIsANoOpOnStaleMap(@TempDir Path directory)
       throws Exception {
     try (TestShard replica = new TestShard(directory)) {
       CurrentMap elsewhere = new CurrentMap(WITH);

@@ -98,10 +98,8 @@ record ComposeFile(Path path, Map<String, @Nullable Object> root) {
 
   /** One service, with its keys as written in the file. */
   record Service(Map<String, @Nullable Object> keys) {
-    /**
-     * Returns whether this service is a broker. Other services with the same image have their own
-     * command.
-     */
+    /**  Returns whether this service is a broker: a locally built image with no custom entrypoint.
+ */
     boolean isBroker() {
       return keys.containsKey("build") && !keys.containsKey("entrypoint");
     }

@@ -63,7 +63,7 @@ class ComposeFileTest {
   }
 
   @Test
-  void onlyTheBrokersStartWithoutAProfile() {
+  void defaultProfileStartsOnlyBrokers() {
     compose
         .services()
         .forEach(
@@ -71,7 +71,8 @@ class ComposeFileTest {
                 assertThat(service.texts("profiles")).as(name).hasSize(service.isBroker() ? 0 : 1));
   }
 
-  /** In the containers' network, the name of a service is its address. */
+  /**  On the Compose network, service names are the host names.
+ */
   @Test
   void memberAddressesUseServiceNames() {
     for (Service service : brokers().values()) {
@@ -109,7 +110,8 @@ class ComposeFileTest {
     }
   }
 
-  /** The ports must be those of the documented cluster, and only open to this machine. */
+  /**  Published ports must match the documentation and be bound to localhost only.
+ */
   @Test
   void publishedPortsMatchTheDocumentation(@TempDir Path directory) throws IOException {
     NodeConfig documented = documentedConfig(directory);

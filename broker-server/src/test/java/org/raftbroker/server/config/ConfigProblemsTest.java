@@ -489,7 +489,7 @@ class ConfigProblemsTest {
   }
 
   @Test
-  void otherEncodingsAreRejectedRatherThanMisread() throws IOException {
+  void rejectsNonUtf8File() throws IOException {
     Path file =
         Files.write(
             directory.resolve("latin.yaml"),

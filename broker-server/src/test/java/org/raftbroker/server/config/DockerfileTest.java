@@ -18,7 +18,8 @@ import org.junit.jupiter.api.Test;
 class DockerfileTest {
   private static final Path REPOSITORY = Path.of("..");
 
-  /** Matches files from the repository, not those from another build stage. */
+  /**  Matches COPY instructions that read from the repository rather than another build stage.
+ */
   private static final Pattern COPY = Pattern.compile("(?m)^COPY (?!--from)(.+) \\S+$");
 
   private static final Pattern SPACE = Pattern.compile(" ");
@@ -35,7 +36,8 @@ class DockerfileTest {
     }
   }
 
-  /** Maven reads the POM of every module, even if it does not build the module. */
+  /**  All modules must be copied, because Maven reads even the POMs of modules that it skips.
+ */
   @Test
   void copiesEveryModule() throws IOException {
     List<String> sources = sources();

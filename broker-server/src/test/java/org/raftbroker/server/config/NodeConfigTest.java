@@ -47,7 +47,7 @@ class NodeConfigTest {
   @TempDir Path directory;
 
   @Test
-  void absentSectionsHaveTheDefaults() throws IOException {
+  void omittedSectionsUseDefaults() throws IOException {
     NodeConfig config = load(SMALLEST, Map.of());
 
     assertThat(config.cluster().shards()).isEqualTo(1);
@@ -77,7 +77,7 @@ class NodeConfigTest {
   }
 
   @Test
-  void everyKeyIsRead() throws IOException {
+  void parsesAllSettings() throws IOException {
     NodeConfig config =
         load(
             """
@@ -228,7 +228,7 @@ class NodeConfigTest {
   }
 
   @Test
-  void aPodNeedsOnlyToEnableKubernetes() throws IOException {
+  void kubernetesSettingsDefaultFromPodEnvironment() throws IOException {
     NodeConfig config =
         load(
             SMALLEST.replace("n1", "my-broker-12")
@@ -319,7 +319,7 @@ class NodeConfigTest {
   }
 
   @Test
-  void anEvenNumberOfReplicasIsAllowedWithAWarning() throws IOException {
+  void warnsAboutEvenReplicaCount() throws IOException {
     NodeConfig two = load(members("127.0.0.1", "127.0.0.2"), Map.of());
     NodeConfig four =
         load(
@@ -380,7 +380,7 @@ class NodeConfigTest {
   }
 
   @Test
-  void theSecretIsNeverPrinted() throws IOException {
+  void neverPrintsSecrets() throws IOException {
     NodeConfig config = load(SMALLEST, Map.of("BROKER_POSTGRES_PASSWORD", "hush-hush"));
 
     assertThat(config.postgres().password().current()).isEqualTo("hush-hush");

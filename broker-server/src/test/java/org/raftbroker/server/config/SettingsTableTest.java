@@ -25,7 +25,7 @@ class SettingsTableTest {
   @TempDir Path directory;
 
   @Test
-  void hasEveryKeyAndItsDefault() throws IOException {
+  void documentsEveryKeyAndItsDefault() throws IOException {
     Path file = MinimalConfig.with(directory, "");
     List<Setting> settings = NodeConfig.settings(file, Map.of());
 
@@ -36,7 +36,7 @@ class SettingsTableTest {
       if (row.matches()) {
         rows.add(row.group(1));
         Matcher value = VALUE.matcher(row.group(2));
-        // Some defaults are not constants, so the table describes them in words.
+        // Compare only literal defaults; the table describes computed defaults in words.
         if (value.matches()) {
           documented.add(row.group(1) + " = " + value.group(1));
         }

@@ -19,12 +19,12 @@ final class ConsoleConfigTest {
   @TempDir private Path directory;
 
   @Test
-  void absentKeysHaveTheDefaults() throws IOException {
+  void omittedKeysUseDefaults() throws IOException {
     assertThat(read("", Map.of())).isEqualTo(ConsoleConfig.DEFAULT);
   }
 
   @Test
-  void everyKeyIsRead() throws IOException {
+  void parsesAllSettings() throws IOException {
     ConsoleConfig config =
         read(
             "http: {console: {enabled: false, oidc: {clientId: c, authorizationUrl: 'https://a', tokenUrl: 'https://t', scope: s}}}\n",

@@ -288,7 +288,7 @@ final class ConsoleTest {
   }
 
   @Test
-  void otherMethodsAndPathsAreRejected() throws Exception {
+  void rejectsUnsupportedMethodsAndPaths() throws Exception {
     HttpResponse<String> deleted = send(request("/api/overview").DELETE().build());
     HttpResponse<String> posted =
         send(

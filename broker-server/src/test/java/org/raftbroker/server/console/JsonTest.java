@@ -20,7 +20,8 @@ final class JsonTest {
         .isInstanceOf(Rejection.class);
   }
 
-  /** The only permitted failure is a {@link Rejection}. {@code testing/fuzz} runs Jazzer. */
+  /**  Fuzz test (see {@code testing/fuzz}): only a {@link Rejection} may be thrown.
+ */
   @Tag("slow")
   @EnabledIfEnvironmentVariable(
       named = "JAZZER_FUZZ",

@@ -100,7 +100,7 @@ final class AttacksTest {
   @Test
   void rejectsCallsAboveThePerConnectionLimit() throws IOException {
     try (RawHttp2 client = new RawHttp2(node.port())) {
-      // Unary calls that never end, because their requests are incomplete.
+      // Start unary calls with incomplete requests, so that they stay open.
       for (int i = 0; i <= MAX_CALLS; i++) {
         client.call(2 * i + 1, "/broker.Broker/Publish", 0);
       }
@@ -131,7 +131,7 @@ final class AttacksTest {
   }
 
   @Test
-  void frameThatClaimsFourGigabytesEndsItsCallImmediately() throws IOException {
+  void rejectsFourGigabyteLengthPrefixImmediately() throws IOException {
     try (RawHttp2 client = new RawHttp2(node.port())) {
       client.call(1, "/broker.Broker/Publish", 0);
       client.frame(RawHttp2.DATA, 0, 1, new byte[] {0, -1, -1, -1, -1, 7});
@@ -147,7 +147,7 @@ final class AttacksTest {
   }
 
   @Test
-  void closesSilentConnection() throws IOException {
+  void closesConnectionAfterHandshakeTimeout() throws IOException {
     try (Socket silent = new Socket(InetAddress.getLoopbackAddress(), node.port())) {
       silent.setSoTimeout(20_000);
       byte[] greeting = silent.getInputStream().readAllBytes(); // until the connection closes

@@ -14,9 +14,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/**
- * A client that can violate the protocol: it writes HTTP/2 frames directly to a socket. It sends
- * them when {@link #awaitEnd} or {@link #await} is called, or when a buffer of 64 KiB is full.
+/**  A client that can violate the protocol: it writes HTTP/2 frames directly to a socket. Frames are flushed when {@link #awaitEnd} or {@link #await} is called, or when a buffer of 64 KiB is full.
  */
 final class RawHttp2 implements AutoCloseable {
   static final int DATA = 0;
@@ -114,18 +112,15 @@ final class RawHttp2 implements AutoCloseable {
     }
   }
 
-  /** Writes to a server that may close the connection at any time. */
+  /**  Sends malicious traffic, during which the server may close the connection.
+ */
   interface Attack {
     void run() throws IOException;
   }
 
-  /**
-   * Returns the frame with which the server ends an attack. Returns null if the server closes the
-   * connection and the frame is lost: if the server closes before it has read everything, TCP drops
-   * its last data.
-   *
-   * @throws java.net.SocketTimeoutException if the server does neither
-   */
+  /**  Runs an attack and returns the server's terminating frame. Returns null if the connection closed and that frame was lost, which TCP allows when the server closes with unread input.
+ * @throws java.net.SocketTimeoutException if the server neither responds nor disconnects
+ */
   @Nullable Frame awaitEnd(Attack attack, Predicate<Frame> wanted) throws IOException {
     try {
       attack.run();

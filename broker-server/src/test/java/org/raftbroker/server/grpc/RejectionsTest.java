@@ -56,7 +56,7 @@ final class RejectionsTest {
 
   static Stream<Arguments> badInputs() {
     return Stream.of(
-        // Subjects, in each request that has one.
+        // Invalid subjects, for every request type with a subject.
         invalid("Publish", publish(""), "SUBJECT_INVALID", "subject"),
         invalid("Publish", publish("é".repeat(128)), "SUBJECT_INVALID", "subject"),
         invalid("Publish", publish("a".repeat(1 << 20)), "SUBJECT_INVALID", "subject"),
@@ -118,7 +118,7 @@ final class RejectionsTest {
             ""),
         bad("Subscribe", subscribe("$x"), Code.PERMISSION_DENIED, "SUBJECT_RESERVED", null),
         invalid("SubscribeBatches", subscribe(""), "SUBJECT_INVALID", "subject"),
-        // Other fields of a message.
+        // Other invalid message fields.
         invalid(
             "Publish",
             publish("a").toBuilder().setExpirationSeconds(-1).build(),
@@ -163,7 +163,7 @@ final class RejectionsTest {
             Code.RESOURCE_EXHAUSTED,
             "BODY_TOO_LARGE",
             null),
-        // IDs, counts and start positions.
+        // Invalid IDs, counts and start positions.
         invalid("Fetch", fetch("a", 0), "ID_INVALID", "id"),
         invalid("Fetch", fetch("a", -1), "ID_INVALID", "id"),
         invalid("Fetch", fetch("a", Long.MIN_VALUE), "ID_INVALID", "id"),
@@ -181,7 +181,7 @@ final class RejectionsTest {
             subscribe("a").toBuilder().setFromTimeMillis(-1).build(),
             "START_INVALID",
             "from_time_millis"),
-        // Whole batches.
+        // Batches that are invalid as a whole.
         invalid(
             "PublishBatch", PublishBatchRequest.getDefaultInstance(), "BATCH_INVALID", "messages"),
         invalid("PublishBatch", batch(10_001, 0), "BATCH_INVALID", "messages"),
@@ -307,8 +307,7 @@ final class RejectionsTest {
 
   /** Makes a publish call with the given number of requests, and returns its error. */
   private static Rejection unaryWith(int requests) throws Exception {
-    // Declared as a stream, because a unary client of this library always sends exactly one
-    // request.
+    // Use a streaming method type, because a unary gRPC client always sends exactly one request.
     ClientCall<byte[], byte[]> call =
         node.channel()
             .newCall(

@@ -82,7 +82,8 @@ public final class TestNode implements AutoCloseable {
   private final int port;
   private final ManagedChannel channel;
 
-  /** Starts the only member of a cluster, with default limits. */
+  /**  Starts a single-node cluster with default limits.
+ */
   public static TestNode alone(Path directory) {
     return alone(directory, LimitsConfig.DEFAULT);
   }
@@ -91,7 +92,8 @@ public final class TestNode implements AutoCloseable {
     return new TestNode(directory, "n1", List.of(member("n1")), limits, PeerConfig.DEFAULT);
   }
 
-  /** Starts one of several members. */
+  /**  Starts one member of a multi-node cluster.
+ */
   public static TestNode of(Path directory, String id, List<Member> members, PeerConfig config) {
     return new TestNode(directory, id, members, LimitsConfig.DEFAULT, config);
   }
@@ -118,7 +120,7 @@ public final class TestNode implements AutoCloseable {
     replicas.forEach(replica -> replica.deliverTo(delivery));
     delivery.start();
     unused = new TestShard(directory.resolve(id + "-unused"));
-    // Groups and patterns need replicated shards, so here only their requests are checked.
+    // Group and pattern requests are only validated; serving them needs replicated shards.
     var scheduler = new SystemScheduler(loops.next());
     var dispatchers = new Dispatchers(unused.shards, InstantSource.system(), scheduler, 1 << 20);
     var matches = new PatternReader(unused.shards, scheduler);
@@ -199,7 +201,8 @@ public final class TestNode implements AutoCloseable {
     return new Member(id, address, address, address);
   }
 
-  /** Makes publishes wait on all shards, and returns this node. */
+  /**  Suspends publishing on all shards, and returns this node.
+ */
   public TestNode holdPublishes() {
     replicas.forEach(TestShard::holdPublishes);
     return this;
@@ -217,7 +220,8 @@ public final class TestNode implements AutoCloseable {
     return port;
   }
 
-  /** Returns the shared connection of the test; {@link #newChannel} creates others. */
+  /**  Returns the test's shared channel. Use {@link #newChannel} for a separate connection.
+ */
   public ManagedChannel channel() {
     return channel;
   }
@@ -254,7 +258,8 @@ public final class TestNode implements AutoCloseable {
     }
   }
 
-  /** Applies the submissions of other nodes, like the group commit of a leader. */
+  /**  Returns a stub for the leader's group commit, which applies forwarded submissions.
+ */
   private static ForwardedSubmissions applying(Shards shards) {
     return (number, submissions) -> {
       List<CompletableFuture<Outcome>> outcomes = new ArrayList<>();

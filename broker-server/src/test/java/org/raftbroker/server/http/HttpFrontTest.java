@@ -88,7 +88,7 @@ class HttpFrontTest {
   }
 
   @Test
-  void theIndexLinksToEveryPage() throws Exception {
+  void indexLinksToEveryPage() throws Exception {
     String index = get("/").body();
 
     for (String path : List.of("/metrics", "/healthz", "/readyz")) {
@@ -196,7 +196,7 @@ class HttpFrontTest {
 
   /** Regression test: 130 idle connections blocked the probes of a healthy node. */
   @Test
-  void evictsSilentConnectionsForProbes() throws Exception {
+  void evictsIdleConnectionsToMakeRoomForProbes() throws Exception {
     List<Socket> silent = new ArrayList<>();
     try {
       for (int i = 0; i < 130; i++) {
@@ -214,7 +214,7 @@ class HttpFrontTest {
 
   /** Regression test: a connection with a request in progress was never evicted. */
   @Test
-  void evictsUnfinishedRequestsForProbes() throws Exception {
+  void evictsIncompleteRequestsToMakeRoomForProbes() throws Exception {
     List<Socket> busy = new ArrayList<>();
     try {
       for (int i = 0; i < HttpFront.MAX_CONNECTIONS; i++) {
@@ -312,7 +312,7 @@ class HttpFrontTest {
   }
 
   @Test
-  void closingFreesTheAddress() throws Exception {
+  void closeReleasesThePort() throws Exception {
     front.close();
     front.close();
 

@@ -26,7 +26,7 @@ class KeyValuesTest {
         "C:\\dir           | id=\"C:\\\\dir\"",
         "``                | id=\"\"",
       })
-  void valuesAreQuotedOnlyWhereTheyWouldBeMisread(String value, String rendered) {
+  void quotesOnlyAmbiguousValues(String value, String rendered) {
     assertThat(render("id", value)).isEqualTo(" " + rendered);
   }
 

@@ -19,7 +19,7 @@ class LogFormatTest {
   private static final String TIME = "\\d{4}-\\d\\d-\\d\\dT\\d\\d:\\d\\d:\\d\\d\\.\\d{3}Z ";
 
   @Test
-  void anEventIsOneReadableLine() throws Exception {
+  void textFormatWritesOneLinePerEvent() throws Exception {
     List<String> lines = standardError(Map.of());
 
     assertThat(lines.get(0))

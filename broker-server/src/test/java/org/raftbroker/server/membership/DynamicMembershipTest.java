@@ -14,7 +14,8 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 /** The tests that every provider with dynamic members must pass. Each provider has a subclass. */
 @Execution(ExecutionMode.CONCURRENT)
 public abstract class DynamicMembershipTest {
-  /** Serf needs 6 s to report a failed agent, and this machine may be busy. */
+  /**  A generous timeout, because Serf takes 6 s to detect a failure even on an idle machine.
+ */
   protected static final Duration TIMEOUT = Duration.ofSeconds(30);
 
   private Fleet fleet;

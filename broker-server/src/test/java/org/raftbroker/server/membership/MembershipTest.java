@@ -32,7 +32,7 @@ final class MembershipTest {
   }
 
   @Test
-  void listedMembersAreKnownBeforeTheyAreSeen() {
+  void listsConfiguredMembersBeforeDiscovery() {
     assertThat(membership.members())
         .containsExactly(
             new MemberView(member("n1", 1), Presence.UNSEEN),
@@ -94,7 +94,7 @@ final class MembershipTest {
   }
 
   @Test
-  void forgetsOnlyUnlistedMembers() {
+  void expiresOnlyMembersAbsentFromConfiguration() {
     membership.report(member("n1", 1), Presence.FAILED);
     membership.report(member("n7", 1), Presence.UP);
     membership.report(member("n8", 1), Presence.UP);
@@ -138,7 +138,7 @@ final class MembershipTest {
   }
 
   @Test
-  void scaledDownMemberHasLeftUnlessItIsUp() {
+  void marksScaledDownMemberAsLeftUnlessStillUp() {
     membership.report(member("n1", 1), Presence.UP);
     membership.report(member("n3", 1), Presence.STOPPED);
     membership.reportScaledAway(Set.of("n1", "n3"));

@@ -4,7 +4,8 @@ import java.time.InstantSource;
 import java.util.Collection;
 import java.util.List;
 
-/** The membership of a static list. It cannot tell who is up, so all members count as up. */
+/**  Creates a membership from a static list, in which all members are assumed to be up.
+ */
 public final class StaticMembership {
   private StaticMembership() {}
 

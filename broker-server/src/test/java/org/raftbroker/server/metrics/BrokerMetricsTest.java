@@ -29,7 +29,8 @@ import org.raftbroker.server.membership.StaticMembership;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.Incarnation;
 
-/** Checks the text that Prometheus scrapes after known calls. */
+/**  Records known events and checks the resulting Prometheus output.
+ */
 class BrokerMetricsTest {
   @TempDir private Path directory;
   private final List<TestShard> shards = new ArrayList<>();
@@ -43,7 +44,7 @@ class BrokerMetricsTest {
   }
 
   @Test
-  void publishesAreCountedByMessageAndTimedByCall() {
+  void countsPublishesPerMessageAndLatencyPerCall() {
     metrics.onPublished(3, 300, 2 * MILLISECOND);
     metrics.onPublished(1, 50, 7 * MILLISECOND);
 
@@ -69,7 +70,7 @@ class BrokerMetricsTest {
   }
 
   @Test
-  void activityMatchesTheMetrics() {
+  void activityCountersMatchExportedMetrics() {
     metrics.onPublished(3, 300, 2 * MILLISECOND);
     metrics.onDelivered(2, 500);
     metrics.onFetched(120, 7 * MILLISECOND);
@@ -350,7 +351,7 @@ class BrokerMetricsTest {
 
   @ParameterizedTest
   @MethodSource("hotPath")
-  void theHotPathAllocatesNothing(Runnable call) {
+  void hotPathDoesNotAllocate(Runnable call) {
     ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
     int calls = 20_000;
     for (int i = 0; i < calls; i++) {

@@ -36,7 +36,7 @@ class MetricsPageTest {
   private static final Member ALONE = new Member("n1", ANYWHERE, ANYWHERE, ANYWHERE);
 
   @Test
-  void explainsEveryMetric(@TempDir Path directory) throws IOException {
+  void documentsEveryMetric(@TempDir Path directory) throws IOException {
     String page = Files.readString(Path.of("../docs/reference/metrics.md"));
     try (BrokerMetrics metrics = new BrokerMetrics();
         TestShard leader = new TestShard(directory);
@@ -73,7 +73,7 @@ class MetricsPageTest {
       metrics.onError("Publish", Status.Code.UNAVAILABLE, "NO_QUORUM");
 
       SortedSet<String> exposed = matches(EXPOSED, metrics.scrape());
-      // Micrometer adds a maximum to each histogram.
+      // Ignore the _max series that Micrometer adds to each histogram.
       exposed.removeIf(name -> name.endsWith("_max"));
 
       assertThat(matches(EXPLAINED, page)).isEqualTo(exposed).hasSizeGreaterThan(20);

@@ -37,7 +37,8 @@ import org.raftbroker.server.membership.Member;
 import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 
-/** The nodes n1 and n2 have replicas. The node n3 has none, but has subscriptions. */
+/**  Tests reads and subscriptions on a node without replicas (n3), served by n1 and n2.
+ */
 @Timeout(120)
 @Execution(ExecutionMode.CONCURRENT)
 @Tag("integration")
@@ -123,7 +124,7 @@ final class FollowingTest {
 
   /** A follower that was 3.5 s behind used to fail reads with NO_QUORUM in a healthy shard. */
   @Test
-  void fetchAtALaggingReplicaIsServedByAnotherReplica() {
+  void fetchFailsOverFromLaggingReplica() {
     outside.serve(ORDERS, true);
     outside.lag(ORDERS);
     publish(ORDERS, 1);
@@ -144,7 +145,7 @@ final class FollowingTest {
   }
 
   @Test
-  void thousandsOfSubjectsAreFollowed() {
+  void streamsThousandsOfSubjectsFromRemoteReplica() {
     List<Subject> subjects =
         IntStream.range(0, 3_000).mapToObj(i -> new Subject("subject." + i)).toList();
     List<ReceivingClient> clients = new ArrayList<>();
@@ -178,7 +179,7 @@ final class FollowingTest {
       publish(ORDERS, count);
       published += count;
       if (serves) {
-        // A replica may be behind, and may learn of entries late.
+        // Simulate replication lag by applying a random number of the pending messages.
         int more = random.nextInt(published - applied + 1);
         apply(more);
         applied += more;
@@ -238,7 +239,7 @@ final class FollowingTest {
   }
 
   @Test
-  void readsFailOverAndFailPromptlyWhenNoReplicaIsLeft() {
+  void readsFailOverUntilNoReplicaIsLeft() {
     publish(ORDERS, 1);
     Shard shard = outside.shards.of(ORDERS);
     assertThat(shard.fetch(ORDERS, 1).join().id()).isEqualTo(1);
@@ -258,7 +259,8 @@ final class FollowingTest {
     return ReceivingClient.fast(loop).subscribe(outside.delivery, subject, start);
   }
 
-  /** Returns the node from which the node without a replica follows a subject. */
+  /**  Returns the node that currently streams the subject to the node without replicas.
+ */
   private TestNode followed(Subject subject) {
     int shard = outside.shards.of(subject).number();
     assertThat(shard).isBetween(0, SHARDS - 1);

@@ -69,7 +69,8 @@ final class NodeWithoutReplicas implements AutoCloseable {
     delivery.start();
   }
 
-  /** Applies messages to this node's own replica, whether it serves or not. */
+  /**  Applies messages to the local replica, even if it is not serving reads.
+ */
   void apply(Subject subject, List<NewMessage> messages) {
     own.get(shards.of(subject).number()).apply(new AppendBatch(messages));
   }
@@ -79,7 +80,8 @@ final class NodeWithoutReplicas implements AutoCloseable {
     own.get(shards.of(subject).number()).isLagging = true;
   }
 
-  /** Sets whether this node's own replica serves. */
+  /**  Sets whether the local replica serves reads.
+ */
   void serve(Subject subject, boolean serves) {
     int shard = shards.of(subject).number();
     own.get(shard).isServing = serves;

@@ -138,7 +138,7 @@ final class PeerConnectionsTest {
    * A call on a stream that was just cancelled must fail like the others, not as an internal error.
    */
   @Test
-  void callsRacingWithStreamCancellationFailLikeOtherCalls() throws Exception {
+  void raceWithStreamCancellationCausesNoInternalError() throws Exception {
     TestNode impatient = start("n2", SHORT_TIMEOUTS);
     here.close();
     nodes.remove(here);
@@ -157,15 +157,15 @@ final class PeerConnectionsTest {
   @Test
   void timesOutUnresponsivePeer() throws Exception {
     TestNode impatient = start("n2", SHORT_TIMEOUTS);
-    // Connect first: in a cold JVM, connecting can take longer than both calls wait.
+    // Connect first, because in a cold JVM connecting can exceed both calls' timeouts.
     get(impatient.peers.awaitMapOnceConnected("n1", 0));
     here.holdPublishes();
     CompletableFuture<List<Outcome>> call =
         impatient.peers.forward("n1", 0, List.of(submission("a")));
 
     assertThatThrownBy(() -> get(call)).hasMessageContaining("no response within");
-    // The next call uses a new stream. Its response may be too late, too, so check only that the
-    // call reaches the peer.
+    // The next call uses a new stream. It may also time out, so check only that the call reaches
+    // the peer.
     var unused = impatient.peers.forward("n1", 0, List.of(submission("b"), submission("c")));
     Awaitility.await().until(() -> here.heldMessages() >= 2);
   }

@@ -58,7 +58,7 @@ final class RecoveryPlannerTest {
   }
 
   @Test
-  void aMembershipChangeNeedsBothMajorities() throws IOException {
+  void jointConsensusRequiresOldAndNewMajorities() throws IOException {
     Replica.Builder changing = replica(0, "abc").addAllFormerVoters(List.of("a", "c", "d"));
 
     RecoveryPlan plan =
@@ -69,7 +69,7 @@ final class RecoveryPlannerTest {
   }
 
   @Test
-  void eachShardGetsItsMostRecentSource() throws IOException {
+  void choosesMostRecentSourcePerShard() throws IOException {
     var stored = List.of(offers(Source.BACKUP, 4, 4, 4), offers(Source.DATABASES, 3, 3, 6));
 
     RecoveryPlan plan =
@@ -107,7 +107,7 @@ final class RecoveryPlannerTest {
   }
 
   @Test
-  void survivorsDoNotUseAnotherClustersBackup() throws IOException {
+  void quorumRecoveryDoesNotUseBackupFromAnotherCluster() throws IOException {
     RecoveryPlanner planner =
         planner(
             List.of(

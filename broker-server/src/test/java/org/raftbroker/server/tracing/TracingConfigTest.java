@@ -20,12 +20,12 @@ final class TracingConfigTest {
   @TempDir private Path directory;
 
   @Test
-  void absentKeysHaveTheDefaults() throws IOException {
+  void omittedKeysUseDefaults() throws IOException {
     assertThat(read("")).isEqualTo(TracingConfig.DEFAULT);
   }
 
   @Test
-  void everyKeyIsRead() throws IOException {
+  void parsesAllSettings() throws IOException {
     assertThat(read("tracing: {endpoint: 'https://collector:4318/'}"))
         .isEqualTo(new TracingConfig(Optional.of(URI.create("https://collector:4318"))));
   }

@@ -33,7 +33,7 @@ final class ConnectionLimitTest {
   }
 
   @Test
-  void anUnauthenticatedFloodReplacesOnlyItsOwnConnections() {
+  void unauthenticatedFloodEvictsOnlyItsOwnConnections() {
     List<EmbeddedChannel> clients = connect(24, "127.0.0.1", "shop");
     List<EmbeddedChannel> probe = connect(1, "127.0.0.3", null);
 

@@ -63,7 +63,7 @@ final class FairSchedulerTest {
   }
 
   @Test
-  void wastedWorkGetsOnlyAFractionOfTheTime() {
+  void limitsCpuShareOfWastedWork() {
     Runnable work = task("invalid", 20);
     for (int i = 0; i < 100; i++) {
       scheduler.submit(

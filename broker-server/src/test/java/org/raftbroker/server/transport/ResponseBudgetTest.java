@@ -28,7 +28,7 @@ final class ResponseBudgetTest {
    * exhausted it.
    */
   @Test
-  void limitsAClientToAboutHalfRegardlessOfConnectionCount() {
+  void limitsClientToAboutHalfTheBudgetAcrossConnections() {
     for (int i = 0; i < 100; i++) {
       fill(new Flow("greedy"));
     }
@@ -37,14 +37,14 @@ final class ResponseBudgetTest {
   }
 
   @Test
-  void aStalledConnectionLeavesRoomForTheOtherConnectionsOfItsClient() {
+  void stalledConnectionDoesNotStarveOtherConnectionsOfSameClient() {
     fill(new Flow("shop"));
 
     assertThat(budget.open(new Flow("shop")).tryGrowTo(LARGEST)).isTrue();
   }
 
   @Test
-  void aClientThatReadsIsServedWhileSeveralOthersStall() {
+  void servesActiveClientWhileOtherClientsStall() {
     for (int i = 0; i < 80; i++) {
       fill(new Flow("greedy" + i / 10));
     }

@@ -7,11 +7,8 @@ import org.raftbroker.proto.admin.DeadLetter;
 import org.raftbroker.proto.admin.ListDeadLettersRequest;
 import org.raftbroker.proto.admin.SubjectId;
 
-/**
- * The filter of a list request. Dead letters are sorted by subject, so only those with the
- * pattern's prefix need to be read.
- *
- * @param reason in lower case
+/**  The filter for listing dead letters. Dead letters are sorted by subject, so only those with the pattern's prefix need to be read.
+ * @param reason the failure reason to search for, in lower case
  */
 record DeadLetterFilter(SubjectPattern subjects, String reason) {
   static DeadLetterFilter of(ListDeadLettersRequest request) {

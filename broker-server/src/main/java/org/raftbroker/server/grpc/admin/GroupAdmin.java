@@ -110,10 +110,8 @@ record GroupAdmin(GroupService groups) {
         ListGroupsResponse.newBuilder());
   }
 
-  /**
-   * Fills a page. A page never ends at a hidden group, because the page token would reveal its
-   * name.
-   */
+  /**  Collects one page of groups. A page never ends with a group that is hidden from the caller, because the page token would reveal that group's name.
+ */
   private CompletableFuture<ListGroupsResponse> list(
       Caller caller, String afterName, int pageSize, ListGroupsResponse.Builder page) {
     return groups

@@ -27,10 +27,8 @@ import org.raftbroker.storage.Archive;
 import org.raftbroker.storage.LostRange;
 import org.raftbroker.storage.StorageCheck;
 
-/**
- * Administration of Cassandra and PostgreSQL. Runs on event loops and never blocks.
- *
- * @param databases null without an archive
+/**  Administration of Cassandra and PostgreSQL. Runs on event loops and never blocks.
+ * @param databases the shared databases, or null if no archive is configured
  */
 public record StorageAdmin(Shards shards, @Nullable Databases databases) {
   /** This node's view of both databases. Thread-safe and non-blocking. */

@@ -45,10 +45,8 @@ record SubjectAdmin(Shards shards, Quotas quotas) {
 
   private static final int DEFAULT_PAGE_SIZE = 100;
 
-  /**
-   * The order defined by the API: by the names' UTF-8 bytes. Java's string order differs above
-   * U+FFFF.
-   */
+  /**  Sorts subjects by the UTF-8 bytes of their names, as the API requires. Java's string order differs above U+FFFF.
+ */
   private static final Comparator<KnownSubject> BY_NAME =
       (a, b) -> Arrays.compareUnsigned(a.subject().utf8(), b.subject().utf8());
 
@@ -195,7 +193,8 @@ record SubjectAdmin(Shards shards, Quotas quotas) {
   }
 
   private ListSubjectsResponse page(List<KnownSubject> found, int pageSize) {
-    // A replica that has not applied a split yet lists the subjects of both halves.
+    // Deduplicate, because a replica that has not yet applied a split lists the subjects of both
+    // resulting shards.
     Set<KnownSubject> distinct = new TreeSet<>(BY_NAME);
     distinct.addAll(found);
     List<KnownSubject> page = distinct.stream().limit(pageSize).toList();

@@ -6,10 +6,7 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.server.grpc.call.ErrorStatus;
 
-/**
- * Converts the errors of one request's elements. An error is far larger than the element that
- * causes it, so only the first errors have details, and the others share one status per reason. Not
- * thread-safe.
+/**  Converts the per-element errors of a batch request. To bound the response size, only the first errors include details; later errors share one status per reason. Not thread-safe.
  */
 public final class BatchErrors {
   /**

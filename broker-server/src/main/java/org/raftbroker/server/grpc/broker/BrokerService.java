@@ -33,9 +33,7 @@ import org.raftbroker.server.peer.PeerBroadcast;
 import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.storage.Outcome;
 
-/**
- * The public service. Each method translates the request, calls one method and translates the
- * result back. It runs on the event loop of the call's connection and never blocks.
+/**  The public gRPC service. Each handler converts the request, delegates it and converts the result. Handlers run on the connection's event loop and never block.
  */
 public final class BrokerService {
   private final Shards shards;
@@ -181,7 +179,7 @@ public final class BrokerService {
     PublishFrame frame = frame(caller, request.getMessagesList());
     CompletableFuture<List<PublishFrame>> responded = new CompletableFuture<>();
     frame.publish(() -> responded.complete(List.of(frame)));
-    // Keep this work off the apply thread, on which all clients depend.
+    // Encode the results asynchronously, to avoid delaying the apply thread that all clients share.
     return responded.thenApplyAsync(
         frames -> PublishResults.encode(frames, "", observer, BrokerGrpc.getPublishBatchMethod()),
         loops.executorFor(caller.client()));

@@ -42,7 +42,8 @@ import org.raftbroker.time.SystemScheduler;
 
 /** Handles the worker RPCs. Runs on event loops and never blocks. */
 final class ConsumeCalls {
-  /** Batches share a frame up to this size, so that a large message is sent in its own frame. */
+  /**  Maximum size up to which batches are combined into one frame. A larger message is sent in its own frame.
+ */
   private static final int MAX_FRAME_BYTES = 256 * 1024;
 
   private final GroupService groups;
@@ -52,7 +53,7 @@ final class ConsumeCalls {
   private final RequestObserver observer;
   private final Set<Call<?>> open = ConcurrentHashMap.newKeySet();
 
-  // Set once, before endAll ends the open calls.
+  // The shutdown reason. Set once, before {@code endAll} closes the open calls.
   private volatile @Nullable BrokerException ended;
 
   ConsumeCalls(GroupService groups, Quotas quotas, EventLoops loops, RequestObserver observer) {
@@ -242,7 +243,8 @@ final class ConsumeCalls {
       continueReading();
     }
 
-    /** Counts the leases that the worker has reported, and its settlements in flight. */
+    /**  Updates the call's memory accounting with the worker's reported leases and in-flight settlements.
+ */
     private void countRetained() {
       meter.spanShards(groups.shardCount());
       meter.setRetained(firstFrameBytes + (relay == null ? 0 : relay.inFlightBytes()));
@@ -301,8 +303,8 @@ final class ConsumeCalls {
       }
       send(frame);
       countRetained();
-      // Deferred, because gRPC would deliver the next request while the relay is still processing
-      // this frame.
+      // Defer reading the next request. Otherwise gRPC would deliver it while the relay is still
+      // processing this frame.
       if (!isReading && streamsRequests) {
         loop.execute(this::continueReading);
       }

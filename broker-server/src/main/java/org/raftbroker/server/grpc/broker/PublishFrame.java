@@ -22,10 +22,7 @@ import org.raftbroker.server.grpc.call.RequestObserver;
 import org.raftbroker.server.grpc.call.WireFormat;
 import org.raftbroker.storage.Outcome;
 
-/**
- * The messages of one request frame. It splits them by shard, publishes them and puts their results
- * back into request order. Created and read on one event loop; only {@link #hasResponse} may be
- * called by any thread.
+/**  Splits the messages of one request frame by shard, publishes them and puts their results back into request order. Created and read on one event loop; only {@link #hasResponse} may be called by any thread.
  */
 final class PublishFrame {
 
@@ -69,7 +66,8 @@ final class PublishFrame {
     PublishFrame frame = new PublishFrame(requests.size(), tracer);
     @Nullable NewMessage[] valid = new @Nullable NewMessage[requests.size()];
     Shard[] shardOfValid = new Shard[requests.size()];
-    // Use one layout for the whole frame, so that all messages of a subject stay in the same part.
+    // Use the same shard layout for the whole frame, so that a subject's messages are all submitted
+    // together.
     Layout layout = shards.layout();
     List<? extends Shard> all = shards.all();
     for (int i = 0; i < valid.length; i++) {
@@ -82,8 +80,8 @@ final class PublishFrame {
         frame.errors[i] = frame.rejected.add(rejection);
         continue;
       }
-      // Reject the whole frame, because later messages would overtake a single message that must be
-      // retried.
+      // If the rate quota is exceeded, reject the whole frame. Rejecting a single message would let
+      // later messages overtake its retry.
       quotas.requireRate(message.subject());
       valid[i] = message;
       frame.bodyBytes += message.body().size();
@@ -98,13 +96,15 @@ final class PublishFrame {
     }
     frame.split(requests, valid, shardOfValid, quotas, layout.count());
     if (frame.rejected.count() > 0 || frame.parts.size() > 1) {
-      // The bodies alias the whole receive buffer, but each shard accounts only for its own part.
+      // Copy the bodies. Otherwise they would retain the whole receive buffer, although each shard
+      // accounts only for its own messages.
       frame.parts.forEach(part -> part.messages.replaceAll(NewMessage::withCopiedBody));
     }
     return frame;
   }
 
-  /** Returns whether the effort of decoding and validating the frame was largely wasted. */
+  /**  Returns whether all messages were rejected, or more than {@code BatchErrors.MAX_DETAILED}. The scheduler then counts the frame as wasted work.
+ */
   boolean hasManyErrors() {
     return parts.isEmpty() || rejected.count() > BatchErrors.MAX_DETAILED;
   }
@@ -157,7 +157,8 @@ final class PublishFrame {
       onResponse.run();
       return;
     }
-    // The callbacks use only these locals, so that a cancelled call frees the rest of its frame.
+    // Capture only local variables in the callbacks, so that the rest of the frame can be
+    // garbage-collected if the call is cancelled.
     AtomicInteger remaining = inFlightParts;
     MessageTracer spans = tracer;
     remaining.set(parts.size());
@@ -209,7 +210,8 @@ final class PublishFrame {
     return errors[position];
   }
 
-  /** Returns how many bytes of memory the frame uses while it waits. */
+  /**  Returns the frame's estimated memory usage in bytes while it is in flight.
+ */
   int estimatedBytes() {
     return estimatedBytes;
   }

@@ -100,9 +100,8 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
     private final MeteredCall meter = MeteredCall.current();
     private final Executor turns = loops.executorFor(meter.client());
 
-    /**
-     * Set by the thread that completes a frame, so that one event loop task can handle many frames.
-     */
+    /**  Whether a drain task is already scheduled. Set by the thread that completes a frame, so that one event loop task can handle many frames.
+ */
     private final AtomicBoolean drainScheduled = new AtomicBoolean();
 
     private final Queue<PublishFrame> inFlight = new ArrayDeque<>();
@@ -144,7 +143,8 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
       try {
         frame = frames.apply(caller, request.message().getMessagesList());
       } catch (BrokerException rejection) {
-        // The whole frame is rejected, so the error cannot be attached to an individual message.
+        // Close the stream, because an error for a whole frame cannot be reported as a per-message
+        // result.
         endOnLoop(rejection);
         return;
       }
@@ -169,8 +169,8 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
 
     @Override
     public void onCancel() {
-      // The shards still publish the messages that they received, but there is no client left to
-      // respond to.
+      // Discard the pending results, because the client can no longer receive them. Messages
+      // already submitted to the shards are still published.
       inFlight.clear();
       closed = true;
       onComplete();
@@ -182,7 +182,8 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
       unwatch.run();
     }
 
-    /** Called on any thread. */
+    /**  Handles the completion of a frame. May be called on any thread.
+ */
     private void onResponse() {
       if (drainScheduled.compareAndSet(false, true)) {
         turns.execute(this::scheduledDrain);
@@ -190,7 +191,8 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
     }
 
     private void scheduledDrain() {
-      // Reset before the check: a frame completed after the check then schedules another task.
+      // Clear the flag before checking for completed frames, so that a frame that completes later
+      // schedules another task.
       drainScheduled.set(false);
       drain();
     }
@@ -230,7 +232,8 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
     }
 
     private void continueReading() {
-      // The shards limit their own queues, but not the results waiting for the client to read them.
+      // Charge pending results to this call, because the shards' queue limits do not cover results
+      // that the client has not read yet.
       meter.setRetained(
           errorBytes + inFlightMessages * (call.isReady() ? SLOT_BYTES : RESULT_BYTES));
       if (!reading

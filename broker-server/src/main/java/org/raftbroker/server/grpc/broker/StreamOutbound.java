@@ -25,15 +25,14 @@ import org.raftbroker.server.transport.ResponseBudget;
  * of messages. Confined to the call's event loop.
  */
 final class StreamOutbound implements Outbound {
-  /** Large enough to amortize the per-frame overhead. */
+  /**  Maximum number of messages per batch, chosen to amortize the per-frame overhead.
+ */
   private static final int MAX_BATCH_MESSAGES = 100;
 
   private static final int MAX_BATCH_BYTES = 64 * 1024;
 
-  /**
-   * Maximum number of bytes waiting for the client's flow control. At this limit the subscription
-   * pauses, so this is the memory that a slow subscriber uses.
-   */
+  /**  Maximum number of bytes buffered because of client flow control. The subscription pauses at this limit, which bounds the memory used by a slow subscriber.
+ */
   static final int MAX_UNSENT_BYTES = 64 * 1024;
 
   private final ServerCall<?, Encoded> call;
@@ -57,10 +56,8 @@ final class StreamOutbound implements Outbound {
     this.loop = handler.loops().current();
   }
 
-  /**
-   * Tells the client that the subscription is established. Must be called before anything is sent.
-   * {@code onCapacity} is called when a message that was waiting for response memory can be sent.
-   */
+  /**  Tells the client that the subscription is established. Must be called before anything is sent. {@code onCapacity} is called when a message that was waiting for space in the response budget can be sent.
+ */
   void open(Runnable onCapacity) {
     call.sendHeaders(new Metadata());
     this.onCapacity = onCapacity;
@@ -122,9 +119,8 @@ final class StreamOutbound implements Outbound {
     onCapacity.run();
   }
 
-  /**
-   * Sends the broadcast that was waiting for response memory, or drops it if the call is closed.
-   */
+  /**  Sends the broadcast that was waiting for space in the response budget, or drops it if the call is closed.
+ */
   private void sendPendingBroadcast() {
     byte[] frame = pendingBroadcast;
     if (frame != null) {
@@ -183,7 +179,8 @@ final class StreamOutbound implements Outbound {
     }
   }
 
-  /** Ends the call, whether it was opened or not. */
+  /**  Closes the call with an error, whether or not the stream was opened.
+ */
   void reject(@Nullable Throwable failure) {
     open = false;
     if (!ended) {
@@ -195,7 +192,7 @@ final class StreamOutbound implements Outbound {
 
   private void send(byte[] frame) {
     if (!open) {
-      return; // the client is gone; the subscription will be cancelled soon
+      return; // the client disconnected; cancellation follows shortly
     }
     if (!handler.batches()) {
       call.sendMessage(Encoded.of(frame));

@@ -47,7 +47,8 @@ record SubscribeHandler(
   /** A subject or pattern subscription. */
   private record Placed(Runnable onReady, Runnable cancel) {}
 
-  /** The call of one subscription. Confined to its event loop. */
+  /**  Handles a single subscribe call. Confined to its event loop.
+ */
   private final class Call extends ServerCall.Listener<Request<SubscribeRequest>> {
     private final StreamOutbound outbound;
     private final MeteredCall meter = MeteredCall.current();
@@ -141,7 +142,8 @@ record SubscribeHandler(
       }
     }
 
-    /** A failed write can close the call without ending the subscription. */
+    /**  Also cleans up on completion, because a failed write can close the call without cancelling the subscription.
+ */
     @Override
     public void onComplete() {
       onCancel();
@@ -154,7 +156,7 @@ record SubscribeHandler(
       }
       outbound.open(placed.onReady);
       subscription = placed;
-      // Messages may have arrived before the transport could be used.
+      // Flush any messages that arrived before the transport was ready.
       placed.onReady.run();
     }
 

@@ -55,7 +55,7 @@ public record Authentication(
     if (caller.isDone()) {
       return start(caller, call, headers, next);
     }
-    // Until the token is verified, all headers stay in memory.
+    // Charge the headers to the call, because they stay in memory until the token is verified.
     MeteredCall meter = MeteredCall.current();
     meter.setRetained(LimitsConfig.MAX_METADATA_BYTES);
     Waiting<Q> waiting =
@@ -74,7 +74,8 @@ public record Authentication(
       @Override
       public <Q, A> ServerCall.Listener<Q> interceptCall(
           ServerCall<Q, A> call, Metadata headers, ServerCallHandler<Q, A> next) {
-        // Envoy adds this header to the calls of its clients.
+        // A call without this header comes from the proxy itself, because Envoy adds the header to
+        // all forwarded calls.
         if (isFromProxy(call) && !headers.containsKey(FORWARDED_FOR)) {
           MeteredCall.current().chargeToClient("proxy");
           return next.startCall(call, headers);
@@ -92,9 +93,11 @@ public record Authentication(
     }
     try {
       PeerIdentity direct = ClientCertificates.ofConnection(call);
-      // A proxy's certificate is checked only when it connects, as for calls between nodes.
+      // Proxies are exempt from the expiry check: like node certificates, their certificates are
+      // checked only at connection time.
       if (direct != null && direct.kind() != PeerIdentity.Kind.PROXY && access.hasExpired(direct)) {
-        // Only a new handshake can present a renewed certificate.
+        // Close the connection, because the client needs a new TLS handshake to present a renewed
+        // certificate.
         connections.close(call.getAttributes().get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR));
         throw new BrokerException(
             Reason.CREDENTIAL_EXPIRED,
@@ -139,9 +142,11 @@ public record Authentication(
     return direct != null && direct.kind() == PeerIdentity.Kind.PROXY;
   }
 
-  /** Returns the client's IP address. A proxy appends it to whatever the client has claimed. */
+  /**  Returns the client's IP address. Behind a proxy, this is the last forwarded address, because the client can forge the earlier entries.
+ */
   private String address(ServerCall<?, ?> call, Metadata headers) {
-    // Without certificates a proxy cannot be recognized, and every caller is trusted anyway.
+    // Trust the header on an unsecured node too: without certificates, proxies cannot be
+    // identified, and every caller is trusted anyway.
     String forwarded =
         isFromProxy(call) || !certificates.exist() ? headers.get(FORWARDED_FOR) : null;
     if (forwarded != null) {

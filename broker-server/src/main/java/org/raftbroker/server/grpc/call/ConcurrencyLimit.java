@@ -7,13 +7,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
-/**
- * Limits the work that each client has in progress for one method, weighted by its memory. Further
- * calls wait here in arrival order, still encoded, instead of in the queues that all clients share.
- * Thread-safe.
+/**  Limits each client's concurrent calls to a method, weighted by their memory usage. Excess calls are queued here in FIFO order, still encoded, so that they do not fill the queues that all clients share. Thread-safe.
  */
 final class ConcurrencyLimit {
-  /** Maximum bytes in progress per client. Further calls wait. */
+  /**  Maximum in-flight bytes per client. Additional calls are queued.
+ */
   static final long MAX_BYTES = 8 << 20;
 
   private final long callBytes;
@@ -26,7 +24,8 @@ final class ConcurrencyLimit {
     long bytes;
   }
 
-  /** Creates a limit of {@code maxCalls} per client, or fewer if their requests are large. */
+  /**  Creates a limit of {@code maxCalls} concurrent calls per client. Large requests reduce the effective limit.
+ */
   ConcurrencyLimit(int maxCalls) {
     this.callBytes = MAX_BYTES / maxCalls;
   }
@@ -36,7 +35,8 @@ final class ConcurrencyLimit {
     return new Permit(client, callBytes + requestBytes, onGranted);
   }
 
-  /** The right to run one call. */
+  /**  A permit to run one call.
+ */
   final class Permit {
     private final String client;
     private final long bytes;

@@ -34,7 +34,8 @@ public record ErrorStatus(Code code, String reason, com.google.rpc.Status proto)
 
   private static final Logger log = LoggerFactory.getLogger(ErrorStatus.class);
 
-  /** Converts a future's failure. Null indicates a bug, because the future had no value either. */
+  /**  Converts a future's failure. A null failure indicates a bug: the future completed with neither a value nor an exception.
+ */
   public static ErrorStatus of(@Nullable Throwable failure) {
     Throwable cause =
         failure instanceof CompletionException && failure.getCause() != null
@@ -110,7 +111,7 @@ public record ErrorStatus(Code code, String reason, com.google.rpc.Status proto)
   }
 
   private static Code code(Reason reason) {
-    return switch (reason) { // no default: a new Reason must not compile until it has a code
+    return switch (reason) { // no default, so that an unmapped Reason fails to compile
       case SUBJECT_INVALID,
           WILDCARD_NOT_ALLOWED,
           ID_INVALID,
@@ -132,7 +133,7 @@ public record ErrorStatus(Code code, String reason, com.google.rpc.Status proto)
           SETTLEMENT_INVALID ->
           Code.INVALID_ARGUMENT;
       case CREDENTIAL_MISSING, CREDENTIAL_INVALID -> Code.UNAUTHENTICATED;
-      // Clients resume after UNAVAILABLE, and then send their renewed credential.
+      // Use UNAVAILABLE, so that clients retry with their renewed credential.
       case CREDENTIAL_EXPIRED, ACCESS_UNAVAILABLE -> Code.UNAVAILABLE;
       case SUBJECT_RESERVED, NOT_A_PEER, NOT_PERMITTED -> Code.PERMISSION_DENIED;
       case ID_NOT_PUBLISHED,
@@ -181,7 +182,8 @@ public record ErrorStatus(Code code, String reason, com.google.rpc.Status proto)
     };
   }
 
-  /** Returns the invalid request field by its proto name; empty for the request as a whole. */
+  /**  Returns the proto name of the invalid field, or an empty string if the error applies to the whole request.
+ */
   private static String field(BrokerException rejection) {
     String named = rejection.metadata().get(FIELD);
     if (named != null) {
@@ -208,7 +210,7 @@ public record ErrorStatus(Code code, String reason, com.google.rpc.Status proto)
     return switch (reason) {
       case TOO_MANY_PENDING, CONFLICT -> 100; // a few group commits
       case NO_QUORUM, TIMED_OUT -> 500; // about the duration of an election
-      case SHUTTING_DOWN, REPLICA_UNAVAILABLE -> 1000; // another node may serve it immediately
+      case SHUTTING_DOWN, REPLICA_UNAVAILABLE -> 1000; // another node may be available sooner
       case SLOW_CONSUMER, ARCHIVE_UNAVAILABLE, ACCESS_UNAVAILABLE -> 1000;
       case ARCHIVE_NOT_OPEN, ARCHIVE_BACKLOG_FULL -> 5000; // needs a database to recover
       case DISK_FULL -> 2000; // needs a purge, or messages to expire

@@ -16,7 +16,8 @@ public final class GroupAccess {
   /** Returns a group if the caller has a permission on all its subjects; otherwise throws. */
   public static Group permitted(Caller caller, Action action, Group group) {
     if (!isVisible(caller, group.subjects())) {
-      // The usual error would reveal subject names that the caller must not see.
+      // Throw a generic error, because the standard permission error would reveal subject names
+      // that the caller must not see.
       throw new BrokerException(
           Reason.NOT_PERMITTED,
           "%s has no permission on the subjects of group \"%s\"; an administrator can grant \"%s\" with \"brokerctl permissions grant\""

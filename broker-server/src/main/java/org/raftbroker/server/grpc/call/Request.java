@@ -3,10 +3,7 @@ package org.raftbroker.server.grpc.call;
 import com.google.protobuf.MessageLite;
 import org.jspecify.annotations.Nullable;
 
-/**
- * A request frame that is decoded on first use. Until then it occupies only its size on the wire.
- * Decoding errors reach the handler, because gRPC itself would report them as INTERNAL. Not
- * thread-safe.
+/**  A request frame that is decoded on first use. Until then it occupies only its size on the wire. Decoding errors are passed to the handler, because gRPC itself would report them as INTERNAL. Not thread-safe.
  */
 public final class Request<T> {
   private static final byte[] RELEASED = {};
@@ -34,7 +31,8 @@ public final class Request<T> {
     this.isCompressed = isCompressed;
   }
 
-  /** Returns whether decoding can take milliseconds. */
+  /**  Returns whether decoding may be expensive, on the order of milliseconds.
+ */
   boolean mayBeExpensive() {
     return isCompressed || wireBytes > MAX_CHEAP_BYTES;
   }
@@ -43,11 +41,9 @@ public final class Request<T> {
     return wireBytes;
   }
 
-  /**
-   * Estimates the memory of the decoded message without retaining any of it.
-   *
-   * @throws BrokerException if the request is malformed or exceeds a limit
-   */
+  /**  Estimates the heap size of the decoded message, without retaining the message.
+ * @throws BrokerException if the request is malformed or exceeds a limit
+ */
   public long heapBytes() {
     if (heapBytes < 0) {
       heapBytes = decoder.measure(uncompressed());

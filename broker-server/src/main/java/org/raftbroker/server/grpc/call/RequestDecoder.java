@@ -24,16 +24,14 @@ import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.admin.ChangeAccessRequest;
 import org.raftbroker.server.transport.AliasingMarshaller;
 
-/**
- * Decodes the requests of one method in bounded memory. Two bytes on the wire can become an object,
- * so {@link #measure} counts the objects before protobuf creates any. Thread-safe; errors are
- * {@link BrokerException}s.
+/**  Decodes the requests of one method in bounded memory. As little as two encoded bytes can allocate an object, so {@link #measure} counts the objects before protobuf creates any. Thread-safe; errors are {@link BrokerException}s.
  */
 final class RequestDecoder<T> {
   /** The size limit of requests that carry neither message bodies nor leases. */
   static final int MAX_CONTROL_BYTES = 64 << 10;
 
-  /** Elements that a request may have in addition to a full batch: ten headers per message. */
+  /**  Maximum number of elements in a request beyond a full batch of messages. Allows for ten headers per message.
+ */
   private static final int MAX_EXTRA_ELEMENTS = 100_000;
 
   /**
@@ -52,7 +50,8 @@ final class RequestDecoder<T> {
     Message prototype =
         (Message) ((PrototypeMarshaller<T>) method.getRequestMarshaller()).getMessagePrototype();
     this.type = prototype.getDescriptorForType();
-    // An unknown field of an access policy may be a restriction, so its handler must reject it.
+    // Preserve unknown fields in access policy changes, so that the handler can reject them.
+    // Discarding such a field could silently drop a restriction.
     this.parser =
         prototype instanceof ChangeAccessRequest
             ? prototype.getParserForType()
@@ -84,7 +83,8 @@ final class RequestDecoder<T> {
     } catch (IOException e) {
       throw malformed(e.getMessage());
     } catch (StackOverflowError e) {
-      // GZIPInputStream calls itself once for each empty member of a concatenated stream.
+      // The stack overflows because GZIPInputStream recurses for each empty member of a
+      // concatenated gzip stream.
       throw malformed("too many empty gzip members");
     }
   }
@@ -133,7 +133,8 @@ final class RequestDecoder<T> {
   T decode(byte[] bytes) {
     try {
       Message message = AliasingMarshaller.parse(parser, bytes);
-      // A small body must not keep a frame in memory that consists mostly of discarded fields.
+      // If the frame consists mostly of discarded fields, parse it again with copying, so that a
+      // small body does not retain the whole frame.
       return (T)
           (message.getSerializedSize() < bytes.length / 2 ? parser.parseFrom(bytes) : message);
     } catch (IOException e) {

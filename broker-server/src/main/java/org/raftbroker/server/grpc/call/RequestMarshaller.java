@@ -36,7 +36,8 @@ public record RequestMarshaller<T>(RequestDecoder<T> decoder) implements Marshal
   @Override
   public Request<T> parse(InputStream stream) {
     try {
-      // gRPC knows a frame's length if and only if the frame did not pass through a decompressor.
+      // Detect compression from the stream type: gRPC reports a known length only for frames that
+      // did not pass through a decompressor.
       return new Request<>(
           decoder, AliasingMarshaller.readAll(stream), !(stream instanceof KnownLength));
     } catch (IOException e) {

@@ -12,10 +12,7 @@ import java.util.Queue;
 import org.raftbroker.server.transport.FairScheduler;
 import org.raftbroker.server.transport.MeteredCall;
 
-/**
- * Passes a call's requests to its handler when the {@link FairScheduler} schedules the client. A
- * few compressed bytes can cost many milliseconds, and behind a proxy the connection does not
- * identify their sender. Confined to the call's event loop.
+/**  Passes a call's requests to its handler when the {@link FairScheduler} schedules the client. Per-connection throttling is not enough: a small compressed request can take many milliseconds to decode, and clients behind a proxy share a connection. Confined to the call's event loop.
  */
 final class ScheduledListener<Q> extends ForwardingServerCallListener<Request<Q>>
     implements Runnable {
@@ -33,7 +30,8 @@ final class ScheduledListener<Q> extends ForwardingServerCallListener<Request<Q>
   private boolean isWaiting;
   private boolean ended;
 
-  /** Starts a call of a method. */
+  /**  Starts a call with the given method handler.
+ */
   <A> ScheduledListener(
       ServerCallHandler<Request<Q>, A> method,
       ServerCall<Request<Q>, A> call,
@@ -47,7 +45,7 @@ final class ScheduledListener<Q> extends ForwardingServerCallListener<Request<Q>
           @Override
           public void close(Status status, Metadata trailers) {
             if (closed) {
-              return; // gRPC's reflection service also closes a call that was rejected here
+              return; // ignore a second close by gRPC's reflection service
             }
             closed = true;
             if (isExpensive && !status.isOk()) {
@@ -83,7 +81,7 @@ final class ScheduledListener<Q> extends ForwardingServerCallListener<Request<Q>
 
   private void submit() {
     if (isSubmitting) {
-      return; // the loop below handles it, which avoids deep recursion with many small requests
+      return; // leave the request to the running loop, to avoid deep recursion
     }
     isSubmitting = true;
     while (!ended && !isWaiting && (isHalfClosePending || !requests.isEmpty())) {
@@ -94,7 +92,8 @@ final class ScheduledListener<Q> extends ForwardingServerCallListener<Request<Q>
     meter.setQueued(queuedBytes);
   }
 
-  /** Delivers the next request, and the half-close if it follows. */
+  /**  Delivers the next request to the handler, followed by the half-close if this was the last request.
+ */
   @Override
   public void run() {
     Context previous = context.attach();

@@ -9,9 +9,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 
-/**
- * Limits the long-lived streams per connection. At the transport's concurrent call limit, a client
- * waits silently, so it is better to reject a stream that might wait forever.
+/**  Limits the number of long-lived streams per connection. Excess streams are rejected with an error, because at the transport's own concurrency limit they would be queued silently, possibly forever.
  */
 public record StreamLimit(int maxStreams, RequestObserver observer) {
   private static final Attributes.Key<AtomicInteger> OPEN_STREAMS =
@@ -53,7 +51,8 @@ public record StreamLimit(int maxStreams, RequestObserver observer) {
         .end(call, observer);
   }
 
-  /** Counts the stream until it ends. gRPC calls exactly one of the two methods, once. */
+  /**  Counts a stream towards the limit until it closes. gRPC calls exactly one of {@code onCancel} and {@code onComplete}, once.
+ */
   private static final class Counted<Q> extends SimpleForwardingServerCallListener<Q> {
     private final AtomicInteger open;
 

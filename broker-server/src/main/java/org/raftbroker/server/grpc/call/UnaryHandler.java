@@ -22,7 +22,8 @@ import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.server.transport.MeteredCall;
 import org.raftbroker.server.transport.ResponseBudget;
 
-/** Passes the request of a unary call to its method and returns the response or the error. */
+/**  Handles a unary call: invokes the method and sends its response or error.
+ */
 public record UnaryHandler<Q, A>(
     Kind kind,
     Method<Q, A> method,
@@ -69,9 +70,8 @@ public record UnaryHandler<Q, A>(
     /** Reports a call that was rejected before {@link #call}. */
     default void onRejected(Caller caller, RuntimeException cause) {}
 
-    /**
-     * Returns a method that concerns the whole cluster, and so needs a permission on all subjects.
-     */
+    /**  Wraps a cluster-wide method so that it requires the given permission on all subjects.
+ */
     static <Q, A> Method<Q, A> requiring(Action action, Function<Q, CompletableFuture<A>> does) {
       return (caller, request) -> {
         caller.require(action, SubjectPattern.ALL);
@@ -101,11 +101,8 @@ public record UnaryHandler<Q, A>(
     return new Call(call);
   }
 
-  /**
-   * One call. The same object is the call's listener, the callback of its future and the task that
-   * responds on the event loop: allocating three objects per publish would be a large part of a
-   * node's work.
-   */
+  /**  The state of one call. To save allocations on the publish hot path, a single object acts as the call listener, the future's callback and the event loop task that sends the response.
+ */
   private final class Call extends ServerCall.Listener<Request<Q>>
       implements BiConsumer<A, Throwable>, Runnable {
     private final ServerCall<Request<Q>, A> call;
@@ -199,7 +196,7 @@ public record UnaryHandler<Q, A>(
       }
       Q message;
       try {
-        caller.requireCredential(); // a client may send its request long after the headers
+        caller.requireCredential(); // recheck: the request may arrive long after the headers
         message = request().message();
       } catch (RuntimeException e) {
         reject(e);
@@ -221,10 +218,8 @@ public record UnaryHandler<Q, A>(
       var unused = future.whenComplete(this);
     }
 
-    /**
-     * Responds shortly before the deadline, because "safe to retry" is more informative than a
-     * timeout.
-     */
+    /**  Sends an error shortly before the deadline. Unlike a client-side timeout, this error can tell the client that a retry is safe.
+ */
     private void respondWithTimeout() {
       BrokerException noRoom = reservation == null ? null : reservation.waitReason();
       close(
@@ -285,9 +280,9 @@ public record UnaryHandler<Q, A>(
     public void run() {
       releasePermit();
       A response = reply;
-      reply = null; // gRPC keeps this listener until the client has read its copy
+      reply = null; // free the reply: gRPC retains this listener until the client reads
       if (closed) {
-        return; // the client is gone, or has already received the timeout
+        return; // the client disconnected, or has already received a timeout error
       }
       if (response == null) {
         close(ErrorStatus.of(failure));
@@ -328,7 +323,8 @@ public record UnaryHandler<Q, A>(
       if (tooLate != null) {
         tooLate.cancel(false);
       }
-      // Work that has started keeps its permit, so cancelling calls does not evade the limit.
+      // Hold the permit while the method is still running, so that a client cannot bypass the limit
+      // by cancelling calls.
       if (!isRunning) {
         releasePermit();
       }

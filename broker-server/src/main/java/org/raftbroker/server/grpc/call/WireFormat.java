@@ -97,7 +97,8 @@ public record WireFormat(LimitsConfig limits) {
     return toNewMessage(request);
   }
 
-  /** Rejects a body that is larger than its subject allows, as far as this node knows. */
+  /**  Rejects a body that exceeds the subject's size limit, according to this node's view of the subject settings.
+ */
   public static void checkBody(NewMessage message, int maxBytes) {
     int bodyBytes = message.body().size();
     if (maxBytes != 0 && bodyBytes > maxBytes) {
@@ -162,7 +163,7 @@ public record WireFormat(LimitsConfig limits) {
 
   /**
    * Returns the error for a message that was rejected when its log entry was applied; see {@link
-   * Outcome#isRefused}.
+   * Outcome#isRejected}.
    */
   public static BrokerException rejection(NewMessage message, Outcome outcome, int position) {
     OptionalLong head = outcome.unexpectedHead(position);

@@ -33,7 +33,8 @@ final class ContactPing extends TCPPING {
     this.contacts = contacts;
     this.moreContacts = moreContacts;
     initial_hosts_set_programmatically = true;
-    // A slow name server or contact must delay neither the other contacts nor a timer.
+    // Run discovery asynchronously, so that a slow DNS server or contact does not delay other
+    // contacts or timers.
     async_discovery = true;
     async_discovery_use_separate_thread_per_request = true;
   }
@@ -55,7 +56,8 @@ final class ContactPing extends TCPPING {
           found.add(new IpAddress(address, contact.port()));
         }
       } catch (UnknownHostException e) {
-        // The node has not started yet, or is gone. One reachable contact is enough.
+        // Skip this contact, whose node is not running. One reachable contact is enough for
+        // discovery.
         logger.atDebug().addKeyValue("contact", contact).log("cannot resolve a gossip contact");
       }
     }

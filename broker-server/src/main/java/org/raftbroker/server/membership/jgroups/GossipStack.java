@@ -27,24 +27,18 @@ final class GossipStack {
   /** How long a starting node waits for a response from other nodes. */
   private static final long JOIN_TIMEOUT_MILLIS = 1_000;
 
-  /**
-   * After this many attempts, the node forms its own cluster, which MERGE3 later merges with the
-   * others.
-   */
+  /**  Maximum number of join attempts. The node then forms its own JGroups cluster, which MERGE3 later merges with the other subgroups.
+ */
   private static final int JOIN_ATTEMPTS = 3;
 
-  /**
-   * Partitioned subgroups rediscover each other within 1.6 times the maximum interval. Nodes that
-   * start simultaneously initially form such subgroups.
-   */
+  /**  The bounds of the MERGE3 discovery interval. Partitioned subgroups rediscover each other within 1.6 times the maximum interval. Nodes that start simultaneously initially form such subgroups.
+ */
   private static final long MERGE_MIN_INTERVAL_MILLIS = 500;
 
   private static final long MERGE_MAX_INTERVAL_MILLIS = 1_500;
 
-  /**
-   * The maximum interval once a node has found other members. It is longer because each search
-   * queries every known node.
-   */
+  /**  The maximum MERGE3 discovery interval once a node has found other members. It is longer because each discovery round queries every known node.
+ */
   private static final long MERGE_MAX_INTERVAL_TOGETHER_MILLIS = 6_000;
 
   /** How long a suspected member may take to respond before it counts as failed. */
@@ -72,12 +66,13 @@ final class GossipStack {
     TCP tcp = new TCP();
     tcp.setBindAddress(bindHost).setBindPort(bind.port()).setPortRange(0);
     tcp.setSockConnTimeout(CONNECT_TIMEOUT_MILLIS);
-    // Gossip sends only a few messages per second, so batching and its thread are not needed.
+    // Disable batching and its thread, because gossip sends only a few messages per second.
     tcp.setBundlerType("no-bundler");
     tcp.threadNamingPattern("c");
     tcp.getThreadPool().setMinThreads(0).setMaxThreads(MAX_THREADS);
     tcp.setSocketFactory(new AuthenticatedSockets(credentials));
-    // A process that dies closes its connections, so it is suspected immediately.
+    // Suspect a member as soon as its connection closes, which detects a crashed process
+    // immediately.
     tcp.enableSuspectEvents(true);
     if (!advertised.equals(bind)) {
       tcp.setExternalAddr(lookUp(advertised)).setExternalPort(advertised.port());

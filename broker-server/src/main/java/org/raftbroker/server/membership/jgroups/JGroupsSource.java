@@ -52,13 +52,12 @@ public final class JGroupsSource implements MemberSource {
   private final Object lock = new Object();
   private View view = new View(new org.jgroups.util.UUID(), 0, List.of());
 
-  /** The newest address of each member, including members that are gone. */
+  /**  The latest JGroups address of each member, including members that are no longer in the view.
+ */
   private final Map<String, Address> addressById = new HashMap<>();
 
-  /**
-   * Members that sent a goodbye message and are still in the view. Delayed views may contain them
-   * again.
-   */
+  /**  Members that sent a goodbye message and are still in the view. They are tracked so that a delayed view does not mark them as up again.
+ */
   private final Set<Address> gone = new HashSet<>();
 
   /** Members that have not acknowledged this node's goodbye message. */
@@ -95,7 +94,8 @@ public final class JGroupsSource implements MemberSource {
       JChannel opened = new JChannel(stack).name(self.id());
       opened.addAddressGenerator(own::toAddress);
       opened.setReceiver(new Listener(opened, membership));
-      // The diagnostics handler would respond to anyone, on its own multicast socket.
+      // Disable diagnostics, which would respond to unauthenticated requests on a separate
+      // multicast socket.
       opened.stack().getTransport().getDiagnosticsHandler().setEnabled(false);
       channel = opened;
       opened.connect(credentials.cluster());
@@ -134,10 +134,8 @@ public final class JGroupsSource implements MemberSource {
     }
   }
 
-  /**
-   * Sends a goodbye message and waits until all members have acknowledged it. If the view changed
-   * before that, they would count this node as failed.
-   */
+  /**  Sends a goodbye message and waits until all members have acknowledged it. Disconnecting earlier would make them mark this node as failed.
+ */
   private void sayGoodBye(JChannel opened, GoodBye word) {
     long end = System.nanoTime() + GOOD_BYE_TIMEOUT.toNanos();
     synchronized (lock) {
@@ -227,7 +225,7 @@ public final class JGroupsSource implements MemberSource {
         if (view.containsMember(sender)) {
           gone.add(sender);
         }
-        // If the member has since restarted, a goodbye message from its previous process is stale.
+        // Ignore a stale goodbye message that the member sent before it restarted.
         GossipAddress.of(sender)
             .filter(from -> sender.equals(addressById.get(from.member().id())))
             .ifPresent(from -> membership.report(from.member(), presence));

@@ -17,9 +17,7 @@ import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
-/**
- * Sends requests to the API server. Thread-safe. Requests block for ten seconds at most; an {@link
- * IOException} reports a timeout or an interrupt.
+/**  Sends requests to the Kubernetes API server. Thread-safe. Requests block for ten seconds at most; an {@link IOException} reports a timeout or an interrupt.
  */
 final class ApiServer {
   private static final JsonMapper JSON = new JsonMapper();
@@ -29,7 +27,8 @@ final class ApiServer {
   private final String address;
   private final ServiceAccount account;
 
-  // Guarded by this. Replaced when the certificates change, because a client cannot reload them.
+  // Guarded by this. Replaced when the certificates change, because an HttpClient cannot reload
+  // them.
   private @Nullable HttpClient client;
   private String trusted = "";
 

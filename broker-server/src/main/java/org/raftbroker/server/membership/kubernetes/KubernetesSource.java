@@ -98,8 +98,8 @@ public final class KubernetesSource implements MemberSource {
       ipByPod = pods;
       responded.countDown();
 
-      // Read this after listing the pods, because a pod added by a later scale-up may not be in the
-      // list yet.
+      // Read the desired replica count after listing the pods, because a pod added by a later
+      // scale-up may not be in the list yet.
       Optional<Ordinals> wanted = wanted();
       expectedIds = wanted.map(ordinals -> ordinals.pods(config.statefulSet())).orElse(Set.of());
       if (isSelfAmong(pods)) {
@@ -126,7 +126,8 @@ public final class KubernetesSource implements MemberSource {
     return Optional.ofNullable(expectedIds);
   }
 
-  /** Returns whether this node's own pod is listed. If not, the selector may miss others, too. */
+  /**  Returns whether this node's own pod is listed. If not, the label selector may also be excluding other broker pods.
+ */
   private boolean isSelfAmong(Map<String, String> pods) {
     boolean isListed = pods.containsKey(self);
     if (!isListed && !warnedOfSelf) {
@@ -142,7 +143,8 @@ public final class KubernetesSource implements MemberSource {
     return isListed;
   }
 
-  /** Returns the address of each existing pod; an empty string if it has none yet. */
+  /**  Returns the address of each existing pod, or an empty string for a pod that has no address yet.
+ */
   private Map<String, String> pods() throws IOException {
     Optional<JsonNode> items =
         api.find(pods("?labelSelector=" + encoded(config.labelSelector())))

@@ -49,7 +49,8 @@ record Ordinals(int start, int replicas) {
         : OptionalInt.empty();
   }
 
-  /** Returns the StatefulSet of a pod with this name; empty if the name has no ordinal. */
+  /**  Derives the StatefulSet name from a pod name. Returns empty if the pod name has no ordinal suffix.
+ */
   static Optional<String> statefulSet(String pod) {
     Matcher name = POD.matcher(pod);
     return name.matches() ? Optional.of(name.group(1)) : Optional.empty();

@@ -22,10 +22,12 @@ import org.slf4j.LoggerFactory;
  * response arrives. After an {@link IOException}, the connection cannot be used any more.
  */
 final class SerfConnection implements AutoCloseable {
-  /** The only version of the protocol. */
+  /**  The Serf RPC protocol version. No other version exists.
+ */
   private static final int VERSION = 1;
 
-  /** A short timeout is sufficient, because the agent runs on this machine. */
+  /**  The RPC timeout. It can be short, because the agent runs on the same machine.
+ */
   private static final int TIMEOUT_MILLIS = 3_000;
 
   private static final Logger log = LoggerFactory.getLogger(SerfConnection.class);
@@ -124,7 +126,7 @@ final class SerfConnection implements AutoCloseable {
     try {
       socket.close();
     } catch (IOException e) {
-      // The connection is no longer used, and the agent closes its end, too.
+      // The error is harmless: the connection is no longer used, and the agent closes its own end.
       log.atDebug().setCause(e).log("closing the connection to the Serf agent failed");
     }
   }

@@ -91,7 +91,8 @@ public final class SerfSource implements MemberSource {
     }
   }
 
-  /** The agent keeps running, because it may serve other programs. */
+  /**  Stops this source. Leaves the Serf agent running, because other programs may use it.
+ */
   @Override
   public void close(boolean permanently) {
     isClosed = true;

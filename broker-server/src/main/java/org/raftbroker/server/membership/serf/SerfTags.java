@@ -6,9 +6,11 @@ import java.util.Map;
 import java.util.Optional;
 import org.raftbroker.server.membership.Member;
 
-/** Converts a member to tags of its Serf agent, and back. */
+/**  Converts between a member and its Serf agent tags.
+ */
 final class SerfTags {
-  /** Set to {@link #STOPPED} or {@link #LEFT} by a node that shuts down gracefully. */
+  /**  The tag that a node sets to {@link #STOPPED} or {@link #LEFT} when it shuts down gracefully.
+ */
   static final String STATE = "state";
 
   static final String STOPPED = "stopped";

@@ -9,9 +9,7 @@ import org.raftbroker.server.membership.MemberView;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
 
-/**
- * The members that the agents of Serf's cluster announce. A member may have moved to another agent:
- * it is up while any live agent announces it; otherwise the latest change wins. Not thread-safe.
+/**  Tracks the members advertised by Serf agents. A member may have moved to another agent, so the member is up while any live agent advertises it; otherwise the latest change wins. Not thread-safe.
  */
 final class SerfView {
   private final String cluster;
@@ -23,7 +21,8 @@ final class SerfView {
     this.membership = membership;
   }
 
-  /** Compares all agents that Serf knows with the previous list, and reports the differences. */
+  /**  Compares the current Serf agent list with the previous list, and reports the differences.
+ */
   void onMembers(List<SerfMember> agents) {
     Map<String, MemberView> before = announcedByAgent;
     Map<String, MemberView> now = new HashMap<>();
@@ -47,8 +46,8 @@ final class SerfView {
         });
     before.forEach(
         (agent, view) -> {
-          // The agent does not announce its member any more, or Serf has forgotten the agent. A
-          // member that was not up has already been reported.
+          // Report a live member as failed if its agent no longer advertises it or is no longer
+          // listed by Serf. Members that were already down have been reported before.
           if (!now.containsKey(agent) && view.presence() == Presence.UP) {
             report(new MemberView(view.member(), Presence.FAILED), upById);
           }

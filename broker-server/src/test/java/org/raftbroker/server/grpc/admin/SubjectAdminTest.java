@@ -56,7 +56,7 @@ final class SubjectAdminTest {
   }
 
   @Test
-  void aCreatedSubjectIsDescribedWithAllItsSettings() {
+  void describeReturnsAllSettingsOfCreatedSubject() {
     long before = System.currentTimeMillis();
     SubjectDescription created =
         create("orders", SubjectSettings.newBuilder().setMaxMessages(5).build());
@@ -105,7 +105,7 @@ final class SubjectAdminTest {
 
   @ParameterizedTest
   @CsvSource({"1", "2", "100"})
-  void levelListsEachBranchOnceAndOmitsDeletedSubjects(int pageSize) {
+  void treeListingShowsEachBranchOnceAndOmitsDeletedSubjects(int pageSize) {
     PublishBatchRequest.Builder batch = PublishBatchRequest.newBuilder();
     IntStream.range(0, 300).forEach(i -> batch.addMessages(request("t.big." + i, "x")));
     assertThat(node.broker().publishBatch(batch.build()).getResultsCount()).isEqualTo(300);
@@ -198,7 +198,7 @@ final class SubjectAdminTest {
   }
 
   @Test
-  void limitRemovesTheOldestMessagesImmediately() {
+  void settingALimitRemovesOldestMessagesImmediately() {
     create("orders", settings(3));
     for (int i = 1; i <= 5; i++) {
       publish("orders", "m" + i);
@@ -260,7 +260,7 @@ final class SubjectAdminTest {
   }
 
   @Test
-  void purgeRemovesUpToAnIdWithoutResettingIds() {
+  void purgesMessagesUpToAnIdWithoutResettingIds() {
     for (int i = 1; i <= 5; i++) {
       publish("orders", "m" + i);
     }

@@ -172,7 +172,7 @@ final class BrokerServiceTest {
   }
 
   @Test
-  void batchReportsAReusedKeyAtItsPosition() {
+  void batchReportsIdempotencyKeyReusePerMessage() {
     PublishRequest keyed = message("orders", "a").toBuilder().setIdempotencyKey("k").build();
     PublishBatchResponse response =
         node.broker()
@@ -192,7 +192,7 @@ final class BrokerServiceTest {
   }
 
   @Test
-  void reservesIdsThatHaveNoMessage() {
+  void reservesIdsWithoutStoringMessages() {
     publish("orders", "a");
 
     assertThat(incIdx("orders", 0)).isEqualTo(2);
@@ -350,7 +350,7 @@ final class BrokerServiceTest {
 
     slow.request(1);
     assertThat(slow.next().getId()).isEqualTo(1);
-    // The messages exceed all transport buffers, so the remainder stays in the store.
+    // The subscriber must lag, because the messages do not all fit in the transport buffers.
     assertThat(node.delivery.lag().max()).isPositive();
 
     slow.request(messages);

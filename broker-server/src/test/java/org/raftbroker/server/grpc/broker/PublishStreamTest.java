@@ -54,7 +54,7 @@ final class PublishStreamTest {
   }
 
   @Test
-  void idsAreDenseAndInRequestOrderOverManyFramesAndShards() throws Exception {
+  void assignsConsecutiveIdsInOrderAcrossFramesAndShards() throws Exception {
     started = TestNode.alone(directory);
     Received<PublishStreamRequest, PublishStreamResponse> responses = Received.all();
     ClientCallStreamObserver<PublishStreamRequest> requests = open(responses);
@@ -122,7 +122,7 @@ final class PublishStreamTest {
     started = TestNode.alone(directory).holdPublishes();
     PublishRequest request = PublishRequest.newBuilder().setSubject("orders").build();
 
-    // The node responds 100 ms before the deadline, which a busy machine may miss.
+    // Retry, because on a busy machine the node may not respond 100 ms before the deadline.
     Awaitility.await()
         .atMost(30, TimeUnit.SECONDS)
         .until(
@@ -155,7 +155,7 @@ final class PublishStreamTest {
   }
 
   @Test
-  void undecodableFrameEndsTheStreamAfterEarlierResponses() throws Exception {
+  void malformedFrameClosesStreamAfterPendingResponses() throws Exception {
     started = TestNode.alone(directory);
     Received<byte[], byte[]> responses = Received.all();
     StreamObserver<byte[]> requests =
@@ -180,7 +180,7 @@ final class PublishStreamTest {
   }
 
   @Test
-  void emptyFrameEndsTheStream() throws Exception {
+  void emptyFrameClosesTheStream() throws Exception {
     started = TestNode.alone(directory);
     Received<PublishStreamRequest, PublishStreamResponse> responses = Received.all();
     open(responses).onNext(PublishStreamRequest.getDefaultInstance());

@@ -14,7 +14,7 @@ import org.raftbroker.proto.Settlement.Action;
 
 class WorkerFormatTest {
   @Test
-  void keepsTheDelayOfARetryAndTheLeaseOfAnExtension() {
+  void preservesRetryDelayAndLeaseExtensionDuration() {
     List<Settlement> sent =
         List.of(settlement(Action.RETRY, 5, 0), settlement(Action.EXTEND, 0, 7));
 

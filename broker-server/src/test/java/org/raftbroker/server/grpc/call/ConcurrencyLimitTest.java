@@ -13,7 +13,7 @@ final class ConcurrencyLimitTest {
   private final List<String> granted = new ArrayList<>();
 
   @Test
-  void aLargeRequestBlocksOnlyItsOwnClient() {
+  void largeRequestBlocksOnlyItsOwnClient() {
     assertThat(limit.permit("a", 2 * ConcurrencyLimit.MAX_BYTES, () -> {}).acquire()).isTrue();
 
     assertThat(limit.permit("a", 0, () -> {}).acquire()).isFalse();

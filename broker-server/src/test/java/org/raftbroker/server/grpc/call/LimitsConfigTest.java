@@ -20,12 +20,12 @@ final class LimitsConfigTest {
   @TempDir private Path directory;
 
   @Test
-  void absentKeysHaveTheDefaults() throws IOException {
+  void omittedKeysUseDefaults() throws IOException {
     assertThat(read("")).isEqualTo(LimitsConfig.DEFAULT);
   }
 
   @Test
-  void everyKeyIsRead() throws IOException {
+  void parsesAllSettings() throws IOException {
     LimitsConfig limits =
         read(
             """

@@ -67,7 +67,7 @@ final class RequestDecoderTest {
 
   @ParameterizedTest(name = "{index}")
   @MethodSource("methods")
-  void noRepeatedFieldExpandsBeyondTheLimit(MethodDescriptor<?, ?> method) {
+  void limitsDecodedSizeOfEveryRepeatedField(MethodDescriptor<?, ?> method) {
     for (int size : new int[] {RequestDecoder.MAX_CONTROL_BYTES - 100, 1 << 20}) {
       for (ByteString frame : floods(prototype(method).getDescriptorForType(), size)) {
         byte[] bytes = frame.toByteArray();
@@ -98,7 +98,7 @@ final class RequestDecoderTest {
   }
 
   @Test
-  void survivesAGzipStreamOfEmptyMembers() throws IOException {
+  void handlesGzipStreamWithManyEmptyMembers() throws IOException {
     ByteString members = ByteString.copyFrom(Collections.nCopies(200_000, gzip(ByteString.EMPTY)));
 
     assertThat(decode(BrokerGrpc.getPublishMethod(), members.toByteArray(), true))
@@ -112,7 +112,8 @@ final class RequestDecoderTest {
         .map(seed -> Arguments.of(seed.toByteArray()));
   }
 
-  /** The only permitted failure is a {@link BrokerException}. {@code testing/fuzz} runs Jazzer. */
+  /**  Fuzz test (see {@code testing/fuzz}): only a {@link BrokerException} may be thrown.
+ */
   @Tag("slow")
   @EnabledIfEnvironmentVariable(
       named = "JAZZER_FUZZ",

@@ -52,7 +52,8 @@ final class GossipFleet implements Fleet {
     return start(member, CLUSTER);
   }
 
-  /** Uses a member as the contact before it is started. */
+  /**  Sets the discovery contact to a member that has not been started yet.
+ */
   void contactIs(Member member) {
     contacts.add(Objects.requireNonNull(member.gossip()));
   }
@@ -98,7 +99,8 @@ final class GossipFleet implements Fleet {
         List::of);
   }
 
-  /** Starts a separate process, because the shutdown of a JVM differs from a kill. */
+  /**  Starts the member in a separate process, so that the test can kill it abruptly.
+ */
   @Override
   public Victim startVictim(Member member) throws IOException {
     Process process =

@@ -48,7 +48,7 @@ final class JGroupsMembershipTest extends DynamicMembershipTest {
   }
 
   @Test
-  void discoversMemberWhoseContactStartsLater() throws Exception {
+  void discoversMemberThatStartedBeforeItsSeedNode() throws Exception {
     Member contact = gossip().member("n1");
     Member two = gossip().member("n2");
     gossip().contactIs(contact);
@@ -88,7 +88,8 @@ final class JGroupsMembershipTest extends DynamicMembershipTest {
     changes.expect("n3 DOWN failed", "n3 JOINED up");
   }
 
-  /** Drops everything that {@code at} receives from the others. */
+  /**  Drops all messages that {@code at} receives from the members in {@code from}.
+ */
   private DISCARD cut(Membership at, Membership... from) throws Exception {
     JChannel channel = gossip().channel(at);
     DISCARD discard = new DISCARD();

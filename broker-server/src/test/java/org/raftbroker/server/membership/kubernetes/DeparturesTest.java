@@ -46,7 +46,7 @@ class DeparturesTest {
   }
 
   @Test
-  void scaledDownPodIsGoneOnlyAfterTheGracePeriod() throws IOException {
+  void marksScaledDownPodDepartedOnlyAfterGracePeriod() throws IOException {
     assertThat(update(pods("b-0", "b-1", "b-2"), replicas(3), 0)).isEmpty();
     assertThat(update(pods("b-0", "b-1", "b-2"), replicas(3), 59)).isEmpty();
     assertThat(update(pods("b-0", "b-1", "b-2"), replicas(3), 60)).containsOnly("b-3", "b-4");
@@ -54,14 +54,14 @@ class DeparturesTest {
   }
 
   @Test
-  void desiredPodIsNeverConsideredGone() throws IOException {
+  void neverMarksDesiredPodAsDeparted() throws IOException {
     update(pods("b-0", "b-2"), replicas(5), 0);
 
     assertThat(update(pods("b-0", "b-2"), replicas(5), 100_000)).isEmpty();
   }
 
   @Test
-  void terminatingPodIsNotGoneYet() throws IOException {
+  void doesNotMarkTerminatingPodAsDeparted() throws IOException {
     update(pods("b-0", "b-3"), replicas(3), 0);
 
     assertThat(update(pods("b-0", "b-3"), replicas(3), 60)).containsOnly("b-4");
@@ -88,7 +88,7 @@ class DeparturesTest {
   }
 
   @Test
-  void noPodIsGoneWithoutAStatefulSetOrWithZeroReplicas() throws IOException {
+  void keepsMembersWhenStatefulSetIsMissingOrScaledToZero() throws IOException {
     update(pods("b-0"), Optional.empty(), 0);
     update(pods("b-0"), Optional.empty(), 60);
     assertThat(update(pods("b-0"), Optional.empty(), 120)).isEmpty();
@@ -114,7 +114,7 @@ class DeparturesTest {
   }
 
   @Test
-  void podStaysGoneUntilItIsDesiredAgain() throws IOException {
+  void podRemainsDepartedUntilScaleUp() throws IOException {
     update(pods("b-0"), replicas(4), 0);
     update(pods("b-0"), replicas(4), 60);
 

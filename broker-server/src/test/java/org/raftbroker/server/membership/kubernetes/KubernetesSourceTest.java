@@ -27,7 +27,8 @@ import org.raftbroker.server.membership.RecordedChanges;
 import org.raftbroker.time.BackgroundTasks;
 import org.raftbroker.time.SystemScheduler;
 
-/** Uses a small server with the required part of the Kubernetes API. */
+/**  Tests the Kubernetes membership source against a fake API server.
+ */
 @Tag("integration")
 class KubernetesSourceTest {
   private static final Duration GONE_AFTER = Duration.ofMinutes(1);
@@ -98,7 +99,7 @@ class KubernetesSourceTest {
   }
 
   @Test
-  void expectsADesiredPodThatIsNotRunning() {
+  void expectedIdsIncludeDesiredPodsThatAreNotRunning() {
     api.deletePod("b-4");
     poll();
 
@@ -120,7 +121,7 @@ class KubernetesSourceTest {
   }
 
   @Test
-  void aPodThatRestartsIsStillAMember() {
+  void restartingPodRemainsAMember() {
     api.deletePod("b-1");
     membership.report(member(1), Presence.STOPPED);
     poll();
@@ -145,7 +146,7 @@ class KubernetesSourceTest {
   }
 
   @Test
-  void unlabelledPodIsNotConsideredGone() {
+  void unlabelledPodRemainsAMember() {
     api.scale("b", 4);
     api.unlabel("b-4");
     membership.report(member(4), Presence.FAILED);

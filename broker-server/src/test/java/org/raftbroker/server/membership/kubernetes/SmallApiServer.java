@@ -28,7 +28,8 @@ import java.util.stream.Collectors;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 
-/** The part of the Kubernetes API that brokers use, over TLS, with simulated failures. */
+/**  A fake Kubernetes API server over TLS, with fault injection.
+ */
 final class SmallApiServer implements AutoCloseable {
   private static final String STORE = "api.p12";
   private static final String CA = "ca.crt";

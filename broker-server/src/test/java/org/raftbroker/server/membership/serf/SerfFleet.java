@@ -77,7 +77,7 @@ final class SerfFleet implements Fleet {
   public Victim startVictim(Member member) throws IOException {
     Membership membership = start(member);
     return () -> {
-      // Serf detects the failure of the agent. The broker on the same machine fails with it.
+      // Kill the agent, because Serf monitors agents rather than brokers.
       agent(member.id()).kill();
       membership.close();
     };

@@ -49,7 +49,7 @@ final class SerfMembershipTest extends DynamicMembershipTest {
   }
 
   @Test
-  void keepsStateDuringAgentOutageAndAnnouncesItselfAgain() throws Exception {
+  void membershipSurvivesAgentOutage() throws Exception {
     Member one = serf().member("n1");
     Member two = serf().member("n2");
     Membership there = serf().start(two);
