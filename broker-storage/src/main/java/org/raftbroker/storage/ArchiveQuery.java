@@ -24,7 +24,8 @@ public record ArchiveQuery(Subject subject, long fromId, long toId, List<Evicted
    */
   public static ArchiveQuery from(
       ShardReader reader, Subject subject, long fromId, long nowMillis) {
-    // Read the state first: the ranges are complete for it, even if an entry is applied in between.
+    // Read the subject state before the evicted ranges, so that the ranges cover that state even if
+    // a log entry is applied in between.
     SubjectState state = reader.subject(subject);
     if (state == null || fromId > state.evictedId()) {
       return new ArchiveQuery(subject, fromId, fromId, List.of());
@@ -74,19 +75,22 @@ public record ArchiveQuery(Subject subject, long fromId, long toId, List<Evicted
         subject, fromId, Math.min(toId, lastId), fromId > lastId ? List.of() : expected);
   }
 
-  /** Returns whether an ID begins a later range, so that a read may cross a gap to reach it. */
+  /**  Returns whether the ID is the start of a later evicted range, in which case a read may have to cross a gap to reach it.
+ */
   public boolean followsGap(long id) {
     return id > fromId && expected.stream().anyMatch(range -> range.fromId() == id);
   }
 
-  /** Returns whether a response must contain an ID. */
+  /**  Returns whether the archive's response must contain the message with this ID.
+ */
   public boolean requires(long id, long nowMillis) {
     return expected.stream()
         .anyMatch(
             range -> range.fromId() <= id && id <= range.toId() && range.mustExistAt(nowMillis));
   }
 
-  /** Returns the messages that a response lacks, in ID order. */
+  /**  Returns the ranges of expected messages that are missing from an archive response, in ID order.
+ */
   public List<LostRange> lost(MessageRange response, long nowMillis) {
     List<LostRange> lost = new ArrayList<>();
     List<StoredMessage> found = response.messages();

@@ -1,6 +1,7 @@
 package org.raftbroker.storage;
 
-/** Indicates that the archive has a row for a message, but not its whole frame. */
+/**  Indicates that a message's row exists in the archive, but its frame is missing or incomplete.
+ */
 public final class DamagedMessageException extends ArchiveException {
   private static final long serialVersionUID = 1L;
 

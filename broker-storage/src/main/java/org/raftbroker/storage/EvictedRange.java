@@ -18,7 +18,8 @@ public record EvictedRange(
     long fromId, long toId, long expiresFromMillis, long expiresByMillis, boolean isSkipped) {
   public static final long NEVER = Long.MAX_VALUE;
 
-  /** Messages share a range if they expire within this fraction of their lifetime. */
+  /**  The number of expiry windows per message lifetime. Messages share a range if they expire in the same window.
+ */
   private static final int WINDOWS_PER_LIFETIME = 16;
 
   /**
@@ -43,7 +44,8 @@ public record EvictedRange(
     return message.expiresAtMillis() == 0 ? 0 : withExactTtl(message).expiresByMillis;
   }
 
-  /** Returns the range of a message that release 1.1 may have archived only until its expiry. */
+  /**  Returns the evicted range for a message that release 1.1 may have archived with a TTL that ends exactly when the message expires.
+ */
   public static EvictedRange withExactTtl(StoredMessage message) {
     long expiresAt = message.expiresAtMillis();
     if (expiresAt == 0) {
@@ -70,7 +72,8 @@ public record EvictedRange(
     }
   }
 
-  /** Returns a range of the same kind with other IDs. */
+  /**  Returns a copy of this range with different ID bounds.
+ */
   public EvictedRange between(long newFromId, long newToId) {
     return new EvictedRange(newFromId, newToId, expiresFromMillis, expiresByMillis, isSkipped);
   }

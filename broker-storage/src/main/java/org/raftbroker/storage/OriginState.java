@@ -18,7 +18,8 @@ public record OriginState(
 
   public static final OriginState NEW = new OriginState(0, 0, new TreeMap<>());
 
-  /** Higher than any real sequence, so that every submission of the origin is rejected. */
+  /**  The sequence number of a retired origin. It exceeds any real sequence number, so all further submissions are rejected.
+ */
   private static final long RETIRED_SEQUENCE = Long.MAX_VALUE - 1;
 
   public OriginState {
@@ -39,10 +40,8 @@ public record OriginState(
     return outcomes.values().stream().mapToLong(Outcome::size).sum();
   }
 
-  /**
-   * Returns this origin without its outcomes. It accepts no further submission, so a late retry
-   * fails instead of being applied twice.
-   */
+  /**  Returns a retired copy of this state, without outcomes. A retired origin accepts no further submissions, so a late retry fails instead of being applied twice.
+ */
   public OriginState retired() {
     return NEW.applied(RETIRED_SEQUENCE, lastTimeMillis, Outcome.NO_IDS);
   }

@@ -33,8 +33,8 @@ public record RetentionPlan(long upToId, boolean forgets) {
         archive.open()
             ? state.firstId() > state.lastId() && state.isArchivedBy(archive)
             : state.stored().messages() == 0 && !state.isRemovalDue();
-    // A recovery from the archive loses the newest ID floors, but must still start above every ID
-    // that was assigned.
+    // With an archive, delete a subject's state only if its IDs are low enough. A recovery from the
+    // archive loses the newest ID floors, but must still start above every assigned ID.
     boolean isLow =
         !archive.open()
             || state.highestUsedId(known.subject(), retention)
@@ -67,10 +67,8 @@ public record RetentionPlan(long upToId, boolean forgets) {
         false);
   }
 
-  /**
-   * Returns whether some messages of a subject may be older than its policy, and so do not expire
-   * by themselves. A subject whose messages all have the same publish time is removed as a whole.
-   */
+  /**  Returns whether a subject may contain messages that predate its retention policy, and therefore do not expire automatically. A subject whose messages all have the same publish time is removed as a whole.
+ */
   public static boolean mayOutliveMaxAge(
       SubjectState state, RetentionPolicy policy, Retention retention) {
     return policy.limits().maxAgeSeconds() > 0
@@ -83,10 +81,8 @@ public record RetentionPlan(long upToId, boolean forgets) {
     return limitSeconds > 0 && millis >= TimeUnit.SECONDS.toMillis(limitSeconds);
   }
 
-  /**
-   * Returns whether a group is stopped at, or has a resent dead letter in, a subject without
-   * messages.
-   */
+  /**  Returns whether a group still needs an empty subject, because the group's cursor is stopped there or a dead letter was resent there.
+ */
   private static boolean isNeeded(Subject subject, SubjectState state, GroupView groups) {
     for (Group group : groups.groupsOf(subject)) {
       Cursor cursor = groups.cursor(group, subject);

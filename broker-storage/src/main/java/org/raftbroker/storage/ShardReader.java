@@ -26,10 +26,8 @@ import org.raftbroker.retention.Retention;
  * backlog and the journal. The results of point lookups for foreign subjects are undefined.
  */
 public interface ShardReader extends GroupView {
-  /**
-   * Returns the subject's highest ID applied here, or 0 if none. Never accesses the disk for a
-   * recently used subject.
-   */
+  /**  Returns the subject's highest ID on this replica, or 0 if none. Never accesses the disk for a recently used subject.
+ */
   default long head(Subject subject) {
     SubjectState state = subject(subject);
     return state == null ? 0 : state.lastId();
@@ -55,7 +53,8 @@ public interface ShardReader extends GroupView {
     return state == null ? 0 : state.evictedId();
   }
 
-  /** Returns a subject's evicted ranges in ID order, from the first that ends at or after an ID. */
+  /**  Returns a subject's evicted ranges in ID order, starting with the first range that ends at or after {@code fromId}.
+ */
   List<EvictedRange> evictedRanges(Subject subject, long fromId, int limit);
 
   /** Returns the evicted range that contains an ID, or null if there is none. */
@@ -80,7 +79,8 @@ public interface ShardReader extends GroupView {
    */
   @Nullable SubjectState subject(Subject subject);
 
-  /** Returns the subject's own settings. */
+  /**  Returns the subject's settings, without the limits of its retention policy.
+ */
   SubjectSettings settings(Subject subject);
 
   /** Returns the retention policies. Never accesses the disk. */
@@ -186,7 +186,8 @@ public interface ShardReader extends GroupView {
    */
   List<BacklogRange> backlog(long afterIndex, long maxMessages, long maxBytes);
 
-  /** Returns whether anything has expired, or is unreadable after a purge or a limit. */
+  /**  Returns whether the store contains data to remove, because the data has expired, was purged or exceeds a limit.
+ */
   boolean hasRemovable(long nowMillis);
 
   /** Returns the groups whose scan for pre-existing work is incomplete, in name order. */
@@ -226,16 +227,12 @@ public interface ShardReader extends GroupView {
    */
   List<LogDeadLetter> deadLetters(Group group, String afterSubject, long afterId, int limit);
 
-  /**
-   * Returns the total size of the dead letters, including unsettled resent ones, whose subjects
-   * start with a prefix. Beyond the first 16 MiB, it estimates their size on disk.
-   */
+  /**  Returns the total size of the dead letters, including unsettled resent ones, whose subjects start with a prefix. Beyond the first 16 MiB, the result is an estimate of the size on disk.
+ */
   long deadLetterBytes(String prefix);
 
-  /**
-   * Returns the number of group patterns that match a subject, plus a fraction of those that must
-   * be compared to find them. Never accesses the disk.
-   */
+  /**  Returns the cost of updating groups for a subject: the number of matching group patterns, plus a fractional cost for each pattern comparison. Never accesses the disk.
+ */
   int fanOut(Subject subject);
 
   /** Returns the position after the last applied entry. Never accesses the disk. */

@@ -2,11 +2,9 @@ package org.raftbroker.storage;
 
 import java.util.function.Supplier;
 
-/**
- * The result of one check of a database, for {@code brokerctl storage check}.
- *
+/**  The result of one check of a database, for {@code brokerctl storage check}.
  * @param name what was checked, such as {@code cassandra replication}
- * @param detail what was found; after a failure also how to correct it
+ * @param detail the findings, including the remedy if the check failed
  */
 public record StorageCheck(String name, boolean passed, String detail) {
   /** Runs a check that returns its findings, or throws an {@link ArchiveException}. */

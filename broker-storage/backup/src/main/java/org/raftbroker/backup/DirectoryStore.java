@@ -33,7 +33,7 @@ record DirectoryStore(Path root) implements ObjectStore {
   @Override
   public void put(String name, byte[] content) throws IOException {
     Path file = root.resolve(name);
-    // Only its owner can read a temporary file.
+    // createTempFile makes the file readable only by its owner.
     Path draft = Files.createTempFile(created(root.resolve(DRAFTS)), DRAFT_PREFIX, "");
     try {
       deleteDraftsBefore(Files.getLastModifiedTime(draft).toInstant().minus(DRAFT_AGE));
@@ -103,12 +103,13 @@ record DirectoryStore(Path root) implements ObjectStore {
     Path file = root.resolve(name);
     Files.deleteIfExists(file);
     try {
-      // Remove only a backup's log folder: a top-level folder may have existed before.
+      // Remove the parent only if it is a backup's log folder, because top-level folders may
+      // predate the repository.
       if (Path.of(name).getNameCount() > 2) {
         Files.deleteIfExists(parent(file));
       }
     } catch (DirectoryNotEmptyException stillUsed) {
-      // The folder is removed with its last object.
+      // Ignore: the folder will be removed when its last object is deleted.
     }
   }
 

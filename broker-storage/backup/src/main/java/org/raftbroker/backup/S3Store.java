@@ -51,13 +51,14 @@ final class S3Store implements ObjectStore {
         S3Client.builder()
             .httpClientBuilder(UrlConnectionHttpClient.builder())
             .overrideConfiguration(calls -> calls.apiCallTimeout(CALL_TIMEOUT))
-            // Objects carry their own checksums, and not every S3-compatible server supports AWS
-            // checksums.
+            // Send AWS checksums only when required. Objects carry their own checksums, and not
+            // every S3-compatible server supports AWS checksums.
             .requestChecksumCalculation(RequestChecksumCalculation.WHEN_REQUIRED)
             .responseChecksumValidation(ResponseChecksumValidation.WHEN_REQUIRED);
     if (environment.containsKey("AWS_ENDPOINT_URL")
         || environment.containsKey("AWS_ENDPOINT_URL_S3")) {
-      // Most S3-compatible servers support neither virtual-hosted buckets nor regions.
+      // Use path-style access and a default region, because most S3-compatible servers support
+      // neither virtual-hosted buckets nor regions.
       builder
           .forcePathStyle(true)
           .region(Region.of(environment.getOrDefault("AWS_REGION", "us-east-1")));

@@ -15,7 +15,8 @@ import org.raftbroker.proto.backup.StoredFile;
 public final class Verifier {
   private final Repository repository;
 
-  // Backups share most parts, and each is read once.
+  // Caches each part's verification result, so that parts shared by several backups are read only
+  // once.
   private final Map<Part, Optional<String>> damageByPart = new HashMap<>();
 
   private interface Read {

@@ -65,7 +65,7 @@ final class RepositoryTest {
   }
 
   @Test
-  void slowBackupSurvivesConcurrentPruningOrFails() throws IOException {
+  void backupRacingWithPruningEitherCompletesIntactOrFails() throws IOException {
     Manifest slower = unfinished(5, 5, "b");
     Manifest slow = unfinished(10, 10, "a");
     finished(20, 20, "b");
@@ -78,7 +78,7 @@ final class RepositoryTest {
   }
 
   @Test
-  void reusesFilesOfInterruptedBackupWithoutListingIt() throws IOException {
+  void interruptedBackupIsUnlistedButItsFilesAreReused() throws IOException {
     finished(10, 10, "a");
     unfinished(20, 20, "a", "b");
 
@@ -105,7 +105,7 @@ final class RepositoryTest {
   }
 
   @Test
-  void aLostManifestIsReportedUntilItsBackupIsPruned() throws IOException {
+  void reportsMissingManifestUntilBackupIsPruned() throws IOException {
     finished(10, 10, "a");
     finished(20, 20, "a");
     unfinished(30, 30, "a");
@@ -118,7 +118,7 @@ final class RepositoryTest {
   }
 
   @Test
-  void pruningWaitsForLiveReadersOnly() throws IOException {
+  void onlyUnexpiredReaderLeasesBlockPruning() throws IOException {
     finished(10, 10, "a");
     finished(20, 20, "b");
     assertThat(new ReaderLeases(new DirectoryStore(directory), () -> at(0)).acquire("dead"))
@@ -143,7 +143,7 @@ final class RepositoryTest {
   }
 
   @Test
-  void pruningKeepsBackupsInRetentionPeriodAndInProgress() throws IOException {
+  void pruningKeepsRecentAndInProgressBackups() throws IOException {
     unfinished(5, 5, "f");
     finished(10, 20, "a", "b");
     finished(20, 30, "b", "c");
@@ -285,7 +285,7 @@ final class RepositoryTest {
   }
 
   @Test
-  void theLayoutOfVersion1NeverChanges() throws IOException {
+  void version1LayoutIsStable() throws IOException {
     finished(10, 10, "a");
 
     assertThat(files().stream().map(file -> directory.relativize(file).toString()))
@@ -316,7 +316,7 @@ final class RepositoryTest {
   }
 
   @Test
-  void aBackupWithAMissingFileIsIncomplete() throws IOException {
+  void backupWithMissingFileIsIncomplete() throws IOException {
     finished(10, 10, "a", "b");
     repository.requireComplete(repository.backup(at(10)), at(10));
 
@@ -327,7 +327,7 @@ final class RepositoryTest {
   }
 
   @Test
-  void aLargeFileHasSeveralParts() {
+  void splitsLargeFileIntoParts() {
     StoredFile file = StoredFile.newBuilder().setTag("a").setBytes((8 << 20) + 1).build();
 
     assertThat(Part.of(file))

@@ -36,7 +36,8 @@ final class Connection implements AutoCloseable {
   private final Scheduler connecting;
   private final Supplier<KeyspaceOwner> owner;
 
-  // The session is opened first, but requests may use it only once the tables exist.
+  // The driver session. It is opened before the tables are checked, and requests may use it only
+  // once the tables exist.
   private volatile @Nullable CqlSession session;
   private volatile @Nullable Connected connected;
   private volatile ArchiveException notFoundError;
@@ -82,7 +83,8 @@ final class Connection implements AutoCloseable {
     connecting.repeat("cassandra-connection", Duration.ZERO, CHECK_PERIOD, this::check);
   }
 
-  /** Runs a step on the connecting thread, which needs no usable keyspace. */
+  /**  Runs a schema operation on the connecting thread, even if the keyspace is not usable yet.
+ */
   <T> CompletableFuture<T> administer(Function<Schema, T> step) {
     return CompletableFuture.supplyAsync(() -> withSchema(step), connecting);
   }
@@ -92,10 +94,8 @@ final class Connection implements AutoCloseable {
     return CompletableFuture.runAsync(this::check, connecting);
   }
 
-  /**
-   * Starts a request once the first attempt to connect has succeeded or failed. A node is ready
-   * before then, and its clients should not see errors after every restart.
-   */
+  /**  Starts a request once the first attempt to connect has succeeded or failed. The broker reports readiness earlier, so its clients would otherwise see errors after every restart.
+ */
   <T extends @Nullable Object> CompletableFuture<T> afterFirstAttempt(
       Supplier<CompletableFuture<T>> request) {
     if (!isStarting) {

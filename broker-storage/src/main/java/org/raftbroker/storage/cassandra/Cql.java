@@ -12,7 +12,7 @@ import org.raftbroker.message.FeatureLevel;
  * one partition, which tells the driver which replica to ask.
  */
 enum Cql {
-  // The omitted column stays unset, because a null would create a tombstone.
+  // Leaves the unused column unset, because binding null would create a tombstone.
   INSERT_FRAME(
       "INSERT INTO %s.messages (subject, bucket, id, frame) VALUES (?, ?, ?, ?)"
           + " USING TIMESTAMP ? AND TTL ?"),

@@ -1,9 +1,7 @@
 package org.raftbroker.storage.cassandra;
 
-/**
- * The expected ownership and replication of the cluster's keyspace.
- *
- * @param archiveId ties the log, the keyspace and the catalog together
+/**  The expected ownership and replication of the cluster's keyspace.
+ * @param archiveId the ID shared by the cluster's log, keyspace and catalog
  * @param localCopies how many replicas each shard has
  */
 public record KeyspaceOwner(String archiveId, Claim claim, int localCopies) {
@@ -11,9 +9,11 @@ public record KeyspaceOwner(String archiveId, Claim claim, int localCopies) {
   public enum Claim {
     /** The node has not yet confirmed that its cluster owns the keyspace, and must not use it. */
     PENDING,
-    /** Below feature level 3, a keyspace need not name its owner. */
+    /**  The keyspace may have no recorded owner, which is allowed below feature level 3.
+ */
     OPTIONAL,
-    /** The keyspace must name this owner. */
+    /**  This cluster must be recorded as the keyspace's owner.
+ */
     RECORDED
   }
 }

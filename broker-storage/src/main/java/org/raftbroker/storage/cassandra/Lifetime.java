@@ -10,28 +10,20 @@ final class Lifetime {
   /** Cassandra's maximum TTL: 20 years. */
   private static final long MAX_TTL_SECONDS = 630_720_000;
 
-  /**
-   * Cassandra rejects rows that expire later than this, because it counts seconds in 32 bits:
-   * always before 5.0, and in 5.0 unless its {@code storage_compatibility_mode} was changed. One
-   * day earlier than its limit, in case its clock is wrong.
-   */
+  /**  The latest row expiration time to use. Cassandra stores expiration times as 32-bit seconds and rejects later times (in 5.0, unless {@code storage_compatibility_mode} was changed). This value is one day before that limit, to allow for clock skew.
+ */
   private static final long LAST_END_MILLIS = Instant.parse("2038-01-18T03:14:06Z").toEpochMilli();
 
-  /** Later than any message expires; the write timestamp of an index row that never expires. */
+  /**  The write timestamp of an index row that never expires. It is later than any message's expiration time.
+ */
   static final long NEVER_MICROS = Instant.parse("9999-12-31T00:00:00Z").toEpochMilli() * 1000;
 
   private Lifetime() {}
 
-  /**
-   * Returns the seconds until {@code expiresAtMillis}, so that the row exists until then: rounded
-   * up, plus one, because Cassandra rounds the time of the write down.
-   *
-   * <p>Returns {@link #NO_TTL} for a row that never expires, or that lives longer than Cassandra
-   * supports. A shorter TTL would lose a message too early; without one, the row only takes space,
-   * because readers check the time in the frame.
-   *
-   * @param expiresAtMillis 0 for no expiration
-   */
+  /**  Returns the TTL in seconds that keeps a row until {@code expiresAtMillis}. The TTL is rounded up and increased by one, because Cassandra rounds the time of the write down. 
+ * <p>Returns {@link #NO_TTL} for a row that never expires, or that lives longer than Cassandra supports. A shorter TTL would lose a message too early; without a TTL, the row only takes space, because readers check the time in the frame.
+ * @param expiresAtMillis 0 for no expiration
+ */
   static int ttlSeconds(long expiresAtMillis, long nowMillis) {
     if (expiresAtMillis == 0 || expiresAtMillis > LAST_END_MILLIS) {
       return NO_TTL;

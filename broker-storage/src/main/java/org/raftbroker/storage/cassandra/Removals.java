@@ -17,7 +17,8 @@ import org.raftbroker.message.Subject;
  * cross long gaps.
  */
 record Removals(Requests requests, Reads reads) {
-  /** Maximum number of buckets that one call removes, because the archiver has other work, too. */
+  /**  Maximum number of buckets removed per call, so that removals do not starve the archiver's other work.
+ */
   private static final int MAX_BUCKETS = 16;
 
   private static final String REMOVAL = "a message deletion";
@@ -28,8 +29,8 @@ record Removals(Requests requests, Reads reads) {
     long last = Buckets.bucket(toId);
     long endOfEpoch = Buckets.firstBucket(Buckets.epoch(first) + 1) - 1;
     long end = Math.min(Math.min(last, endOfEpoch), first + MAX_BUCKETS - 1);
-    // Later messages in the last bucket will not need the index, because that bucket then becomes
-    // the first bucket.
+    // Drop the index rows when the subject's last message is removed. The last bucket then becomes
+    // the first bucket, so later messages in it need no index.
     boolean dropsIndex = isLast && end == last && requests.omitsFirstBuckets();
     return reads
         .nextBuckets(subject, first, end, MAX_BUCKETS)
@@ -61,11 +62,11 @@ record Removals(Requests requests, Reads reads) {
             next -> Math.max(from, next.isEmpty() ? last - MAX_BUCKETS + 1 : next.get(0) - 1));
   }
 
-  /**
-   * @param micros timestamp of the deletions; not before that of any row, see {@link Writes}
-   * @param indexed the buckets that have an index row
-   * @param dropsIndex whether no index row of the subject is needed afterwards
-   */
+  /** 
+ * @param micros the deletion timestamp, which must not precede any row's timestamp; see {@link Writes}
+ * @param indexed the buckets that have an index row
+ * @param dropsIndex whether all of the subject's index rows can be deleted
+ */
   private record Removal(
       Requests requests,
       Subject subject,
@@ -82,7 +83,8 @@ record Removals(Requests requests, Reads reads) {
       return removed;
     }
 
-    /** An expected bucket gets a tombstone even if it looks empty, because a write may be late. */
+    /**  Removes a bucket. If the bucket is expected to have rows, a tombstone is written even if it appears empty, because a delayed write may still arrive.
+ */
     private CompletableFuture<Void> removeBucket(long bucket, boolean isExpected) {
       return requests
           .send(REMOVAL, Cql.SELECT_PARTS, subject.name(), bucket, toId)
@@ -120,7 +122,8 @@ record Removals(Requests requests, Reads reads) {
       if (!indexed.contains(bucket) || !(isComplete || dropsIndex)) {
         return removed;
       }
-      // A deletion wins a timestamp tie, and no index row has a later timestamp.
+      // Delete with the highest timestamp that an index row can have. This is sufficient, because a
+      // deletion wins a timestamp tie.
       long last = Lifetime.NEVER_MICROS;
       long epoch = Buckets.epoch(bucket);
       if (dropsIndex && bucket == Buckets.bucket(toId)) {

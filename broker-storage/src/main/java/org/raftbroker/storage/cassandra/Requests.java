@@ -35,7 +35,7 @@ final class Requests {
   private final Queue<Request> waiting = new LinkedBlockingQueue<>(MAX_WAITING);
   private final AtomicInteger inProgress = new AtomicInteger();
 
-  // How often sendWaiting() was called since the sending thread began; 0 if no thread is sending.
+  // The number of sendWaiting() calls since a thread started sending, or 0 if no thread is sending.
   private final AtomicInteger sendCalls = new AtomicInteger();
 
   Requests(CassandraConfig config, Connection connection, DriverFailure failures, Outage outage) {
@@ -53,15 +53,10 @@ final class Requests {
     return connection.version() >= FeatureLevel.ISOLATION;
   }
 
-  /**
-   * Sends one statement.
-   *
-   * @param what a description of the request for error messages, such as {@code a read of
-   *     messages}. It must not name a subject, because {@code /readyz} shows failures without
-   *     authentication
-   * @return fails only with {@link ArchiveException}; completes within the request timeout,
-   *     including the wait in the queue
-   */
+  /**  Sends one statement.
+ * @param what a description of the request for error messages, such as {@code a read of messages}. It must not name a subject, because {@code /readyz} shows failures without authentication
+ * @return a future that fails only with {@link ArchiveException}, and completes within the request timeout, including the wait in the queue
+ */
   CompletableFuture<AsyncResultSet> send(String what, Cql statement, Object... values) {
     return send(what, connected -> connected.bind(statement, values));
   }

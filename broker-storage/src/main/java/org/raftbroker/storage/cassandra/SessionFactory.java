@@ -28,10 +28,12 @@ import org.slf4j.LoggerFactory;
 
 /** Opens driver sessions. Passwords and certificates are reloaded for each connection. */
 record SessionFactory(CassandraConfig config, CommitLog commitLog) {
-  /** The driver replaces broken connections after 1, 2, 4, and then every 5 seconds. */
+  /**  Maximum reconnect backoff. The driver retries after 1, 2 and 4 seconds, and then every 5 seconds.
+ */
   private static final Duration MAX_RECONNECT = Duration.ofSeconds(5);
 
-  /** An unresponsive node is detected after this long plus a request timeout. */
+  /**  The heartbeat interval. An unresponsive Cassandra node is detected after this interval plus the request timeout.
+ */
   private static final Duration HEARTBEAT = Duration.ofSeconds(5);
 
   private static final Logger log = LoggerFactory.getLogger(CassandraArchive.class);
@@ -51,7 +53,7 @@ record SessionFactory(CassandraConfig config, CommitLog commitLog) {
     Path ca = config.caFile();
     if (ca != null) {
       ReloadingTls tls = new ReloadingTls(ca, config.credentials());
-      var unused = tls.context(); // the driver would hide why a file is unusable
+      var unused = tls.context(); // load now, because the driver would hide file errors
       builder.withSslEngineFactory(tls);
     }
     return builder.build();
@@ -87,13 +89,13 @@ record SessionFactory(CassandraConfig config, CommitLog commitLog) {
     map.put(TypedDriverOption.CONNECTION_CONNECT_TIMEOUT, config.requestTimeout());
     map.put(TypedDriverOption.CONNECTION_INIT_QUERY_TIMEOUT, config.requestTimeout());
     map.put(TypedDriverOption.CONTROL_CONNECTION_TIMEOUT, config.requestTimeout());
-    // The connection task already reports connection errors.
+    // Disable the driver's warnings, because the connection task already reports connection errors.
     map.put(TypedDriverOption.CONNECTION_WARN_INIT_ERROR, false);
     map.put(TypedDriverOption.RECONNECTION_MAX_DELAY, MAX_RECONNECT);
     map.put(TypedDriverOption.HEARTBEAT_INTERVAL, HEARTBEAT);
     map.put(TypedDriverOption.HEARTBEAT_TIMEOUT, config.requestTimeout());
     map.put(TypedDriverOption.SOCKET_KEEP_ALIVE, true);
-    // Every write has its own timestamp.
+    // Disable driver-generated timestamps, because every write sets its timestamp explicitly.
     map.put(TypedDriverOption.TIMESTAMP_GENERATOR_CLASS, "ServerSideTimestampGenerator");
     map.put(TypedDriverOption.MONITOR_REPORTING_ENABLED, false);
     map.put(TypedDriverOption.METADATA_SCHEMA_REFRESHED_KEYSPACES, List.of(config.keyspace()));

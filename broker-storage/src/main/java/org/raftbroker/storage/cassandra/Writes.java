@@ -17,32 +17,20 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.cassandra.Connection.Connected;
 
-/**
- * Writes messages: first the index rows, without which the messages could not be found, then the
- * parts of large frames, then the messages. So a message that can be read is complete, even if a
- * write fails partway.
- *
- * <p>A row's timestamp is the time at which its message was published. A message never changes, so
- * writing it again changes nothing. A deletion has its own time as the timestamp, so it wins over a
- * stale leader that writes the messages again. An index row's timestamp is the time until which it
- * is needed, so the write with the longest lifetime wins.
- *
- * <p>Reads and removals go directly to the bucket in which they start. So from feature level 3 on,
- * a subject's first bucket has no index rows, and a subject with one message costs one write.
- *
- * @param minTimestampMicros above 0 for a repair, which must override an accidental deletion
+/**  Writes messages: first the index rows, without which the messages could not be found, then the parts of large frames, then the messages. So a message that can be read is complete, even if a write fails partway. 
+ * <p>A row's timestamp is the time at which its message was published. A message never changes, so writing it again changes nothing. A deletion has its own time as the timestamp, so it wins over a stale leader that writes the messages again. An index row's timestamp is the time until which it is needed, so the write with the longest lifetime wins. 
+ * <p>Reads and removals go directly to the bucket in which they start. So from feature level 3 on, a subject's first bucket has no index rows, and a subject with one message costs one write.
+ * @param minTimestampMicros the minimum write timestamp; positive only for a repair, which must override an accidental deletion
  */
 record Writes(Requests requests, IndexRows index, long minTimestampMicros) {
-  /**
-   * Maximum number of rows in a batch of small messages; with larger ones, the byte limit is
-   * reached first. On two cores, 200 rows of 256 bytes were written 1.1 to 1.5 times as fast as 100
-   * or 50.
-   */
+  /**  Maximum number of rows per batch; batches of larger messages reach the byte limit first. On two cores, batches of 200 rows of 256 bytes were written 1.1 to 1.5 times as fast as batches of 100 or 50.
+ */
   private static final int BATCH_ROWS = 200;
 
   private static final int BATCH_BYTES = 64 * 1024;
 
-  /** How much longer an index row or a part lives than the message that needs it. */
+  /**  The margin by which index rows and large-frame parts outlive their message.
+ */
   private static final long SLACK_MILLIS = 2_000;
 
   CompletableFuture<Void> write(
@@ -84,7 +72,8 @@ record Writes(Requests requests, IndexRows index, long minTimestampMicros) {
     }
   }
 
-  /** Returns the index rows that are not known to live as long as the messages. */
+  /**  Returns the index rows that must be written because they may be missing or may expire before the messages.
+ */
   private List<Needed> missing(
       Map<Partition, List<StoredMessage>> byPartition, ToLongFunction<Subject> startIds) {
     boolean indexesAll = !requests.omitsFirstBuckets();
@@ -153,7 +142,8 @@ record Writes(Requests requests, IndexRows index, long minTimestampMicros) {
         });
   }
 
-  /** Returns batches of one partition each, in the order of the messages. */
+  /**  Groups the messages into single-partition batches, preserving message order.
+ */
   private static List<List<StoredMessage>> batches(
       Map<Partition, List<StoredMessage>> byPartition) {
     List<List<StoredMessage>> batches = new ArrayList<>();

@@ -26,11 +26,8 @@ import org.slf4j.LoggerFactory;
 final class CatalogDatabase implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(CatalogDatabase.class);
 
-  /**
-   * Maximum number of connections per node. The archiver of a shard needs one for a short
-   * transaction every second, so four serve many shards. PostgreSQL allows 100 by default, for all
-   * nodes together.
-   */
+  /**  Maximum number of connections per node. Each shard's archiver runs one short transaction per second, so four connections serve many shards. By default, PostgreSQL allows only 100 connections in total.
+ */
   static final int MAX_CONNECTIONS = 4;
 
   // SQLSTATEs
@@ -79,8 +76,8 @@ final class CatalogDatabase implements AutoCloseable {
       noteUp();
       return result;
     } catch (SQLException e) {
-      // After a switchover, only new connections reach the new primary. And a new pool creates the
-      // tables again if they were dropped.
+      // Discard the pool on these errors. After a switchover, only new connections reach the new
+      // primary, and a new pool also recreates dropped tables.
       if (READ_ONLY.equals(e.getSQLState()) || UNDEFINED_TABLE.equals(e.getSQLState())) {
         giveUp(pool);
       }
@@ -102,9 +99,9 @@ final class CatalogDatabase implements AutoCloseable {
     try {
       return pool.getConnection();
     } catch (SQLTransientConnectionException e) {
-      // A pool that cannot connect pauses for up to ten seconds between its attempts, so callers
-      // would wait long after the server is back. A new pool tries immediately. An exception
-      // without a cause only means that all connections are busy.
+      // Discard a pool that cannot connect, because it backs off for up to ten seconds even if the
+      // server is back, whereas a new pool connects immediately. Keep the pool if the exception has
+      // no cause, which only means that all connections are busy.
       if (e.getCause() != null) {
         giveUp(pool);
       }
@@ -119,7 +116,7 @@ final class CatalogDatabase implements AutoCloseable {
       }
       up = null;
     }
-    // Closing waits for the pool's threads, and no call should wait for that.
+    // Close the pool in the background, because closing blocks until the pool's threads exit.
     Thread closer = new Thread(pool::close, "catalog-pool-close");
     closer.setDaemon(true);
     closer.start();
@@ -220,7 +217,8 @@ final class CatalogDatabase implements AutoCloseable {
     }
   }
 
-  /** Rounds up, because the driver counts whole seconds, and 0 would mean forever. */
+  /**  Converts a timeout to whole seconds for the driver. Rounds up, because 0 would disable the timeout.
+ */
   private static int seconds(long millis) {
     return Math.toIntExact((millis + 999) / 1000);
   }

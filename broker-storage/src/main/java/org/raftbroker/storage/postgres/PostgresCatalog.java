@@ -93,14 +93,16 @@ public final class PostgresCatalog implements Catalog {
       INSERT INTO shards (shard, incarnation, log_id, archived_index, backlog_messages)
       VALUES (?, ?, ?, -1, 0) ON CONFLICT (shard) DO NOTHING""";
 
-  /** A recovery may undo splits. This stops the archivers of the child shards. */
+  /**  Fences the archivers of child shards, because a recovery may undo splits.
+ */
   private static final String END_CHILDREN =
       """
       UPDATE shards SET incarnation = ?, log_id = ?, archived_index = -1, archived_at = NULL,
         backlog_messages = 0
       WHERE shard % ? = ? AND incarnation < ?""";
 
-  /** A reserved range may occur twice in one archiver step, if it was extended. */
+  /**  Upserts reserved ranges. The input may contain a range twice if the range was extended within one archiver step.
+ */
   private static final String UPSERT_RESERVED =
       """
       INSERT INTO reserved_ids AS known (subject, from_id, to_id)
@@ -140,7 +142,7 @@ public final class PostgresCatalog implements Catalog {
 
   @Override
   public String archiveId() {
-    // The column exists only from feature level 3 on.
+    // Read the column through JSON, because it does not exist below feature level 3.
     String sql = "SELECT coalesce(to_jsonb(cluster) ->> 'archive_id', '') FROM cluster";
     return database.call(
         connection -> String.join("", Sql.query(connection, sql, row -> row.getString(1))));
@@ -172,12 +174,10 @@ public final class PostgresCatalog implements Catalog {
     }
   }
 
-  /**
-   * Fails unless a restored cluster may use this catalog. Blocks.
-   *
-   * @param archiveId the restored cluster's archive ID; empty if it had none
-   * @param takesOver false for a recovery drill
-   */
+  /**  Fails unless a restored cluster may use this catalog. Blocks.
+ * @param archiveId the restored cluster's archive ID; empty if it had none
+ * @param takesOver whether the restored cluster replaces the original; false for a recovery drill
+ */
   public void requireRestorable(String archiveId, boolean takesOver) {
     if (archiveId.isEmpty() && !archiveId().isEmpty()) {
       throw new ArchiveException(
@@ -185,8 +185,8 @@ public final class PostgresCatalog implements Catalog {
               + " history; restore that history with restore.fromDatabases, or use an empty"
               + " postgres.schema and cassandra.keyspace");
     }
-    // Only the original cluster's catalog can show that the cluster has stopped, and fence it if it
-    // restarts.
+    // A takeover requires the original cluster's catalog, because only that catalog can show that
+    // the original has stopped, and fence it if it restarts.
     if (!archiveId.isEmpty() && !isClaimedBy(archiveId) && takesOver) {
       database.migrate(FeatureLevel.ISOLATION);
       throw new ArchiveException(
@@ -245,7 +245,8 @@ public final class PostgresCatalog implements Catalog {
         });
   }
 
-  /** Returns false if this incarnation or a later one has begun already. */
+  /**  Records the start of an incarnation. Returns false if the same or a later incarnation has already started.
+ */
   private static boolean begin(Connection connection, HashRange range, Incarnation incarnation)
       throws SQLException {
     boolean isNew =
@@ -317,7 +318,8 @@ public final class PostgresCatalog implements Catalog {
             recoveryPointMillis);
     return database.call(
         connection -> {
-          // The catalog may be empty, or from before the last recovery.
+          // Register the incarnation first, because the catalog may be empty or may predate the
+          // last recovery.
           boolean isNew =
               begin(
                   connection,
@@ -340,7 +342,8 @@ public final class PostgresCatalog implements Catalog {
         });
   }
 
-  /** Examines the rows that a resynchronization has not written. */
+  /**  Deletes obsolete subject rows among those that the resynchronization did not write.
+ */
   private void deleteUnwritten(
       Connection connection, ArchiveStep all, Predicate<Subject> isObsolete) throws SQLException {
     String sql =
@@ -504,12 +507,9 @@ public final class PostgresCatalog implements Catalog {
     return Instant.ofEpochMilli(millis).atOffset(ZoneOffset.UTC);
   }
 
-  /**
-   * Returns the subjects of one of the initial shards by name, including those that splits have
-   * moved to other shards.
-   *
-   * @param afterName the last name of the previous page; empty for the first page
-   */
+  /**  Returns a page of an initial shard's subjects in name order, including subjects that splits have moved to other shards.
+ * @param afterName the last name of the previous page; empty for the first page
+ */
   public List<ArchivedSubject> subjects(int shard, String afterName, int limit) {
     String sql =
         "SELECT name, last_id, archived_id, archived_message_id, archived_checksum,"

@@ -29,7 +29,8 @@ final class Sql {
     }
   }
 
-  /** Returns how many rows were written. */
+  /**  Executes an update, and returns the number of affected rows.
+ */
   static int update(Connection connection, String sql, Object... values) throws SQLException {
     try (PreparedStatement statement = connection.prepareStatement(sql)) {
       bind(statement, values);

@@ -46,7 +46,8 @@ final class Database implements AutoCloseable {
    */
   private static final long ROOM_POLL_NANOS = 1_000_000;
 
-  /** Write throttling may end at any time, so a delayed write retries at least this often. */
+  /**  Maximum delay before a throttled write is retried, because throttling may end at any time.
+ */
   private static final long MAX_DELAY_NANOS = 1_000_000_000;
 
   /** Returned by {@link #messageInMemory} if a disk read is required. */
@@ -110,7 +111,8 @@ final class Database implements AutoCloseable {
     return whileOpen("read", () -> db.get(family, key));
   }
 
-  /** Returns a frame from memory, or null if there is none, or {@link #NOT_IN_MEMORY}. */
+  /**  Returns a message frame without reading the disk. Returns null if the message does not exist, or {@link #NOT_IN_MEMORY} if a disk read is required.
+ */
   byte @Nullable [] messageInMemory(byte[] key) {
     return whileOpen(
         "read",
@@ -415,9 +417,9 @@ final class Database implements AutoCloseable {
     }
   }
 
-  /**
-   * @param what completes the sentence, for example "has no name for subject 7"
-   */
+  /** 
+ * @param what the end of the error message, for example "has no name for subject 7"
+ */
   StoreException problem(String what) {
     return new StoreException("the store in " + directory + " " + what);
   }

@@ -20,12 +20,7 @@ import org.raftbroker.storage.GroupChanges.CursorKey;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
-/**
- * A table with one value per group and subject. All values changed by a log entry share one row, a
- * <em>delta</em>, and the values of all deltas are also kept in memory. When the oldest delta is
- * retired, only those of its values that have not changed since get rows of their own. So a busy
- * subject costs neither a read nor a row per message. Only the apply thread writes; any thread may
- * read.
+/**  A table with one value per group and subject. All values changed by a log entry share one row, a <em>delta</em>, and the values of all deltas are also kept in memory. When the oldest delta is retired, only those of its values that have not changed since are written as individual rows. A busy subject therefore needs no per-message row read or write. Only the apply thread writes; any thread may read.
  */
 final class DeltaRows {
   /** The value that deletes a row. */
@@ -39,7 +34,8 @@ final class DeltaRows {
     /** Called when an in-memory value changes. Null means that there is no value in memory. */
     default void replaced(CursorKey key, byte @Nullable [] before, byte @Nullable [] after) {}
 
-    /** Called when a value leaves its delta. Returns whether its row must be written. */
+    /**  Called when a value's delta is retired. Returns whether the value must be written as an individual row.
+ */
     default boolean retiring(WriteBatch batch, CursorKey key, byte[] rowKey, byte[] value)
         throws RocksDBException {
       return true;
@@ -57,10 +53,11 @@ final class DeltaRows {
   private final Deque<Delta> deltas = new ArrayDeque<>();
   private long bytes;
 
-  /** A value that is in a delta. */
+  /**  The in-memory copy of a value that is stored in a delta.
+ */
   private static final class Recent {
     final CursorKey key;
-    // Null only until it is first set.
+    // The current value, which is null only before initialization.
     volatile byte @Nullable [] value;
     // The log index of the value's last delta. Confined to the apply thread.
     long logIndex;
@@ -75,9 +72,9 @@ final class DeltaRows {
    */
   private record Delta(long logIndex, List<Recent> values, long bytes) {}
 
-  /**
-   * @param maxBytes the heap budget for delta values, which the latest delta may exceed
-   */
+  /** 
+ * @param maxBytes the maximum heap memory for delta values; the latest delta may exceed this limit
+ */
   DeltaRows(Database db, byte rowTag, byte deltaTag, LongSupplier maxBytes, Observer observer) {
     this.db = db;
     this.rowTag = rowTag;
@@ -122,7 +119,8 @@ final class DeltaRows {
     if (changed.isEmpty() && endedEpochs.isEmpty()) {
       return () -> {};
     }
-    // No delta may outlive an epoch: its values would reappear when the store is reopened.
+    // Retire all deltas when a group epoch ends. Otherwise the epoch's deleted values would
+    // reappear when the store is reopened.
     int retired = retire(batch, endedEpochs.isEmpty() ? bytes - maxBytes.getAsLong() : bytes);
     for (long epoch : endedEpochs) {
       batch.deleteRange(Rows.numbers(rowTag, epoch), Rows.after(rowTag, epoch));
@@ -138,7 +136,8 @@ final class DeltaRows {
       batch.put(Rows.numbers(deltaTag, logIndex), encode(values));
     }
     return () -> {
-      // The order matters: a reader must never see a retired row instead of a newer value.
+      // Publish the new values before dropping the retired values, so that a reader never sees a
+      // stale row.
       if (!values.isEmpty()) {
         remember(logIndex, values);
       }
@@ -146,7 +145,8 @@ final class DeltaRows {
     };
   }
 
-  /** Retires the oldest deltas until this many bytes are free, and returns their number. */
+  /**  Retires the oldest deltas until {@code excessBytes} have been freed, and returns the number of retired deltas.
+ */
   private int retire(WriteBatch batch, long excessBytes) throws RocksDBException {
     int retired = 0;
     long left = excessBytes;

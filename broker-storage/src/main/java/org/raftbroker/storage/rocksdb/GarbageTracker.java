@@ -31,7 +31,8 @@ final class GarbageTracker {
 
   private static final long MAX_REWRITTEN_IF_URGENT = 256;
 
-  /** Removal comes in bursts, so a store counts as shrunk only after this many checks in a row. */
+  /**  The number of consecutive checks in which the store must be smaller before it is compacted. One check is not enough, because deletions come in bursts.
+ */
   static final int CHECKS = 5;
 
   /** The approximate size of an idempotency key or an expiry index row. */
@@ -46,7 +47,7 @@ final class GarbageTracker {
   private final Deque<Range> work = new ArrayDeque<>();
   private boolean isPaused;
 
-  // All guarded by "this". The first five are persisted in the row.
+  // The following fields are guarded by "this". The first five are also persisted in the store.
   private long messageBytes;
   private long rowBytes;
   private long firstNumber =
@@ -152,7 +153,8 @@ final class GarbageTracker {
     }
   }
 
-  /** Returns whether there is new garbage; if so, plans the compactions that are worth it. */
+  /**  Plans compactions where they would reclaim enough space. Returns whether there is new garbage.
+ */
   private boolean plan(boolean urgent) {
     List<Range> ranges;
     long worthBytes;

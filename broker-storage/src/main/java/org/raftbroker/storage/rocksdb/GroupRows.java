@@ -38,7 +38,8 @@ import org.rocksdb.WriteBatch;
  * memory, because each publish needs them. Only the apply thread writes; any thread may read.
  */
 final class GroupRows {
-  /** This many pattern comparisons take about as long as updating one group for one subject. */
+  /**  The number of pattern comparisons that cost about as much as one group update.
+ */
   private static final int COMPARISONS_PER_UPDATE = 16;
 
   /** Maximum number of dead-letter bytes to measure exactly. The rest is estimated. */
@@ -46,11 +47,11 @@ final class GroupRows {
 
   private final Database db;
 
-  // Cached dead-letter sizes, by prefix and range. Replaced when they change, so that a slow
-  // measurement cannot store an outdated result.
+  // Cached dead-letter sizes, by prefix and range. The whole map is replaced when dead letters
+  // change, so that a slow measurement cannot store an outdated result.
   private volatile Map<List<Object>, Long> measured = new ConcurrentHashMap<>();
   private final NavigableMap<String, Group> byName = new ConcurrentSkipListMap<>();
-  // Copy-on-write.
+  // Group names indexed by subject pattern. Copy-on-write.
   private volatile PatternIndex<String> namesBySubject;
 
   GroupRows(Database db) {
@@ -294,7 +295,8 @@ final class GroupRows {
     for (Map.Entry<DeadLetterKey, Optional<LogDeadLetter>> changed :
         changes.deadLetters().entrySet()) {
       DeadLetterKey key = changed.getKey();
-      // Two rows, so that a listing does not read bodies.
+      // Store the metadata and the content in separate rows, so that listings do not read message
+      // bodies.
       write(
           batch,
           messageKey(Rows.DEAD_LETTER, key.groupId(), key.subject().name(), key.id()),

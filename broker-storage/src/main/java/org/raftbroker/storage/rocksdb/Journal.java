@@ -20,15 +20,12 @@ import org.raftbroker.storage.ShardReader;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
-/**
- * The IDs of a shard's newest messages in publish order, one row per log entry. Messages are stored
- * by subject, so only the journal can tell what is new in a million subjects.
- *
- * <p>It has two halves; when the newer one is full, the older one is dropped. Replicas may differ
- * in how far they reach back. Only the apply thread writes; any thread may read.
+/**  The IDs of a shard's newest messages in publish order, one row per log entry. Messages are stored by subject, so the journal is needed to find new messages without scanning every subject. 
+ * <p>The journal has two halves; when the newer half is full, the older half is dropped. Replicas may differ in how much history they retain. Only the apply thread writes; any thread may read.
  */
 final class Journal {
-  /** Enough for five million messages on distinct subjects, and for more with fewer subjects. */
+  /**  The default journal size. It holds five million messages on distinct subjects, or more if messages share subjects.
+ */
   static final long DEFAULT_BYTES = 256L << 20;
 
   /** Maximum number of bytes scanned per read, so that other reads are not starved. */
@@ -117,7 +114,8 @@ final class Journal {
             return true;
           });
     }
-    // Checked after the scan, because its rows may have been dropped meanwhile.
+    // Check the horizon after the scan, because the scanned rows may have been dropped
+    // concurrently.
     return from.compareTo(horizon) < 0
         ? null
         : new JournalPage(runs, next[0], next[0].compareTo(end) >= 0);

@@ -27,9 +27,9 @@ final class PendingRows {
   private final NavigableSet<Pending> recent = new ConcurrentSkipListSet<>();
   private final DeltaRows bySubject;
 
-  /**
-   * @param maxBytes heap for the entries of the deltas
-   */
+  /** 
+ * @param maxBytes the maximum heap memory used by delta entries
+ */
   PendingRows(Database db, LongSupplier maxBytes) {
     this.db = db;
     this.bySubject = new DeltaRows(db, Rows.PENDING, Rows.PENDING_DELTA, maxBytes, new ByTime());
@@ -41,7 +41,8 @@ final class PendingRows {
 
   /** Implements {@code ShardReader.pending}. */
   List<Pending> list(Pending from, int limit, HashRange range) {
-    // Read memory first: an entry leaves memory only after its row is written.
+    // Read the in-memory entries before the rows. An entry is dropped from memory only after its
+    // row is written, so this order misses no entry.
     NavigableSet<Pending> found = new TreeSet<>();
     for (Pending each : recent.subSet(from, Pending.start(from.epoch(), from.bucket() + 1))) {
       if (range.contains(each.subject()) && found.add(each) && found.size() == limit) {

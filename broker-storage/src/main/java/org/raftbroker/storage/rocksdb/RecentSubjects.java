@@ -35,12 +35,13 @@ final class RecentSubjects {
     changed.forEach(
         (subject, state) -> {
           if (bytes > maxBytes.getAsLong()) {
-            // Active subjects are cached again on their next change.
+            // Clear the whole cache. Active subjects will be cached again on their next change.
             states.clear();
             bytes = 0;
           }
           if (state.isBlank()) {
-            // The store may no longer have a row for the subject.
+            // Evict the subject from the cache, because its row may have been deleted from the
+            // store.
             forget(subject);
           } else if (states.put(subject, state) == null) {
             bytes += STATE_BYTES + subject.name().length();

@@ -38,10 +38,8 @@ import org.raftbroker.storage.rocksdb.Database.Row;
 
 /** Reads a replica's applied state. Thread-safe. */
 class RocksShardReader implements ShardReader {
-  /**
-   * Up to this many messages are read by key, which uses the Bloom filters. An iterator loads a
-   * block of every uncompacted file, however few messages it returns.
-   */
+  /**  Maximum number of messages to read with point lookups, which use the Bloom filters. An iterator loads a block from every uncompacted file, even for a short read.
+ */
   private static final int MAX_POINT_READS = 64;
 
   final RocksShardStore store;
@@ -159,7 +157,8 @@ class RocksShardReader implements ShardReader {
           Subject subject = store.nameIfKnown(Rows.number(row.key(), 1));
           KnownSubject known =
               subject == null || !range().contains(subject) ? null : known(subject);
-          // An entry may have started a new backup hold since the row was read.
+          // Recheck the backup hold, because a log entry may have started a new hold since the row
+          // was read.
           return known != null && known.state().hold().sinceMillis() < heldBeforeMillis
               ? known
               : null;

@@ -53,10 +53,8 @@ public final class RocksShardStore implements AutoCloseable {
   /** Minimum size of removed messages for which their size marks are also range-deleted. */
   private static final long MIN_RANGE_MARKED_BYTES = 64L << 20;
 
-  /**
-   * With an archive, only messages that expire this soon get a row in the expiry index. The others
-   * are evicted first, and their rows would outlive them.
-   */
+  /**  With an archive, only messages that expire this soon get a row in the expiry index. Other messages are evicted before they expire, and would leave stale index rows.
+ */
   private static final long MAX_LOCAL_EXPIRY_MILLIS = TimeUnit.DAYS.toMillis(1);
 
   final Database db;
@@ -166,10 +164,11 @@ public final class RocksShardStore implements AutoCloseable {
               + " is already applied; the applied index is "
               + appliedIndex());
     }
-    // Done before the messages leave the store: a reader that misses a message must learn that it
-    // is archived. Everything else in a subject's new state becomes visible after the write.
+    // Mark the messages as archived before deleting them, so that a reader that does not find a
+    // message falls back to the archive. The rest of the subject's new state becomes visible after
+    // the write.
     moved(changes).forEach(subjects::archived);
-    // A reader that sees the entry must also see that it has split the shard.
+    // Publish the split state first, so that a reader that sees this log entry also sees the split.
     split = Objects.requireNonNullElse(changes.split(), split);
     db.whileOpen(
         "write",
@@ -217,7 +216,8 @@ public final class RocksShardStore implements AutoCloseable {
         count +=
             (state.isDeleted() || isForgotten ? 0 : 1)
                 - (existed(entry.getKey(), state, changes.timeMillis()) ? 1 : 0);
-        // With an archive, the catalog must first learn of a deletion.
+        // With an archive, keep a deleted subject's row until the deletion has been recorded in the
+        // catalog.
         if (isForgotten || (state.isBlank() && !changes.archive().open())) {
           batch.delete(Rows.subjectKey(entry.getKey().name()));
           batch.delete(Rows.numbers(Rows.NAME, state.number()));
@@ -320,10 +320,8 @@ public final class RocksShardStore implements AutoCloseable {
     }
   }
 
-  /**
-   * Returns whether a subject existed before its change. This can usually be derived from its new
-   * state.
-   */
+  /**  Returns whether a subject existed before the current log entry. This can usually be derived from the subject's new state.
+ */
   private boolean existed(Subject subject, SubjectState changed, long nowMillis) {
     if (changed.number() > position.lastSubjectNumber()) {
       return false;
@@ -537,25 +535,17 @@ public final class RocksShardStore implements AutoCloseable {
         });
   }
 
-  /**
-   * Copies the whole store to {@code directory}, which must not exist and must be on the same file
-   * system (files are hard links). The copy is durable, and has whole entries: those applied before
-   * the call, and perhaps later ones; see {@link RocksStores#lastEntry}.
-   */
+  /**  Copies the whole store to {@code directory}, which must not exist and must be on the same file system (files are hard links). The copy is durable, and contains only complete log entries: all entries applied before the call, and perhaps later ones; see {@link RocksStores#lastEntry}.
+ */
   public void checkpoint(Path directory) {
     db.checkpoint(directory);
   }
 
-  /**
-   * Reclaims the disk space of deleted data, if the store has been a few megabytes smaller for the
-   * last few calls. Must be called every second, on one thread. Blocks while it rewrites files;
-   * entries are applied meanwhile. A checkpoint keeps the files that it links to.
-   *
-   * @param urgent whether the disk is short of space, in which case compaction starts immediately,
-   *     even if the store has not shrunk, and at a higher cost
-   * @param roomBytes stops after it has written about this many bytes; the next call continues
-   * @return whether there was anything to do
-   */
+  /**  Reclaims the disk space of deleted data, if the store has stayed a few megabytes below its peak size for the last few calls. Must be called every second, on one thread. Blocks while it rewrites files; entries are applied meanwhile. A checkpoint keeps the files that it links to.
+ * @param urgent whether the disk is short of space, in which case compaction starts immediately, even if the store has not shrunk, and at a higher cost
+ * @param roomBytes the approximate maximum number of bytes to write; the next call resumes the remaining work
+ * @return whether there was anything to compact
+ */
   public boolean compact(boolean urgent, long roomBytes) {
     return garbage.compact(urgent, roomBytes);
   }
@@ -595,7 +585,8 @@ public final class RocksShardStore implements AutoCloseable {
     return name;
   }
 
-  /** Returns the subject with the given number, or null if it was forgotten. */
+  /**  Returns the subject with the given number, or null if its rows were deleted.
+ */
   @Nullable Subject nameIfKnown(long number) {
     byte[] name = db.get(Rows.numbers(Rows.NAME, number));
     return name == null ? null : Subject.accepted(new String(name, StandardCharsets.UTF_8));

@@ -159,7 +159,8 @@ final class RocksShardView extends RocksShardReader implements ShardView {
       }
       SubjectState state = known.state();
       if (state.removableId() >= state.lastId()) {
-        // Nothing is retained, so the state provides the totals, and no message needs to be read.
+        // The subject retains no messages, so take the totals from its state instead of reading the
+        // messages.
         runs.add(
             new Changes.RemovedRange(
                 known.subject(),

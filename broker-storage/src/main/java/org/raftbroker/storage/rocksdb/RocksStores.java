@@ -56,10 +56,8 @@ public final class RocksStores implements AutoCloseable {
    */
   private static final int LEVEL0_FILES = 16;
 
-  /**
-   * The number of level-0 files for non-message rows. Each new idempotency key is looked up in all
-   * of these files.
-   */
+  /**  The number of level-0 files that are compacted together for non-message rows. It is low, because each new idempotency key is looked up in every level-0 file.
+ */
   private static final int ROW_LEVEL0_FILES = 4;
 
   /**
@@ -70,7 +68,8 @@ public final class RocksStores implements AutoCloseable {
   private static final int BACKGROUND_THREADS =
       Math.max(2, Math.min(Runtime.getRuntime().availableProcessors() / 2, 8));
 
-  /** Share of the block cache for indexes and filters, needed more often than messages. */
+  /**  The fraction of the block cache reserved for index and filter blocks, which are read more often than messages.
+ */
   private static final double INDEX_SHARE = 0.25;
 
   private final Cache blockCache;
@@ -107,11 +106,13 @@ public final class RocksStores implements AutoCloseable {
         new StoreBudget(
             shards, heapBytes, bufferBytes, Math.min(journalBytes, Journal.DEFAULT_BYTES));
     blockCache = new LRUCache(config.blockCacheBytes(), -1, false, INDEX_SHARE);
-    // Not charged to the block cache: under load, the memtables would evict every block.
+    // Account for write buffers separately from the block cache. Otherwise the memtables would
+    // evict every cached block under load.
     writeBufferAccount = new LRUCache(bufferBytes);
     writeBuffers = new WriteBufferManager(bufferBytes, writeBufferAccount);
     filter = new BloomFilter(10);
-    // The files that a compaction replaces stay until the next snapshot, up to a second later.
+    // Limit the write rate to bound temporary disk usage: files replaced by a compaction stay on
+    // disk until the next snapshot, up to a second later.
     writeRate = new RateLimiter(Math.min(compactionBytes, MAX_BYTES_PER_SECOND));
     Env.getDefault().setBackgroundThreads(BACKGROUND_THREADS);
     options =
@@ -131,7 +132,8 @@ public final class RocksStores implements AutoCloseable {
             .setInfoLogLevel(InfoLogLevel.WARN_LEVEL)
             .setStatsDumpPeriodSec(0);
     long writeBufferBytes = budget.writeBufferBytes();
-    // Level-0 files are compacted into a level of twice their size.
+    // Fit a level-0 compaction into the disk budget. It rewrites the level-0 files plus a base
+    // level of twice their size.
     int mergedFiles =
         (int) Math.max(2, Math.min(compactionBytes / 3 / writeBufferBytes, LEVEL0_FILES));
     messageOptions =
@@ -145,7 +147,8 @@ public final class RocksStores implements AutoCloseable {
             // The base level is rewritten by every level-0 compaction, so it should not be much
             // larger than all level-0 files together.
             .setMaxBytesForLevelBase(2L * mergedFiles * writeBufferBytes)
-            // At lower levels, a file is compacted with about ten files of the next level.
+            // Size the files so that a lower-level compaction, which merges one file with about ten
+            // files of the next level, fits into the disk budget.
             .setTargetFileSizeBase(Math.min(compactionBytes / 12, MAX_FILE_BYTES))
             .setMaxCompactionBytes(Math.min(compactionBytes, 25 * MAX_FILE_BYTES))
             // Use the same compression for all levels, so that a file that overlaps no other moves
@@ -191,14 +194,9 @@ public final class RocksStores implements AutoCloseable {
     return hints;
   }
 
-  /**
-   * Loads RocksDB's native library from a file in {@code directory}, which each start replaces.
-   * Without this call, each start puts the file into the temporary directory under a new name, and
-   * a process that is killed leaves it there. The environment variable ROCKSDB_SHAREDLIB_DIR
-   * overrides the directory.
-   *
-   * @throws IOException if the library cannot be written there or loaded from there
-   */
+  /**  Loads RocksDB's native library from a file in {@code directory}, overwriting the file on every start. Without this call, RocksDB extracts the library into the temporary directory under a new name each time, and a process that is killed leaves it there. The environment variable ROCKSDB_SHAREDLIB_DIR overrides the directory.
+ * @throws IOException if the library cannot be written there or loaded from there
+ */
   public static void loadLibrary(Path directory) throws IOException {
     String override = System.getenv("ROCKSDB_SHAREDLIB_DIR");
     String where = override == null ? directory.toString() : override;
@@ -220,7 +218,8 @@ public final class RocksStores implements AutoCloseable {
     try {
       Files.createDirectories(directory);
       if (!exists(directory) && !tables(directory).isEmpty()) {
-        // RocksDB would create an empty store here, and delete the SST files.
+        // Fail instead of opening, because RocksDB would create an empty store and delete the SST
+        // files.
         throw new StoreException(
             "cannot open the store in "
                 + directory
@@ -276,15 +275,10 @@ public final class RocksStores implements AutoCloseable {
     return Files.exists(directory.resolve("CURRENT"));
   }
 
-  /**
-   * Creates a store at {@code directory} from a checkpoint ({@link RocksShardStore#checkpoint}).
-   * Hard-links the immutable SST files, and copies the others. The directory appears complete and
-   * durable, or not at all.
-   *
-   * @param directory must not exist, and must be on the checkpoint's file system
-   * @throws IOException if it cannot be created; the unfinished part stays beside it under another
-   *     name, and the next call removes it
-   */
+  /**  Creates a store at {@code directory} from a checkpoint ({@link RocksShardStore#checkpoint}). Hard-links the immutable SST files, and copies the others. The directory appears complete and durable, or not at all.
+ * @param directory must not exist, and must be on the checkpoint's file system
+ * @throws IOException if the store cannot be created; the partial copy remains in a sibling directory until the next call
+ */
   public void restore(Path checkpoint, Path directory) throws IOException {
     Path parent = directory.toAbsolutePath().getParent();
     if (parent == null || Files.exists(directory)) {

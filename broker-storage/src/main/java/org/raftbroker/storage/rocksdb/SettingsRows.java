@@ -20,17 +20,17 @@ final class SettingsRows {
   private final LongSupplier maxBytes;
   private final Map<Subject, SubjectSettings> known = new ConcurrentHashMap<>();
 
-  // Whether any settings, and any settings with a body size limit, have overflowed the cache since
-  // the store was opened.
+  // Whether the cache has overflowed since the store was opened. The second flag tracks only
+  // settings with a body size limit.
   private volatile boolean lacksSettings;
   private volatile boolean lacksBodyLimits;
 
   // Confined to the apply thread.
   private long bytes;
 
-  /**
-   * @param maxBytes heap for settings
-   */
+  /** 
+ * @param maxBytes the maximum heap memory for cached settings
+ */
   SettingsRows(SubjectRows subjects, LongSupplier maxBytes) {
     this.subjects = subjects;
     this.maxBytes = maxBytes;

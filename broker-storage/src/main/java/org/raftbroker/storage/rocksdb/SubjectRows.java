@@ -7,16 +7,11 @@ import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.SubjectState;
 
-/**
- * Stores subject states. The row of a busy subject lags a few messages behind, and a read adds the
- * missing messages to the state. Otherwise, a load on many subjects would write two rows per
- * message. Thread-safe.
+/**  Stores subject states. The row of a busy subject lags a few messages behind, and a read adds the missing messages to the state. Otherwise, a workload with many subjects would write two rows per message. Thread-safe.
  */
 record SubjectRows(Database db, RecentSubjects recent) {
-  /**
-   * An exclusive upper bound on a row's lag, in messages. The row of a subject with fewer IDs never
-   * lags, and needs only one read.
-   */
+  /**  A subject's stored row lags its actual state by fewer than this many messages. If the subject has fewer IDs than this, its row is always current, so one read is enough.
+ */
   private static final int LAG_MESSAGES = 16;
 
   private static final int LAG_BYTES = 32 * 1024;
@@ -41,17 +36,16 @@ record SubjectRows(Database db, RecentSubjects recent) {
     return row == null ? null : complete(subject, row);
   }
 
-  /**
-   * Returns a state that may lack the last messages, with one read at most, or null if there is
-   * none.
-   */
+  /**  Returns a subject's state using at most one read, or null if the subject has no state. The result may not reflect the latest messages.
+ */
   @Nullable SubjectState lagging(Subject subject) {
     SubjectState known = recent.get(subject);
     byte[] row = known == null ? db.get(Rows.subjectKey(subject.name())) : null;
     return row == null ? known : Rows.subjectState(row);
   }
 
-  /** Returns the current state of a subject whose row was read. */
+  /**  Reconstructs a subject's current state from its stored row, which may lag behind.
+ */
   SubjectState complete(Subject subject, byte[] row) {
     SubjectState state = Rows.subjectState(row);
     if (state.lastId() < LAG_MESSAGES) {
@@ -65,7 +59,7 @@ record SubjectRows(Database db, RecentSubjects recent) {
               frame.length,
               MessageFrame.publishedAtMillis(frame));
     }
-    // If some of these messages were removed meanwhile, the row was written, too.
+    // Reread the row to detect a concurrent message removal, which always rewrites the row.
     return Arrays.equals(row, db.get(Rows.subjectKey(subject.name())))
         ? state
         : Objects.requireNonNullElse(get(subject), state); // the subject may just have been deleted

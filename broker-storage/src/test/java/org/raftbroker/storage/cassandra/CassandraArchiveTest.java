@@ -60,7 +60,7 @@ final class CassandraArchiveTest {
   }
 
   @Test
-  void messagesOfEveryShapeRoundTrip() {
+  void allMessageVariantsRoundTrip() {
     RandomMessages.forEachSeed(
         20,
         random -> {
@@ -81,7 +81,7 @@ final class CassandraArchiveTest {
   }
 
   @Test
-  void headersAndExpiryAreKept() {
+  void preservesHeadersAndExpiry() {
     Subject subject = new Subject("headers");
     long expires = System.currentTimeMillis() + 3_600_000;
     StoredMessage written =
@@ -122,7 +122,7 @@ final class CassandraArchiveTest {
   }
 
   @Test
-  void aLateRewriteDoesNotUndoAPurge() {
+  void lateRewriteDoesNotUndoPurge() {
     Subject subject = new Subject("purged");
     long published = System.currentTimeMillis();
     List<StoredMessage> written = List.of(message(subject, 1, published, NEVER, 10));
@@ -180,7 +180,7 @@ final class CassandraArchiveTest {
    * space.
    */
   @Test
-  void migratesToLeveledCompactionAtLevelThree(CassandraServer server) {
+  void migratesToLeveledCompactionAtFeatureLevel3(CassandraServer server) {
     CassandraConfig own = server.config();
     String query =
         "SELECT compaction FROM system_schema.tables WHERE keyspace_name = '%s' AND table_name = 'messages'"
@@ -200,7 +200,7 @@ final class CassandraArchiveTest {
   /** Regression test: each finished job left two index rows behind. */
   @ParameterizedTest
   @ValueSource(ints = {1, 2_500})
-  void aRemovedSubjectLeavesNoRows(int messages) {
+  void removingSubjectDeletesAllItsRows(int messages) {
     Subject subject = new Subject("job.of" + messages);
     long firstId = Buckets.firstId(Buckets.EPOCH_BUCKETS) - 1_000;
     long lastId = firstId + messages - 1;
@@ -226,7 +226,7 @@ final class CassandraArchiveTest {
   }
 
   @Test
-  void aRepairOverridesAnAccidentalDeletion() {
+  void repairOverridesAccidentalDeletion() {
     Subject subject = new Subject("repaired");
     List<StoredMessage> written =
         List.of(message(subject, 1, 1, NEVER, LARGE), message(subject, 2));
@@ -266,7 +266,7 @@ final class CassandraArchiveTest {
    * ready.
    */
   @Test
-  void aReadWaitsForTheFirstConnection() {
+  void readWaitsForInitialConnection() {
     var owner = new KeyspaceOwner("ours", KeyspaceOwner.Claim.OPTIONAL, 1);
     try (CassandraArchive starting =
         CassandraArchive.connect(config, () -> owner, SystemScheduler.create("test", 1))) {
@@ -279,7 +279,7 @@ final class CassandraArchiveTest {
    * keyspace with one replica.
    */
   @Test
-  void neverGuessesALowerReplicationFactor(CassandraServer server) {
+  void doesNotLowerReplicationFactorToVisibleNodeCount(CassandraServer server) {
     var three = new KeyspaceOwner("ours", KeyspaceOwner.Claim.OPTIONAL, 3);
     try (CassandraArchive fresh =
             CassandraArchive.connect(
@@ -302,7 +302,7 @@ final class CassandraArchiveTest {
     var owner = new KeyspaceOwner("scripted", KeyspaceOwner.Claim.RECORDED, 1);
     try (CassandraArchive scripted =
         CassandraArchive.connect(server.config(), () -> owner, SystemScheduler.create("test", 1))) {
-      // The test server has no authorizer, and so rejects grants.
+      // Skip GRANT statements, because the test server has no authorizer.
       scripted.schema().lines().filter(line -> !line.startsWith("GRANT")).forEach(session::execute);
 
       assertThat(scripted.check()).hasSize(3).allMatch(StorageCheck::passed);
@@ -314,7 +314,7 @@ final class CassandraArchiveTest {
    * stopped archiving.
    */
   @Test
-  void aConnectedNodeRewritesLostOwnerAndVersionRows(CassandraServer server) {
+  void connectedNodeRestoresLostOwnerAndVersionRows(CassandraServer server) {
     CassandraConfig own = server.config();
     var owner = new KeyspaceOwner("renewed", KeyspaceOwner.Claim.RECORDED, 1);
     try (CassandraArchive connected =
@@ -495,7 +495,7 @@ final class CassandraArchiveTest {
     write(written);
     int each = written.get(0).frame().length;
 
-    for (int round = 0; round < 3; round++) { // the archive learns the sizes of messages
+    for (int round = 0; round < 3; round++) { // later rounds use cached frame sizes
       assertSame(read(subject, 1, 3_000, 1), written.subList(0, 1), 1);
       assertThat(read(subject, 1, 3_000, 10 * each).completeTo()).isBetween(9L, 11L);
       MessageRange run = read(subject, 100, 3_000, 2_000 * each);
@@ -610,7 +610,7 @@ final class CassandraArchiveTest {
     long now = System.currentTimeMillis();
     StoredMessage lasting = message(subject, 1_502, now, NEVER, 10);
     write(List.of(lasting));
-    // Written by another broker, which does not know of the first write.
+    // Write through a second archive instance, whose index cache is empty.
     try (CassandraArchive other = CassandraServer.connect(config)) {
       CassandraServer.awaitResponse(other);
       other.write(List.of(message(subject, 1_501, now, now + 1_000, 10)), any -> 1, now).join();

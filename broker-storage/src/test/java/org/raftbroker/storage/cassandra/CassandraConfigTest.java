@@ -15,12 +15,12 @@ import org.raftbroker.storage.Password;
 
 final class CassandraConfigTest {
   @Test
-  void absentSectionGivesTheDefaults() {
+  void usesDefaultsWhenSectionIsAbsent() {
     assertThat(read(Map.of())).isEqualTo(CassandraConfig.DEFAULT);
   }
 
   @Test
-  void everyKeyIsRead() {
+  void parsesAllConfigKeys() {
     Map<String, String> values =
         new HashMap<>(
             Map.of(
@@ -75,7 +75,7 @@ final class CassandraConfigTest {
   }
 
   @Test
-  void passwordIsNotShown() {
+  void redactsPassword() {
     assertThat(read(Map.of("username", "u", "password", "s3cret")).toString())
         .contains("username=u", "password=(not shown)")
         .doesNotContain("s3cret");

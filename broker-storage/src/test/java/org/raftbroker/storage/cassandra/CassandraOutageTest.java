@@ -28,7 +28,8 @@ import org.raftbroker.testservers.NeedsCassandra;
 final class CassandraOutageTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(2);
 
-  /** The extra time that a busy machine may need. */
+  /**  Extra timeout margin for slow test machines.
+ */
   private static final Duration LATE = Duration.ofSeconds(5);
 
   private static final Subject ORDERS = new Subject("orders");
@@ -92,7 +93,7 @@ final class CassandraOutageTest {
    * restarted.
    */
   @Test
-  void returnsToTheContactPointsWhenAllNodesHaveMoved(@TempDir Path directory) {
+  void fallsBackToContactPointsWhenAllNodeAddressesChange(@TempDir Path directory) {
     List<CassandraSettings> places =
         List.of(CassandraSettings.onFreePorts(directory), CassandraSettings.onFreePorts(directory));
     CassandraConfig config =

@@ -51,7 +51,7 @@ final class CassandraRejectionTest {
   }
 
   @Test
-  void authenticatesBothSidesWithTls(CassandraServer server, @TempDir Path directory)
+  void authenticatesWithMutualTls(CassandraServer server, @TempDir Path directory)
       throws IOException {
     Path pem = server.caFile().resolveSibling("tls.pem");
     Credentials mutual =
@@ -239,7 +239,8 @@ final class CassandraRejectionTest {
     assertThat(failure(archive.message(ORDERS, 1))).isEqualTo("the archive is closed");
   }
 
-  /** Returns the error of an archive that a new cluster tries to create. */
+  /**  Tries to create the archive for a new cluster, and returns the error message.
+ */
   private static String awaitRejection(CassandraConfig config) {
     try (CassandraArchive archive = CassandraServer.connect(config)) {
       return failure(archive.create());

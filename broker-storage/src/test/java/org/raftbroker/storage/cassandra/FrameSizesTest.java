@@ -13,7 +13,7 @@ final class FrameSizesTest {
 
   /** Regression test: after a restart, responses were up to 64 times the requested size. */
   @Test
-  void theFirstReadAssumesTheLargestRows() {
+  void firstReadAssumesMaximumRowSize() {
     assertThat(sizes.rows(ORDERS, WANTED_BYTES) * Buckets.INLINE_BYTES).isEqualTo(WANTED_BYTES);
   }
 

@@ -24,7 +24,7 @@ final class IndexRowsTest {
   }
 
   @Test
-  void longOpenBucketNeedsFewWritesAndHasBoundedExtraLifetime() {
+  void slowlyFillingBucketBoundsIndexWritesAndExtraTtl() {
     int writes = 0;
     long until = 0;
     for (long expiry = 1_000_000; expiry <= 1_100_000; expiry++) {

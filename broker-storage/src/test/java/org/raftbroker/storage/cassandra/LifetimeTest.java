@@ -23,7 +23,7 @@ final class LifetimeTest {
   }
 
   @Test
-  void doesNotTruncateLifetimeBeyondMaximumTtl() {
+  void omitsTtlWhenLifetimeExceedsMaximumTtl() {
     long lastEnd = Instant.parse("2038-01-18T03:14:06Z").toEpochMilli();
 
     assertThat(Lifetime.ttlSeconds(lastEnd, NOW)).isPositive();

@@ -16,10 +16,8 @@ final class Messages {
 
   private Messages() {}
 
-  /**
-   * Returns a message with a small body that never expires. Its ID is also its time in
-   * milliseconds.
-   */
+  /**  Returns a small, non-expiring message whose timestamp in milliseconds equals its ID.
+ */
   static StoredMessage message(Subject subject, long id) {
     return message(subject, id, id, NEVER, 100);
   }

@@ -35,7 +35,7 @@ final class OutageTest {
   }
 
   @Test
-  void outageIsLoggedOnceAndItsEndOnce() {
+  void logsOutageStartAndEndOnce() {
     outage.succeeded();
     fail("a");
     fail("b");
@@ -52,7 +52,7 @@ final class OutageTest {
   }
 
   @Test
-  void aNewConnectionEndsTheOutage() {
+  void newConnectionEndsOutage() {
     fail("down");
     outage.over();
 

@@ -208,7 +208,7 @@ final class OutageTest {
   }
 
   @Test
-  void outageIsLoggedOnceAndItsEndOnce() {
+  void logsOutageStartAndEndOnce() {
     Logger logger = (Logger) LoggerFactory.getLogger(CatalogDatabase.class);
     ListAppender<ILoggingEvent> logged = new ListAppender<>();
     logged.start();

@@ -65,7 +65,7 @@ final class PostgresCatalogTest {
   }
 
   @Test
-  void belongsToTheFirstArchiveThatClaimsIt() {
+  void firstArchiveToClaimCatalogBecomesOwner() {
     assertThat(catalog.isClaimedBy("ours")).isFalse();
 
     catalog.claim("ours");
@@ -76,7 +76,7 @@ final class PostgresCatalogTest {
   }
 
   @Test
-  void theScriptPreparesASchemaForAUserWithoutSchemaPrivileges() throws SQLException {
+  void schemaScriptPreparesCatalogForUnprivilegedUser() throws SQLException {
     TestPostgres.sql("CREATE ROLE restricted LOGIN PASSWORD 'secret'");
     Duration timeout = Duration.ofSeconds(30);
     var restricted =
@@ -445,7 +445,7 @@ final class PostgresCatalogTest {
   }
 
   @Test
-  void nodesThatStartTogetherShareOneSchema() throws Exception {
+  void concurrentlyStartingNodesShareOneSchema() throws Exception {
     List<PostgresCatalog> nodes =
         IntStream.range(0, 6).mapToObj(i -> new PostgresCatalog(config, "ours", 3)).toList();
 
@@ -538,7 +538,8 @@ final class PostgresCatalogTest {
     return catalog.reserved(List.of(subject)).getOrDefault(subject, List.of());
   }
 
-  /** Returns an incarnation of the same log for any number. */
+  /**  Returns an incarnation with the given number and a fixed log ID.
+ */
   private static Incarnation lifetime(long number) {
     return new Incarnation(number, 77);
   }

@@ -12,7 +12,7 @@ import org.raftbroker.storage.Password;
 
 final class PostgresConfigTest {
   @Test
-  void absentSectionGivesTheDefaults() {
+  void usesDefaultsWhenSectionIsAbsent() {
     MapSection section = new MapSection(Map.of());
 
     assertThat(PostgresConfig.read(section)).isEqualTo(PostgresConfig.DEFAULT);
@@ -20,7 +20,7 @@ final class PostgresConfigTest {
   }
 
   @Test
-  void everyKeyIsRead() {
+  void parsesAllConfigKeys() {
     MapSection section =
         new MapSection(
             Map.of(
@@ -66,7 +66,7 @@ final class PostgresConfigTest {
   }
 
   @Test
-  void passwordIsNotShown() {
+  void redactsPassword() {
     PostgresConfig config =
         PostgresConfig.read(new MapSection(Map.of("password", "hunter2", "username", "somebody")));
 

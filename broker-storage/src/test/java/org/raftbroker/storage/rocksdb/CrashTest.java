@@ -30,7 +30,8 @@ final class CrashTest {
   private static final int ENTRIES = 400;
   private static final int PER_ENTRY = 20;
 
-  /** Small, so that flushes and compactions run during the writes. */
+  /**  Uses small buffers, so that flushes and compactions run during the writes.
+ */
   private static final StoreConfig SMALL = new StoreConfig(4 << 20, 8 << 20);
 
   @TempDir Path directory;
@@ -48,7 +49,7 @@ final class CrashTest {
             assertThat(crashed.appliedIndex()).isBetween(highest, store.appliedIndex());
             highest = crashed.appliedIndex();
             assertHoldsExactly(crashed, highest);
-            // The log provides the missing entries.
+            // Replay the missing entries, as the Raft log would.
             for (int again = (int) highest + 1; again <= i; again++) {
               writeEntry(crashed, again);
             }

@@ -50,7 +50,7 @@ final class DamageTest {
   }
 
   @Test
-  void readsAreCorrectOrFailAfterAnySstByteFlip() throws IOException {
+  void corruptSstByteNeverCausesIncorrectRead() throws IOException {
     List<StoredMessage> expected = readAll();
     Random random = new Random(2);
     int rejected = 0;
@@ -73,7 +73,7 @@ final class DamageTest {
       }
     }
 
-    // Only a few bytes, such as statistics, are not needed by any read of this store.
+    // Corruption goes undetected only in the few bytes that are never read, such as statistics.
     assertThat(rejected).isGreaterThan(50);
   }
 

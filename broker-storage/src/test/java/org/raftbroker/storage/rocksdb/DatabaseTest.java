@@ -22,7 +22,7 @@ final class DatabaseTest {
   @TempDir Path directory;
 
   @Test
-  void writesContinueThrottledWhileCompactionIsBehind() throws RocksDBException {
+  void throttledWritesMakeProgressWhileCompactionIsBehind() throws RocksDBException {
     RocksDB db = RocksDB.open(directory.toString());
     ColumnFamilyHandle messages =
         db.createColumnFamily(new ColumnFamilyDescriptor(Rows.MESSAGES_FAMILY));

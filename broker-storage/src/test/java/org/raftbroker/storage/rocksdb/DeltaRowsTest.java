@@ -134,7 +134,8 @@ final class DeltaRowsTest {
         store.db, Rows.CURSOR, Rows.DELTA, () -> maxBytes, new DeltaRows.Observer() {});
   }
 
-  /** Writes numbers; 0 deletes a value. */
+  /**  Writes numeric values as one log entry. A value of 0 deletes the key.
+ */
   private void write(DeltaRows rows, Map<CursorKey, Long> values, List<Long> endedEpochs)
       throws RocksDBException {
     try (WriteBatch batch = new WriteBatch()) {

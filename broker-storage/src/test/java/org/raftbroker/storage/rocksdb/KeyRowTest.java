@@ -40,7 +40,7 @@ final class KeyRowTest {
   }
 
   @Test
-  void readsTheFormatOnDisk() {
+  void decodesOnDiskFormat() {
     String a = "61" + "02" + "0e" + "0500000000000000" + "14";
     String b = "62" + "02" + "01" + "0600000000000000" + "02";
 

@@ -14,7 +14,7 @@ import org.raftbroker.storage.SubjectState;
  */
 class RecentSubjectsTest {
   @Test
-  void longNamesTakeNoMoreMemoryThanShortOnes() {
+  void longSubjectNamesDoNotIncreaseCacheMemory() {
     assertThat(remembered(10)).isGreaterThan(1_000);
     assertThat(remembered(250) * 600L).isBetween(1L, 1L << 20);
   }

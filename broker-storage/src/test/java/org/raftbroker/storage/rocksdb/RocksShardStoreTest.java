@@ -65,7 +65,7 @@ final class RocksShardStoreTest {
   }
 
   @Test
-  void aNewStoreHasAppliedNothing() {
+  void newStoreHasNoAppliedEntries() {
     assertThat(store.appliedIndex()).isEqualTo(-1);
     assertThat(store.appliedTerm()).isZero();
     assertThat(store.subjects()).isZero();
@@ -308,7 +308,7 @@ final class RocksShardStoreTest {
   }
 
   @Test
-  void reusedKeySurvivesRemovalOfItsFirstUse() {
+  void reusedKeySurvivesCleanupOfItsExpiredRecord() {
     entry(store, 1_000).remember(ORDERS, "k", new KeyState(1, 77, 2_000)).write();
     KeyState again = new KeyState(2, 78, 9_000);
     entry(store, 3_000).remember(ORDERS, "k", again).write();
@@ -402,7 +402,7 @@ final class RocksShardStoreTest {
               .findFirst()
               .orElse(store.reader().head(ORDERS) + 1);
       long found = store.reader().firstIdAtOrAfter(ORDERS, at);
-      // Any ID in the gap before a message leads to that message.
+      // Reading from any ID in the gap before a message returns that message.
       assertThat(firstIdFrom(all, found)).as("time %d", at).isEqualTo(firstIdFrom(all, expected));
       assertThat(found).isLessThanOrEqualTo(expected);
     }
@@ -417,7 +417,7 @@ final class RocksShardStoreTest {
   }
 
   @Test
-  void memoryOnlyReadReturnsNewMessageAndMissesOldMessage() {
+  void memoryOnlyReadReturnsOnlyMessagesInMemory() {
     EntryWriter many = entry(store, 1_000);
     for (int i = 0; i < 100; i++) {
       many.append(ORDERS, new byte[1_000], 5_000); // several blocks
@@ -534,7 +534,7 @@ final class RocksShardStoreTest {
   }
 
   @Test
-  void theBacklogIsReadInWholeEntries() {
+  void backlogPagesEndAtLogEntryBoundaries() {
     entry(store, 1).openArchive().write();
     for (int i = 0; i < 4; i++) {
       entry(store, 2)
@@ -593,7 +593,7 @@ final class RocksShardStoreTest {
    * file.
    */
   @Test
-  void aShortReadLoadsOnlyTheFileThatHasTheMessage() throws IOException {
+  void shortReadLoadsOnlySstFileContainingMessage() throws IOException {
     Path counters = Path.of("/proc/thread-self/io");
     assumeTrue(Files.isReadable(counters), "needs the I/O counters of Linux");
     Random random = new Random(1);

@@ -42,9 +42,8 @@ final class RocksStoresTest {
     stores.close();
   }
 
-  /**
-   * Stores share their memory. Even with many stores, the minimum for each store must fit into it.
-   */
+  /**  The minimum write buffers of all stores must fit in the shared memory budget.
+ */
   @Test
   void smallWritesToManyStoresDoNotTriggerFlush() throws IOException {
     int many = 64;
@@ -163,7 +162,7 @@ final class RocksStoresTest {
 
     assertThat(target).doesNotExist();
     assertThat(stores.exists(target)).isFalse();
-    // A crash may leave such a directory, too.
+    // Simulate a partial restore left behind by a crash.
     Path unfinished = directory.resolve("restored.restoring");
     assertThat(unfinished).isDirectory();
     Files.writeString(unfinished.resolve("CURRENT.half"), "of a crash");
