@@ -149,7 +149,7 @@ final class TenantIsolationTest {
 
   /** Regression test: one tenant could use up the cluster's retention policy limit. */
   @Test
-  void aTenantGetsAQuarterOfTheRetentionPolicies() {
+  void limitsTenantToQuarterOfRetentionPolicyLimit() {
     IntStream.range(0, 64).forEach(i -> policies.set(forgetting("acme." + i), ACME).join());
 
     assertThatThrownBy(policies.set(forgetting("acme.more"), ACME)::join)
@@ -158,11 +158,10 @@ final class TenantIsolationTest {
     assertThat(policies.set(forgetting("other.>"), OTHER)).succeedsWithin(TIMEOUT);
   }
 
-  /**
-   * Regression test: a forgotten subject raised the first ID of every new subject of its policy.
-   */
+  /**  Regression test: deleting a subject raised the first ID of all new subjects under its policy.
+ */
   @Test
-  void aSharedPolicyKeepsOneIdFloorPerTenant() {
+  void sharedPolicyKeepsOneIdFloorPerTenant() {
     Tenants tenants = new Tenants(Map.of("t.acme.", "acme"));
     leader.shard.useTenants(() -> tenants);
     Subject own = new Subject("t.acme.jobs.a");
@@ -179,7 +178,7 @@ final class TenantIsolationTest {
 
   /** Regression test: more than 512 ID floors were merged into one for all subjects. */
   @Test
-  void mergedIdFloorsStayWithinTheirFirstToken() {
+  void mergesIdFloorsOnlyForSubjectsWithSameFirstToken() {
     for (int i = 1; i <= 520; i++) {
       Subject subject = new Subject("acme." + i);
       leader.shard.reserve(subject, i).join();

@@ -130,12 +130,8 @@ public final class Policy {
     return principalByKeyHash.get(keyHash);
   }
 
-  /**
-   * Returns the name under which a principal gets its share of a node's resources: the name that
-   * its permissions were granted to, or the tenant if they all lie within one tenant. Only an
-   * administrator can create such names, so obtaining more tokens or certificates does not yield
-   * more shares.
-   */
+  /**  Returns the client name under which node resources are allocated to a principal. This is the name that the principal's permissions were granted to, or the tenant name if all those permissions lie within one tenant. Only an administrator can create such names, so a principal cannot gain more resources by obtaining more tokens or certificates.
+ */
   public String clientOf(Principal who) {
     for (String name : who.names()) {
       String client = clientByName.get(name);
@@ -188,10 +184,8 @@ public final class Policy {
     return tenants;
   }
 
-  /**
-   * Returns the share against which a new group or retention policy counts: the tenants of its
-   * patterns, and everything else that the principal administers, unless that is the whole cluster.
-   */
+  /**  Returns the share that a new group or retention policy counts against. The share covers the tenants that own the given patterns and, unless the principal administers the whole cluster, all other subjects that the principal administers.
+ */
   public Share shareOf(Principal who, List<SubjectPattern> patterns) {
     Stream<SubjectPattern> ofTenants =
         patterns.stream()

@@ -1,4 +1,5 @@
-/** The access policy: keys, permissions and tenants as values. No I/O and no clock. */
+/**  Value types for the access policy: keys, permissions and tenants. This package performs no I/O and reads no clock.
+ */
 @NullMarked
 package org.raftbroker.engine.policy;
 

@@ -94,11 +94,12 @@ public final class GroupDefinition {
           "an unordered group cannot stop on a dead letter, because later messages may"
               + " already have been delivered; set only one of the two options");
     }
-    // Replicas reject fields that they do not know.
+    // Strip unknown fields, because replicas would reject them.
     return settings.setUnknownFields(UnknownFieldSet.getDefaultInstance()).build();
   }
 
-  /** Returns {@link Group#startMillis}. The value is capped at the log time when it is applied. */
+  /**  Converts a start position to a {@link Group#startMillis} value. The state machine later caps the value at the log time.
+ */
   static long startMillis(GroupStart start, long nowMillis) {
     return switch (start.getStartCase()) {
       case EARLIEST, START_NOT_SET -> 0;

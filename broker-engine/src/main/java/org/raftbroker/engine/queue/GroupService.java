@@ -76,16 +76,12 @@ public record GroupService(
   private static final int REPAIR_PAGE = 1_000;
   private static final Duration REPAIR_PERIOD = Duration.ofSeconds(5);
 
-  /**
-   * Limits concurrency, because each listing or dead-letter read can use megabytes of heap and of
-   * bandwidth to the leader.
-   */
+  /**  Maximum number of concurrent listings and dead-letter reads. Each can use megabytes of heap and transfer megabytes from the leader.
+ */
   private static final int CONCURRENT_LISTINGS = 2;
 
-  /**
-   * Leaders apply one change at a time, so excess changes queue on this node, where they cannot hit
-   * the peer RPC timeout.
-   */
+  /**  Maximum number of concurrent group changes. Leaders apply one change at a time, so further changes are queued on this node, where the peer RPC timeout does not apply.
+ */
   private static final int CONCURRENT_CHANGES = 4;
 
   private static final int MAX_WAITING_PER_TENANT = 2_048;
@@ -131,8 +127,8 @@ public record GroupService(
         created,
         share,
         found -> {
-          // A restarting application must neither undo an operator's changes nor fail because of
-          // them.
+          // Compare only the immutable settings, so that an application that creates its group on
+          // every start neither reverts an operator's changes nor fails because of them.
           if (found.isPresent()
               && !GroupDefinition.isSameQueue(
                   GroupFormat.toApi(found.get().settings()), settings)) {
@@ -202,10 +198,8 @@ public record GroupService(
             .toArray(CompletableFuture[]::new));
   }
 
-  /**
-   * Copies a group to a shard. Reads the copy before the original, so that it never overwrites a
-   * newer copy.
-   */
+  /**  Copies a group definition from shard 0 to another shard. Reads the target shard before shard 0, so that a newer copy is never overwritten.
+ */
   private CompletableFuture<Void> copy(int shard, String name, int attempts) {
     return find(shard, name)
         .thenCompose(
@@ -281,7 +275,8 @@ public record GroupService(
                     repairLater(task, shard, failure == null ? lastName : afterName));
   }
 
-  /** Repairs one page, and returns the name after which the next page begins. */
+  /**  Repairs one page of group copies, and returns the group name after which the next page starts.
+ */
   private CompletableFuture<String> repair(int shard, String afterName) {
     return page(shard, afterName, REPAIR_PAGE)
         .thenCombine(
@@ -453,7 +448,7 @@ public record GroupService(
                 responses.stream()
                     .flatMap(response -> response.getDeadLetterBytesMap().entrySet().stream())
                     .collect(Collectors.toMap(Map.Entry::getKey, Map.Entry::getValue, Long::sum)))
-        // A leader that runs version 1.1 does not count dead-letter bytes.
+        // Tolerate leaders that run version 1.1, which cannot report dead-letter bytes.
         .exceptionallyCompose(
             failure ->
                 BrokerException.reasonOf(failure) == Reason.MALFORMED_REQUEST
@@ -555,7 +550,8 @@ public record GroupService(
         .build();
   }
 
-  /** Returns the positions in a subject of the selected groups that match it, ordered by group. */
+  /**  Returns each selected group's position in the given subject, ordered by group. Groups that do not match the subject are omitted.
+ */
   public CompletableFuture<List<Position>> positions(Subject subject, Predicate<Group> wanted) {
     return listings
         .compose(

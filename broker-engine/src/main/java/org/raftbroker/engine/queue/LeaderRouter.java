@@ -44,7 +44,8 @@ public record LeaderRouter(
   /** Returns a shard's leader, or null if it is unknown. */
   @Nullable String of(int shard) {
     Shard wanted = shards.get(shard);
-    // Without a local replica, only a status request triggers a leader search.
+    // Fall back to a status request, which is the only way to trigger a leader search without a
+    // local replica.
     return wanted.servesLocally() || wanted.leaderId() != null
         ? wanted.leaderId()
         : wanted.status().leaderId();

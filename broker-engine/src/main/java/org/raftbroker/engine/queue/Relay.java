@@ -49,7 +49,8 @@ public final class Relay {
 
   private static final Duration TICK = Duration.ofMillis(250);
 
-  /** The public API guarantees a status every 2 s. */
+  /**  The number of ticks between status frames. The public API guarantees a status every 2 s.
+ */
   private static final int TICKS_PER_STATUS = 4;
 
   /**
@@ -75,12 +76,10 @@ public final class Relay {
   private boolean leaving;
   private boolean closed;
 
-  /**
-   * Creates the relay without starting it.
-   *
-   * @param worker a validated worker with a name, a session and its concurrency
-   * @param isDurable whether its leases outlive the call, as those of {@code Receive} do
-   */
+  /**  Creates the relay without starting it.
+ * @param worker a validated worker with a name, a session and its concurrency
+ * @param isDurable whether the worker's leases outlive the call, as with {@code Receive}
+ */
   public Relay(
       LeaderRouter leaders,
       Scheduler loop,
@@ -152,7 +151,8 @@ public final class Relay {
     links.forEach(link -> link.send(state()));
   }
 
-  /** Records how many of the worker's handlers cannot take a batch. */
+  /**  Records how many of the worker's handlers are stuck and cannot accept a batch.
+ */
   public void setStuckHandlers(int count) {
     stuckHandlers = count;
     links.forEach(link -> link.send(state()));
@@ -223,12 +223,9 @@ public final class Relay {
     }
   }
 
-  /**
-   * Lends all free slots to the next shard that has work, so that their batches share frames.
-   *
-   * @param asking the requesting link, which gets a response even if no slot is free, so that its
-   *     leader can try another worker
-   */
+  /**  Lends all free slots to the next shard that has work, so that the shard can send several batches per frame.
+ * @param asking the link that requested slots; it receives a response even if no slot is free, so that its leader can try another worker
+ */
   void lend(@Nullable ShardLink asking) {
     boolean isIsolated = isolate();
     if (!lends()) {
@@ -275,8 +272,8 @@ public final class Relay {
   private void tick() {
     followSplits();
     links.forEach(ShardLink::check);
-    // End the call early enough for the worker to reclaim its leases through another node before
-    // they become unsafe.
+    // End the call early enough for the worker to reclaim its leases through another node while the
+    // leases are still valid.
     if (links.stream().allMatch(ShardLink::isCutOff)
         || (!isDurable && links.stream().anyMatch(ShardLink::endangersLeases))) {
       end(GroupErrors.noLeader(0, "this node cannot reach the leader; reconnect to another node"));

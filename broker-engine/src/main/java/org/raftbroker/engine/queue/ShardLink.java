@@ -36,13 +36,12 @@ final class ShardLink {
   /** The time that a worker needs to fail over to another node while its leases are still valid. */
   private static final long MOVE_NANOS = TimeUnit.SECONDS.toNanos(3);
 
-  /** The leader responds to every ping, so silence indicates a failure. */
+  /**  The link is considered broken if no frame arrives for this long, because a healthy leader responds to every ping.
+ */
   private static final long SILENCE_NANOS = TimeUnit.SECONDS.toNanos(3);
 
-  /**
-   * Maximum number of settlements per frame. They fit even with maximum-length subjects and
-   * reasons.
-   */
+  /**  Maximum number of settlements per frame, chosen so that a frame stays within its size limit even with maximum-length subjects and reasons.
+ */
   private static final int MAX_FRAME_SETTLEMENTS = 2_000;
 
   /** Heap usage of a settlement and its lease, excluding their strings. */
@@ -64,7 +63,7 @@ final class ShardLink {
 
   private record Extension(Settlement settlement, long acceptedNanos) {}
 
-  // Null between connection attempts.
+  // The connection to the shard leader, or null between connection attempts.
   private @Nullable Link link;
   private String leader = "";
   private int attempt;
@@ -140,7 +139,8 @@ final class ShardLink {
     leader = member;
     connectedNanos = relay.loop.nanoTime();
     Worker.Builder worker = relay.worker.toBuilder();
-    // A batch ends before its settlements are committed, and the leader may have lost them.
+    // Also report the leases of in-flight settlements. A batch ends before its settlements are
+    // committed, so the leader may have lost those settlements.
     inFlight.stream()
         .filter(settlement -> OUTCOMES.contains(settlement.getAction()))
         .map(Settlement::getLease)
@@ -172,10 +172,8 @@ final class ShardLink {
     send(DispatchRequest.newBuilder().setPingNanos(pingedNanos).build());
   }
 
-  /**
-   * Requests the remaining time of each extension again, because extensions exist only in the
-   * leader's memory.
-   */
+  /**  Resends each lease extension with its remaining time, because extensions exist only in the leader's memory.
+ */
   private void repeatExtensions() {
     for (Extension extension : extensions.values()) {
       long usedMillis = TimeUnit.NANOSECONDS.toMillis(connectedNanos - extension.acceptedNanos);
@@ -328,7 +326,8 @@ final class ShardLink {
   }
 
   private void rejected(BrokerException rejection) {
-    // Another shard may not have its copy of the group yet.
+    // Treat a missing group as fatal only on shard 0, because other shards may not have received
+    // their copy of the group yet.
     if (rejection.reason() == Reason.WORKER_REPLACED
         || (rejection.reason() == Reason.GROUP_NOT_FOUND && shard == GroupService.SHARD)) {
       relay.end(rejection);
@@ -399,9 +398,8 @@ final class ShardLink {
     return hasLeft;
   }
 
-  /**
-   * Returns whether no majority has confirmed the shard's leader for longer than an election takes.
-   */
+  /**  Returns whether the time since a majority last confirmed the shard's leader exceeds the duration of an election.
+ */
   boolean isCutOff() {
     return !hasLeft && heldNanos() < MOVE_NANOS;
   }

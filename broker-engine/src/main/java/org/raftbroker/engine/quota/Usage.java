@@ -32,7 +32,7 @@ final class Usage {
 
   private Set<Subject> subjects = new HashSet<>();
 
-  // The subjects admitted since the last usage count, which the next count may miss.
+  // The subjects admitted since the last usage count, which the next count may not include yet.
   private final Set<Subject> newSubjects = new HashSet<>();
 
   Usage(LongSupplier nanos) {
@@ -79,10 +79,8 @@ final class Usage {
     storedBytes += size;
   }
 
-  /**
-   * Charges a dead letter. Stored messages do not count here, because a full queue must be able to
-   * drain past a poison message.
-   */
+  /**  Charges a dead letter to the storage quota. The check ignores stored messages, so that a tenant at its quota can still dead-letter a poison message and drain its backlog.
+ */
   synchronized boolean storeDeadLetter(Tenant tenant, int size) {
     if (tenant.getMaxStoredBytes() > 0 && deadLetterBytes >= tenant.getMaxStoredBytes()) {
       return false;

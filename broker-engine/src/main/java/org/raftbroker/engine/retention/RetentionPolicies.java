@@ -135,7 +135,8 @@ public record RetentionPolicies(
         .thenApply(done -> done != 0);
   }
 
-  /** Returns what a policy would remove now. */
+  /**  Estimates how much data a policy would remove if it were applied now.
+ */
   public CompletableFuture<SetRetentionResponse> preview(RetentionPolicy policy) {
     return shards.withLayout(layout -> preview(policy, layout));
   }

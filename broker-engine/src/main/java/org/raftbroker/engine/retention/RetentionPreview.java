@@ -12,11 +12,13 @@ import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.SubjectState;
 import org.raftbroker.time.Scheduler;
 
-/** Estimates what a policy would remove from one shard now. Reads the disk. */
+/**  Estimates how much data a retention policy would remove from one shard. Reads from disk.
+ */
 public record RetentionPreview(ShardReader reader, RetentionPolicy policy, long nowMillis) {
   private static final long MAX_NANOS = TimeUnit.SECONDS.toNanos(2);
 
-  /** Blocks for up to about two seconds, as measured by the clock of {@code threads}. */
+  /**  Computes the estimate. Blocks for up to about two seconds, as measured by the clock of {@code threads}.
+ */
   public SetRetentionResponse run(Scheduler threads) {
     long beginNanos = threads.nanoTime();
     Retention retention = reader.retention().with(policy);
@@ -37,7 +39,7 @@ public record RetentionPreview(ShardReader reader, RetentionPolicy policy, long 
     RetentionPlan plan =
         RetentionPlan.of(known, policy, reader, reader.archive(), reader.retention(), nowMillis);
     SubjectSettings limits = known.settings().orElse(policy.limits());
-    // Expired messages have left the store, but still count as kept.
+    // The subject's counters still include expired messages that were deleted from the store.
     long messages =
         reader.archive().open()
             ? state.kept().messages()

@@ -13,7 +13,8 @@ import org.raftbroker.storage.ShardReader.KnownSubject;
  * same prefixes.
  */
 final class SubjectWalk {
-  /** Reading a page takes a few milliseconds. */
+  /**  The number of subjects per page, chosen so that a read takes a few milliseconds.
+ */
   static final int PAGE = 1_000;
 
   private final ShardReader reader;

@@ -33,13 +33,8 @@ import org.raftbroker.storage.SubjectState;
 import org.raftbroker.time.BackgroundTask;
 import org.raftbroker.time.Scheduler;
 
-/**
- * Proposes retention sweeps for the subjects of a shard that this node leads. Subjects with
- * settlements are collected for a few seconds, so that one removal covers many messages of a busy
- * subject. A scan of all subjects covered by policies finds the rest. It runs after an election,
- * after a change, and periodically if a policy is time-based.
- *
- * <p>Its tasks run sequentially. {@link #onChanged} is called on the apply thread.
+/**  Proposes retention sweeps for the subjects of a shard that this node leads. Subjects with settlements are collected for a few seconds, so that one removal covers many messages of a busy subject. A scan of all subjects covered by policies finds the remaining subjects. The scan runs after an election, after a change, and periodically if a policy is time-based. 
+ * <p>The sweeper's tasks run sequentially. {@link #onChanged} is called on the apply thread.
  */
 final class Sweeper {
 
@@ -96,8 +91,8 @@ final class Sweeper {
 
   void onChanged(Changes changes) {
     Retention policies = changes.kept().policies();
-    // A deletion or seek of a group may release messages that it was retaining, and leaves no
-    // cursors that identify their subjects.
+    // Request a full scan after a group deletion or seek. Either may release retained messages, and
+    // leaves no cursors that identify the affected subjects.
     if (!changes.groups().endedEpochs().isEmpty()
         || (policies != null && policies.version() != version)) {
       mustWalk = true;
@@ -186,7 +181,8 @@ final class Sweeper {
         .propose(new ApplyRetention(first, prefixes))
         .thenComposeAsync(
             outcome -> {
-              // New groups may have made the command too costly in the meantime.
+              // Retry the same subjects if the command was rejected. Groups created in the meantime
+              // may have raised its apply cost above the limit.
               int done = outcome.isApplied() ? first.size() : 0;
               return done == subjects.size()
                   ? CompletableFuture.completedFuture(outcome)

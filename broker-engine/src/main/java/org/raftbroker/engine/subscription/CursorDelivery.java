@@ -20,13 +20,8 @@ import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.time.Scheduler;
 
-/**
- * Delivers messages with cursors. A subscription is a position in a subject, not a queue, so a slow
- * reader uses no more memory than a fast one. Subscriptions near the head share a tail of encoded
- * messages. Subscriptions further behind read the store, with the same code that resumes from an
- * ID.
- *
- * <p>Call {@link #start()} to send progress, and {@link #endAll} before {@link #close()}.
+/**  Delivers messages with cursors. A subscription is a position in a subject, not a queue, so a slow reader uses no more memory than a fast one. Subscriptions near the head share a cache of encoded messages (the tail). Subscriptions further behind read the store, with the same code that resumes from an ID. 
+ * <p>Call {@link #start()} to send progress frames, and {@link #endAll} before {@link #close()}.
  */
 public final class CursorDelivery implements Delivery, AutoCloseable {
   private static final Duration SOURCE_PERIOD = Duration.ofSeconds(1);
@@ -38,7 +33,8 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
   private final DeliveryContext context;
   private final Duration progressInterval;
 
-  // Set once, before endAll ends the existing subscriptions.
+  // The error with which all subscriptions end. Set once, before endAll ends the existing
+  // subscriptions.
   private volatile @Nullable BrokerException ended;
 
   /**
@@ -62,7 +58,8 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
 
   /** Starts sending progress frames and checking each subject's message source. */
   public void start() {
-    // The client expects a frame in every interval; a fifth of it is reserved for network latency.
+    // Send after four fifths of the interval, so that the client receives a frame in every interval
+    // despite network latency.
     Duration period = progressInterval.multipliedBy(4).dividedBy(5);
     reads.threads.repeat("subscription-progress", period, period, this::checkSubscriptions);
     reads.threads.repeat("subscription-sources", SOURCE_PERIOD, SOURCE_PERIOD, this::checkSources);
@@ -76,7 +73,7 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
   @Override
   public CompletableFuture<Subscription> subscribe(
       Subject subject, Start start, boolean progress, Outbound outbound) {
-    // Join first, so that the tail receives everything applied from now on.
+    // Join the subject first, so that its tail cache receives every message applied from now on.
     SubscribedSubject subscribed = subjects.join(subject);
     Subscription.For whom =
         progress ? Subscription.For.CLIENT_WITH_PROGRESS : Subscription.For.CLIENT;
@@ -123,7 +120,8 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
     return inPlace;
   }
 
-  /** Runs on the outbound's executor. */
+  /**  Creates and starts the subscription. Runs on the outbound stream's executor.
+ */
   private void begin(
       SubscribedSubject subscribed,
       Start start,
@@ -131,10 +129,10 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
       Subscription.For whom,
       Outbound outbound,
       CompletableFuture<Subscription> inPlace) {
-    // The subject's head is known now. Follow it before the subscription starts, or the
-    // subscription could miss messages after the head.
+    // Now that the subject's head is known, follow the remote replica. This must happen before the
+    // subscription starts, or messages after the head could be missed.
     subscribed.followRemoteReplica();
-    // The first ID alone is not sufficient if the start time is in the future.
+    // Also filter by publish time, because a start ID cannot express a start time in the future.
     long fromMillis = start instanceof Start.FromTime from ? from.millis() : 0;
     var subscription = new Subscription(subscribed, resolved, fromMillis, whom, outbound, context);
     subscribed.add(subscription, outbound.executor());
@@ -145,7 +143,7 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
       subscription.cancel();
       inPlace.completeExceptionally(rejection);
     } else if (inPlace.complete(subscription)) {
-      // A separate task, so that callbacks waiting for the future run first.
+      // Drain in a separate task, so that the future's callbacks run before any message is sent.
       outbound.executor().execute(subscription::drain);
     } else {
       subscription.cancel(); // the caller has cancelled the future
@@ -178,7 +176,7 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
   @Override
   public void onSkippedAhead(int shard) {
     ofShard(shard).forEach(subscribed -> subscribed.tail.reset());
-    // The heads have moved without new messages, so they must be read from the store.
+    // Read the subject heads from the store, because they have advanced without new messages.
     reads.threads.execute(
         () ->
             ofShard(shard)
@@ -200,7 +198,8 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
 
   private static void feedAfterSplit(SubscribedSubject subscribed) {
     feed(subscribed);
-    // The new replica may have started before the subject was mapped to its shard.
+    // Reread the head, because the new replica may have started before the subject was mapped to
+    // the new shard.
     readHeadThen(subscribed, LoopSubscriptions::wake);
   }
 
@@ -307,11 +306,8 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
     ofShard(shard.number()).forEach(subscribed -> subscribed.endAll(reason));
   }
 
-  /**
-   * Checks whether each subject's messages come from the right node, and whether the nodes that
-   * follow it through this node know its head. {@link #onReplicaChanged} reports when a replica
-   * starts or stops serving, but a subscription that starts at the same moment could miss that.
-   */
+  /**  Verifies that each subject receives its messages from the right replica, and that peers following the subject through this node have its current head. This is a fallback for {@link #onReplicaChanged}, which can race with a starting subscription.
+ */
   private void checkSources() {
     for (SubscribedSubject subscribed : subjects.all()) {
       feed(subscribed);

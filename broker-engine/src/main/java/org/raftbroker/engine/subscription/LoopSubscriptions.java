@@ -31,7 +31,8 @@ final class LoopSubscriptions {
     this.loop = loop;
   }
 
-  /** Returns the live set, to which subscriptions are added and from which they are removed. */
+  /**  Returns the mutable set of subscriptions, not a copy.
+ */
   Set<Subscription> all() {
     return subscriptions;
   }
@@ -43,14 +44,16 @@ final class LoopSubscriptions {
   }
 
   private void drainAll() {
-    // Reset before the check: a message that arrives after the check then schedules another task.
+    // Clear the flag before draining, so that a message that arrives during the drain schedules
+    // another task.
     drainScheduled.set(false);
     for (Subscription subscription : subscriptions) {
       subscription.drain();
     }
   }
 
-  /** Sends progress to the clients that asked for it. */
+  /**  Sends a progress frame to each client that requested progress frames.
+ */
   void progress() {
     onLoop(() -> progress(false));
   }
@@ -71,7 +74,8 @@ final class LoopSubscriptions {
     }
   }
 
-  /** Hands a frame to the subscriptions that were ready at the last check; returns their number. */
+  /**  Queues a broadcast frame for the subscriptions that were ready when last checked, and returns the number of those subscriptions.
+ */
   int broadcast(byte[] frame) {
     int ready = 0;
     for (Subscription subscription : subscriptions) {

@@ -4,20 +4,16 @@ import java.util.concurrent.RejectedExecutionException;
 import org.raftbroker.time.FairQueue;
 import org.raftbroker.time.Scheduler;
 
-/**
- * The threads that read stores for subscriptions, so that no event loop and no apply thread waits
- * for a disk. Thread-safe and non-blocking.
- *
- * <p>They limit the number of message batches that have been read but not sent, across all
- * subscriptions: a read starts when one of the {@link Permits} is free. Reads that wait for the
- * archive or for another node have their own permits, so they cannot delay reads of the local
- * store.
+/**  The threads that read stores for subscriptions, so that event loops and apply threads never block on the disk. Thread-safe and non-blocking. 
+ * <p>This class also limits the number of message batches that have been read but not sent, across all subscriptions: a read starts when one of the {@link Permits} is free. Reads that wait for the archive or for another node have their own permits, so they cannot delay reads of the local store.
  */
 final class ReadThreads implements AutoCloseable {
-  /** More than one, so that a thread can read the next batch while an event loop sends. */
+  /**  The number of read permits per thread. Having several lets a thread read the next batch while an event loop sends the previous batch.
+ */
   static final int RUNS_PER_THREAD = 4;
 
-  /** Runs the tasks that read no messages. */
+  /**  Runs tasks that need no permit because they do not read messages.
+ */
   final Scheduler threads;
 
   /** Permits for reads of the local store. */

@@ -6,14 +6,8 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 
-/**
- * A cache of the newest messages of one subject, shared by all its subscriptions. It has no gaps,
- * which is verified through each message's previous ID. The shard's apply thread adds messages. Any
- * apply thread may remove the oldest ones when the node's memory for tails is full. Reads are
- * lock-free.
- *
- * <p>A message that alone exceeds the limit is not kept, and neither is anything before it.
- * Subscriptions then read the store.
+/**  A cache of the newest messages of one subject, shared by all its subscriptions. It has no gaps, which is verified through each message's previous ID. The shard's apply thread adds messages. Any apply thread may remove the oldest ones when the node's memory for tails is full. Reads are lock-free. 
+ * <p>A message that is larger than the limit is not cached, and evicts all earlier messages. Subscriptions then read the store.
  */
 final class SubjectTail {
   private static final TailChunk[] EMPTY = {};
@@ -62,7 +56,8 @@ final class SubjectTail {
     TailChunk[] now = chunks;
     TailChunk last = now.length == 0 ? null : now[now.length - 1];
     if (last == null || last.isFull(memory.chunkBytes())) {
-      // Start small: most subjects are quiet, and there may be many.
+      // Start with a small chunk, because there may be many subjects, most of them with little
+      // traffic.
       int capacity =
           last == null ? FIRST_CHUNK_MESSAGES : Math.min(MAX_CHUNK_MESSAGES, 2 * last.size());
       TailChunk chunk = new TailChunk(this, message, capacity);
@@ -105,18 +100,15 @@ final class SubjectTail {
     }
   }
 
-  /**
-   * Returns the first message whose ID is at least {@code id}.
-   *
-   * @return null if this tail cannot tell, because it starts after {@code id} or ends before it.
-   *     The store then has the message, unless {@code id} is above the head
-   */
+  /**  Returns the first message whose ID is at least {@code id}.
+ * @return null if {@code id} is outside the cached range. The message must then be read from the store, unless {@code id} is above the head
+ */
   @Nullable StoredMessage firstAtOrAfter(long id) {
     TailChunk[] now = chunks;
     if (now.length == 0 || id < now[0].firstId) {
       return null;
     }
-    // Subscriptions that keep up read the last chunk.
+    // Search from the last chunk, which is where caught-up subscriptions read.
     int at = now.length - 1;
     if (id < now[at].firstId) {
       int low = 0;

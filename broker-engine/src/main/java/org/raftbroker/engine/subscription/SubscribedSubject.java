@@ -44,10 +44,12 @@ final class SubscribedSubject implements Feeds.Receiver {
   // SubscribedSubjects, one thread at a time.
   int members;
 
-  // Confined to the shard's apply thread, or during a split to the apply threads of both halves.
+  // Whether messages were appended since the last wakeup. Confined to the shard's apply thread or,
+  // during a split, to the apply threads of the parent and child shards.
   private volatile boolean touched;
 
-  // Guarded by this. If not null, messages come from another node.
+  // The feed from a remote replica, or null if messages come from the local replica. Guarded by
+  // this.
   private Feeds.@Nullable Feed feed;
   private int feedShard;
   private boolean closed;
@@ -66,10 +68,8 @@ final class SubscribedSubject implements Feeds.Receiver {
     return shards.of(subject);
   }
 
-  /**
-   * Returns the highest known ID: at least the ID of each message that the tail received or a read
-   * returned. A message up to the head that is not in the tail is in the store.
-   */
+  /**  Returns the highest known ID, which is at least the ID of every message cached or read so far. Every message up to this ID is in the tail cache or in the store.
+ */
   long head() {
     return head.get();
   }
@@ -117,10 +117,8 @@ final class SubscribedSubject implements Feeds.Receiver {
     loops.values().forEach(LoopSubscriptions::wake);
   }
 
-  /**
-   * Follows the subject on another node while this node has no serving replica. It starts after the
-   * head, because older messages are in the tail or can be read. Never blocks.
-   */
+  /**  Follows the subject on another node while this node has no serving replica. The feed starts after the head, because older messages are in the tail or can be read on demand. Never blocks.
+ */
   void followRemoteReplica() {
     synchronized (this) {
       Shard shard = shard();
@@ -152,8 +150,8 @@ final class SubscribedSubject implements Feeds.Receiver {
       feed = null;
     }
     if (before != null) {
-      // The other node may not have delivered everything that was applied here before this replica
-      // started to serve.
+      // Reread the local head, because the remote feed may not have delivered everything that the
+      // local replica applied before it started serving.
       try {
         readHead();
       } finally {
@@ -199,13 +197,9 @@ final class SubscribedSubject implements Feeds.Receiver {
     raiseHead(shard().localHead(subject));
   }
 
-  /**
-   * Reads messages for a subscription. May read from disk before it returns.
-   *
-   * @return fails with a {@link BrokerException} if no replica reaches this subject's head, because
-   *     the shard has lost its store and is being rebuilt; waiting would mean retrying the read
-   *     indefinitely. Also fails if the archive has the messages and does not respond
-   */
+  /**  Reads messages for a subscription. May read from disk before it returns.
+ * @return a future that fails with a {@link BrokerException} if no replica has reached this subject's head, because the shard has lost its store and is being rebuilt; waiting would mean retrying the read indefinitely. Also fails if the archive has the messages and does not respond
+ */
   CompletableFuture<MessageRange> read(long fromId, int maxBytes) {
     long known = head();
     return shard()
@@ -220,9 +214,10 @@ final class SubscribedSubject implements Feeds.Receiver {
             });
   }
 
-  /** Returns where a subscription starts. */
+  /**  Resolves a start position to the subscription's first message ID.
+ */
   CompletableFuture<ResolvedStart> resolve(Start start) {
-    // Starting with new messages, or at a time, requires the newest state.
+    // An up-to-date replica is required to start at the next new message or at a timestamp.
     boolean upToDate = start instanceof Start.New || start instanceof Start.FromTime;
     return shard()
         .bounds(subject, upToDate)
@@ -316,7 +311,7 @@ final class SubscribedSubject implements Feeds.Receiver {
           .addKeyValue("cause", cause.getMessage())
           .log("subscription ended because the store cannot be read");
     } else {
-      // A bug in the broker. Continuing could skip messages, so the stream ends.
+      // This failure is a broker bug. End the stream, because continuing could skip messages.
       log.atError()
           .setCause(cause)
           .addKeyValue("shard", shard().number())

@@ -11,21 +11,10 @@ import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.storage.MessageRange;
 
-/**
- * One client's stream as a cursor: the subject and the next ID. It has no queue. While the
- * transport is ready, it sends the next message, from the subject's tail or, if the cursor is
- * further behind, from the store. While the transport is not ready, it holds no messages.
- *
- * <p>After a store read, it sends as many messages as the transport accepts, drops the rest and
- * reads them again when the transport is ready. The next read is only as large as what was
- * accepted. Reads grow again while the transport would accept more.
- *
- * <p>It sends progress only after it has sent everything up to the head: when it first catches up,
- * and after each call of {@link #progress}. A subscription that is behind sends none: its messages
- * already show that the stream is alive. A progress frame thus always means what the public API
- * says: no more messages will come up to the reported head.
- *
- * <p>All methods run on its executor, unless stated otherwise.
+/**  One client's subscription, implemented as a cursor (a subject and the next ID) without a queue. While the transport is ready, the subscription sends the next message, from the subject's tail or, if the cursor is further behind, from the store. While the transport is not ready, the subscription holds no messages. 
+ * <p>After a store read, the subscription sends as many messages as the transport accepts, drops the rest and reads them again when the transport is ready. The next read is limited to the accepted size. The read size grows again while the transport keeps up. 
+ * <p>A progress frame is sent only after everything up to the head: when it first catches up, and after each call of {@link #progress}. A subscription that is behind sends none: its messages already show that the stream is alive. A progress frame thus always means what the public API says: no more messages will come up to the reported head. 
+ * <p>All methods run on the transport's executor, unless stated otherwise.
  */
 public final class Subscription {
   /** After this many messages, the subscription yields to other event loop tasks. */
@@ -33,7 +22,8 @@ public final class Subscription {
 
   private static final long RUN_BYTES = 256 * 1024;
 
-  /** Half of the amount that gRPC's transport buffers before it stops being ready. */
+  /**  The initial store read size: half of what gRPC's transport buffers before it applies backpressure.
+ */
   private static final int FIRST_READ_BYTES = 16 * 1024;
 
   private static final int MIN_READ_BYTES = 4 * 1024;
@@ -108,7 +98,8 @@ public final class Subscription {
       outbound.flush();
       pendingRollback = null;
     }
-    // Read the head before the tail: messages up to this head that the tail lacks are in the store.
+    // Read the head before the tail cache. Any message up to this head that is not cached is then
+    // guaranteed to be in the store.
     long head = subject.head();
     Run run = new Run();
     boolean tailEnded = false;
@@ -129,7 +120,8 @@ public final class Subscription {
     boolean caughtUp = tailEnded && run.next > head;
     if (caughtUp && progressDue) {
       progressDue = false;
-      // A message is added to the tail slightly before the head is raised.
+      // Also consider the last seen ID, because a message enters the tail cache slightly before the
+      // head is raised.
       outbound.sendProgress(Math.min(run.next - 1, Math.max(lastSeenId, subject.head())));
       run.flushes = true;
     }
@@ -147,7 +139,8 @@ public final class Subscription {
     }
   }
 
-  /** Sends progress as soon as everything up to the head was sent, if the receiver asked for it. */
+  /**  Sends a progress frame once all messages up to the head have been sent, if the receiver requested progress frames.
+ */
   void progress() {
     if (whom != For.CLIENT) {
       progressDue = true;
@@ -185,7 +178,8 @@ public final class Subscription {
     return whom == For.CLIENT_WITH_PROGRESS;
   }
 
-  /** Returns whether another node receives the messages, for its own subscribers. */
+  /**  Returns whether the receiver is a peer node that forwards the messages to its own subscribers.
+ */
   boolean isPeerSubscription() {
     return whom == For.NODE;
   }
@@ -344,10 +338,8 @@ public final class Subscription {
       return seen >= RUN_MESSAGES || bytes >= RUN_BYTES;
     }
 
-    /**
-     * Sends a message, or skips it if it precedes the start time or has expired; returns false if
-     * there is no room for it.
-     */
+    /**  Sends a message, or skips it if it precedes the start time or has expired; returns false if there is not enough memory to send it.
+ */
     boolean take(StoredMessage message) {
       if (fromMillis != 0 && MessageFrame.publishedAtMillis(message.frame()) >= fromMillis) {
         fromMillis = 0; // log time never decreases

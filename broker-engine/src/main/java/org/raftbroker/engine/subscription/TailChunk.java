@@ -21,7 +21,8 @@ final class TailChunk {
   // Guarded by the monitor of TailMemory.
   private long bytes;
 
-  // Written after the messages that it counts, so that a thread that reads it sees them.
+  // The number of messages. Incremented after a message is stored, so that lock-free readers see
+  // every counted message.
   private volatile int size;
 
   /** Creates a chunk with its first message and room for {@code capacity} messages. */
@@ -63,7 +64,7 @@ final class TailChunk {
   @Nullable StoredMessage firstAtOrAfter(long id) {
     int low = 0;
     int high = size;
-    // Without reserved IDs in between, a message's position follows from its ID.
+    // Try a direct lookup first, which succeeds unless the chunk spans reserved IDs.
     long guess = id - firstId;
     if (guess >= 0 && guess < high && messages[(int) guess].id() == id) {
       return messages[(int) guess];

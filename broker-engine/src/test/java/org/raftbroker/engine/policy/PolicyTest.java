@@ -49,7 +49,7 @@ final class PolicyTest {
   }
 
   @Test
-  void moreCredentialsDoNotYieldMoreShares() throws IOException {
+  void additionalCredentialsDoNotIncreaseResourceShare() throws IOException {
     Policy policy =
         after(
             KEY,
@@ -110,7 +110,7 @@ final class PolicyTest {
   }
 
   @Test
-  void oneCoreChecksAMillionPermissionsInASecond() {
+  void checksOneMillionPermissionsPerSecondOnOneCore() {
     AccessPolicy.Builder large = AccessPolicy.newBuilder();
     for (int i = 0; i < 5_000; i++) {
       large

@@ -74,7 +74,7 @@ final class CursorDeliveryTest {
   }
 
   @Test
-  void earliestDeliversAllMessages() {
+  void startingFromEarliestDeliversAllMessages() {
     publish(ORDERS, 1000);
 
     ReceivingClient client =
@@ -86,10 +86,8 @@ final class CursorDeliveryTest {
     assertThat(client.ids()).isEqualTo(ids(1, 1010));
   }
 
-  /**
-   * Regression test: such subscriptions occupied all read threads, which blocked reads from the
-   * local store.
-   */
+  /**  Regression test: archive reads occupied all read threads, which blocked reads from the local store.
+ */
   @Test
   void subscriptionsWaitingForTheArchiveDoNotBlockOthers() {
     publish(ORDERS, 5);
@@ -106,7 +104,7 @@ final class CursorDeliveryTest {
   }
 
   @Test
-  void fromIdStartsAtThatId() {
+  void subscriptionStartsAtRequestedId() {
     publish(ORDERS, 10);
 
     ReceivingClient client =
@@ -117,7 +115,7 @@ final class CursorDeliveryTest {
   }
 
   @Test
-  void fromIdPastTheHeadWaitsForThatId() {
+  void waitsForStartIdThatIsBeyondHead() {
     publish(ORDERS, 3);
 
     ReceivingClient client =
@@ -130,7 +128,7 @@ final class CursorDeliveryTest {
   }
 
   @Test
-  void fromTimeStartsAtTheFirstMessageAtOrAfterThatTime() {
+  void startsAtFirstMessageAtOrAfterRequestedTime() {
     publish(ORDERS, 2);
     nowMillis.addAndGet(1000);
     publish(ORDERS, 2);
@@ -168,7 +166,7 @@ final class CursorDeliveryTest {
   }
 
   @Test
-  void separatesSubjectsWithinOneEntry() {
+  void routesMessagesInOneLogEntryBySubject() {
     ReceivingClient orders =
         ReceivingClient.fast(loop).subscribe(delivery, ORDERS, new Start.New());
     ReceivingClient invoices =
@@ -235,7 +233,7 @@ final class CursorDeliveryTest {
   }
 
   @Test
-  void messagesLargerThanTheTailComeFromTheStore() {
+  void readsMessagesFromStoreIfTooLargeForTailCache() {
     delivery.close();
     delivery = delivery(config(64 * KIB, 64 * KIB, 4 * KIB), InstantSource.system());
     ReceivingClient client =
@@ -529,7 +527,7 @@ final class CursorDeliveryTest {
   }
 
   @Test
-  void tailExistsWhileItHasSubscribers() {
+  void tailCacheExistsOnlyWhileSubjectHasSubscribers() {
     publish(ORDERS, 10);
     assertThat(delivery.tailBytes()).isZero();
 

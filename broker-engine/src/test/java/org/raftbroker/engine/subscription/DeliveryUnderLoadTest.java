@@ -103,7 +103,8 @@ final class DeliveryUnderLoadTest {
     }
   }
 
-  /** Submits entries sequentially, so that it knows the IDs in advance. */
+  /**  Submits entries sequentially, so that message IDs are predictable.
+ */
   private static final class Publisher extends Thread {
     private final TestShard replica;
     private final Random random;
@@ -182,7 +183,8 @@ final class DeliveryUnderLoadTest {
     }
   }
 
-  /** Reads one subject with one or more subscriptions. Each resumes where the last one ended. */
+  /**  Reads one subject through successive subscriptions, each resuming from the last ID.
+ */
   private static final class Reader {
     private final Delivery delivery;
     private final EventLoop loop;

@@ -165,10 +165,8 @@ final class SubjectTailTest {
     return Stream.concat(LongStream.rangeClosed(1, 5).boxed(), Stream.of(System.nanoTime()));
   }
 
-  /**
-   * Several tails push each other's messages out of memory. Each has one writer, and lock-free
-   * readers.
-   */
+  /**  Tails evict each other's messages. Each tail has one writer and lock-free readers.
+ */
   @ParameterizedTest(name = "seed {0}")
   @MethodSource("seeds")
   void readersNeverMissAMessageWhileWritersEvict(long seed) {
@@ -219,7 +217,7 @@ final class SubjectTailTest {
     void writeTo(SubjectTail tail, Random random) {
       while (written < messages.length) {
         int end = Math.min(messages.length, written + 1 + random.nextInt(40));
-        // Sometimes a replica is rebuilt. It then skips some messages, or applies some again.
+        // Occasionally simulate a replica rebuild, which skips or replays messages.
         int from =
             switch (random.nextInt(500)) {
               case 0 -> random.nextInt(written, end);

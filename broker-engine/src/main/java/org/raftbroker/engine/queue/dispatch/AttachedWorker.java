@@ -51,8 +51,8 @@ final class AttachedWorker {
 
   private final Attach attach;
 
-  // Null once the link is closed. The worker's batches may outlive the link by hours, and must not
-  // keep its call in memory.
+  // Sends frames to the worker. Set to null when the link closes, so that the worker's batches,
+  // which may outlive the link by hours, do not keep the call in memory.
   private @Nullable Consumer<DispatchResponse> link;
 
   /**
@@ -210,7 +210,8 @@ final class AttachedWorker {
     draining |= request.getDrain() || leaving;
   }
 
-  /** Takes a slot for a batch. */
+  /**  Occupies one of the worker's slots with a batch.
+ */
   void hold(long token, int messageCount) {
     tokens.add(token);
     messages += messageCount;
@@ -314,8 +315,8 @@ final class AttachedWorker {
     }
     if (frame != null && link != null) {
       if (ping.isPresent()) {
-        // The ping was sent before it arrived, so the deadline that its sender computes is
-        // conservative.
+        // Measure from the ping's arrival. The relay adds this duration to the earlier send time,
+        // so the resulting deadline is conservative.
         long heldNanos = Math.min(heldUntilNanos - pingedNanos, Link.HELD_NANOS);
         frame.setHeldUntilNanos(ping.getAsLong() + heldNanos);
       }

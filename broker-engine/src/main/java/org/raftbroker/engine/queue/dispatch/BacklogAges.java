@@ -49,8 +49,8 @@ final class BacklogAges {
   private final Scheduler threads;
   private final BackgroundTask task;
   private final Map<Long, OldestMessage> byEpoch = new ConcurrentHashMap<>();
-  // Requested searches that have not started yet, by group epoch. Concurrent callers share a
-  // search.
+  // Requested measurements that have not started yet, by group epoch. Concurrent callers share one
+  // measurement.
   private final Map<Long, CompletableFuture<Void>> wanted = new ConcurrentHashMap<>();
 
   BacklogAges(ReplicatedShard shard, InstantSource clock, Scheduler threads) {
@@ -64,13 +64,15 @@ final class BacklogAges {
     threads.schedule(PERIOD, this::measureAll);
   }
 
-  /** Returns the result of the last search, which is empty if the group has no backlog. */
+  /**  Returns the group's oldest message as last measured. The result is empty if the group has no backlog.
+ */
   OldestMessage last(Group group) {
     OldestMessage oldest = group.progress().backlog() == 0 ? null : byEpoch.get(group.epoch());
     return oldest == null ? OldestMessage.getDefaultInstance() : oldest;
   }
 
-  /** Completes after a search that began after this call. */
+  /**  Requests a new measurement of the group's oldest message. The future completes once a measurement that started after this call has finished.
+ */
   CompletableFuture<Void> measureNow(Group group) {
     CompletableFuture<Void> own = new CompletableFuture<>();
     CompletableFuture<Void> shared = wanted.putIfAbsent(group.epoch(), own);
@@ -126,10 +128,8 @@ final class BacklogAges {
     }
   }
 
-  /**
-   * Measures a group. The index stores only lower bounds, so the scan continues until no entry can
-   * be older than the oldest message found.
-   */
+  /**  Finds a group's oldest due message. The index stores only lower bounds on due times, so the scan continues until no remaining entry can be older than the oldest message found.
+ */
   private CompletableFuture<Void> measure(Group group) {
     long nowMillis = clock.millis();
     CompletableFuture<Due> oldest = CompletableFuture.completedFuture(new Due("", nowMillis));
@@ -182,7 +182,7 @@ final class BacklogAges {
               long dueMillis = pending.dueMillis();
               for (StoredMessage first : messages) {
                 dueMillis = Math.max(dueMillis, MessageFrame.publishedAtMillis(first.frame()));
-                // In an unordered group, later messages do not wait for a delayed one.
+                // A delayed message blocks later messages only in an ordered group.
                 if (group.isOrdered()) {
                   dueMillis = Math.max(dueMillis, MessageFrame.deliverAtMillis(first.frame()));
                 }

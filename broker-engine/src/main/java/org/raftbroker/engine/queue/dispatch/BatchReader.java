@@ -86,7 +86,8 @@ final class BatchReader {
         && (!archiveReads.isFull() || term.shard.isStoredLocally(queue.subject, id));
   }
 
-  /** Accounts for a read's memory until the dispatcher's thread takes its result. */
+  /**  Charges a read to the memory budget until the dispatcher's thread consumes the result.
+ */
   private CompletableFuture<MessageRange> counted(CompletableFuture<MessageRange> read) {
     boolean isLocal = read.isDone() && !read.isCompletedExceptionally();
     MemoryBudget.Account account = isLocal ? payloads : archiveReads;
@@ -118,10 +119,8 @@ final class BatchReader {
     return reads == 0;
   }
 
-  /**
-   * Returns the messages of the next batch, which have consecutive IDs, or empty if there is none
-   * now.
-   */
+  /**  Returns the messages of the next batch, which have consecutive IDs, or an empty list if no message can be delivered now.
+ */
   List<StoredMessage> read(SubjectQueue queue, int maxSize, long nowMillis) {
     List<StoredMessage> batch = nextBatch(queue, maxSize, nowMillis);
     StoredMessage following = queue.ahead.first();
@@ -184,7 +183,7 @@ final class BatchReader {
         && read.frame().length <= ReadAhead.MAX_BYTES / SCAN_THRESHOLD
         && queue.ahead.isEmpty()
         && scheduler.mayReadAhead()) {
-      // Reading past the head would need an iterator.
+      // Limit the read-ahead to the subject's head, because reading further would need an iterator.
       long leftBytes = Math.min(queue.head() - id - 1, ReadAhead.MAX_BYTES) * read.frame().length;
       queue.ahead.replace(
           term.reader.stored(
@@ -224,7 +223,8 @@ final class BatchReader {
     } else if (queue.learnSince(sinceMillis) && scheduler.hasOlderWork(queue, sinceMillis)) {
       queue.ahead.putBack(first);
     } else if (cursors.group().isOrdered() && queue.hasUncommittedSkip()) {
-      // The next leader would reject a lease that depends on an uncommitted skip.
+      // Wait until the skip is committed, because the next leader would reject a lease that depends
+      // on an uncommitted skip.
       queue.awaitCommit();
       queue.ahead.putBack(first);
     } else {
@@ -237,7 +237,8 @@ final class BatchReader {
     return Math.min(MessageFrame.publishedAtMillis(message.frame()), nowMillis);
   }
 
-  /** Returns when to recheck a message. Its expiry must unblock the subject immediately. */
+  /**  Returns when to recheck a delayed message. The time is capped at the message's expiration, so that an expired message does not block its subject.
+ */
   static long beforeExpiry(long dueMillis, long expiresAtMillis) {
     return expiresAtMillis == 0 ? dueMillis : Math.min(dueMillis, expiresAtMillis);
   }
@@ -301,7 +302,8 @@ final class BatchReader {
             return; // an administrator moved the subject's cursor
           }
           if (result == null) {
-            // An archive outage is reported by metrics and alerts.
+            // Retry later without logging, because metrics and alerts already report archive
+            // outages.
             queue.delay(id, term.millis() + PAUSE_MILLIS);
           } else {
             then.accept(result);
@@ -311,7 +313,7 @@ final class BatchReader {
   }
 
   private void skip(SubjectQueue queue, long fromId, long toId) {
-    // Asks the store, because the queue may not know of a resent dead letter yet.
+    // Check the store for a resent dead letter, which may not be reflected in the queue yet.
     StoredMessage resent =
         toId < fromId ? null : term.reader.resent(cursors.group(), queue.subject, fromId, toId);
     long lastId = resent == null ? toId : resent.id() - 1;

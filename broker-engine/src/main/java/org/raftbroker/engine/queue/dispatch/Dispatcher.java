@@ -44,14 +44,11 @@ public final class Dispatcher {
   // The queues of the current or last term. Written only on the dispatcher's thread.
   private volatile @Nullable GroupQueues queues;
 
-  /**
-   * Creates the dispatcher without starting it.
-   *
-   * @param clock the cluster clock, used for delays
-   * @param scheduler runs long reads, and is forked for the dispatcher's thread
-   * @param heapBytes the approximate heap budget for the subjects and leases of all groups in all
-   *     shards
-   */
+  /**  Creates the dispatcher without starting it.
+ * @param clock the cluster clock, used for delays
+ * @param scheduler the scheduler for long reads, from which the dispatcher's thread is also forked
+ * @param heapBytes the approximate heap budget for the subjects and leases of all groups in all shards
+ */
   Dispatcher(
       ReplicatedShard shard,
       InstantSource clock,
@@ -89,7 +86,8 @@ public final class Dispatcher {
     thread.execute(this::current);
   }
 
-  /** Reports the messages that a log entry has published or removed. */
+  /**  Notifies the dispatcher that a log entry has published or removed messages.
+ */
   void onApplied(List<Wakeup> wakeups) {
     GroupQueues served = queues;
     if (served != null) {
@@ -191,7 +189,8 @@ public final class Dispatcher {
   private final class WorkerLink implements Link {
     final AttachedWorker worker;
 
-    // Confined to the dispatcher's thread. Drops the requests of a worker that was rejected.
+    // Handles the worker's requests, or discards them if the worker was rejected. Confined to the
+    // dispatcher's thread.
     private Consumer<DispatchRequest> receiver = request -> {};
 
     WorkerLink(AttachedWorker worker) {

@@ -33,7 +33,8 @@ import org.raftbroker.storage.SubjectState;
  * dispatcher's thread.
  */
 final class GroupQueue {
-  /** After this many turns or bytes, frames are sent and other groups are served. */
+  /**  Limits on the turns and bytes in one dispatch round. When either limit is reached, the dispatcher sends the frames and serves other groups.
+ */
   private static final int MAX_TURNS = 512;
 
   private static final int MAX_TURN_BYTES = 4 << 20;
@@ -46,7 +47,8 @@ final class GroupQueue {
   /** The time allowed for a leader to be confirmed by a majority. */
   private static final long CONFIRMATION_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-  /** Maximum number of workers, and of their messages, in a description. */
+  /**  Maximum number of workers and of leased messages that a description lists.
+ */
   private static final int MAX_DESCRIBED = 1_000;
 
   final String tenant;
@@ -118,7 +120,8 @@ final class GroupQueue {
     }
   }
 
-  /** Reloads the group's subjects from the store, because some changes were not reported. */
+  /**  Reloads the group's subjects from the store after change notifications were dropped.
+ */
   void refresh() {
     scheduler.refresh(term.millis());
     wake.run();
@@ -152,7 +155,8 @@ final class GroupQueue {
     workers.changed(worker);
   }
 
-  /** Applies the settlements of a call, which waits for their results. */
+  /**  Applies the settlements of one call, and returns a future for their results.
+ */
   CompletableFuture<List<SettleStatus>> settle(List<Settlement> settlements) {
     requireRoom();
     proposer.expedite();
@@ -206,8 +210,8 @@ final class GroupQueue {
 
     int ready = mayLease ? scheduler.ready() : 0;
     workers.offerWork(ready);
-    // In a fair group, a share with a single subject cannot be served again until its cursor
-    // updates are committed.
+    // Flush sooner in a fair group, because a share with a single subject cannot be served again
+    // until its cursor updates are committed.
     proposer.flushIfDue(group().settings().getFairnessDepth() == 0 ? ready : 0, leases.inFlight());
   }
 
@@ -258,11 +262,9 @@ final class GroupQueue {
     return true;
   }
 
-  /**
-   * Performs periodic work. Returns false if the queue is no longer needed.
-   *
-   * @param pausedNanos how long this node was just paused
-   */
+  /**  Performs periodic work. Returns false if the queue is no longer needed.
+ * @param pausedNanos the duration of the process pause that just ended
+ */
   boolean tick(long pausedNanos) {
     long nowNanos = term.nanos();
     workers.tick(pausedNanos);

@@ -55,7 +55,8 @@ final class GroupQueues {
   /** Interleaves requests with dispatching, which runs on the same thread. */
   final FairLimiter queries;
 
-  /** One group change at a time, so that limits are exact and the log stays free for publishes. */
+  /**  Serializes group changes, so that limits are enforced exactly and the changes do not crowd publishes out of the log.
+ */
   final FairLimiter changes;
 
   /** Limits retention previews, which run for seconds on other threads. */
@@ -70,7 +71,7 @@ final class GroupQueues {
   private final Set<GroupQueue> awake = new HashSet<>();
   private final FairQueue<GroupQueue> awakeByTenant = new FairQueue<>();
   private boolean isServing;
-  // Readable from any thread.
+  // The group queues, keyed by group epoch. May be read from any thread.
   private final Map<Long, GroupQueue> queuesByEpoch = new ConcurrentHashMap<>();
   private final AtomicInteger wakeups = new AtomicInteger();
   private final AtomicBoolean hasMissedWakeups = new AtomicBoolean();
@@ -88,7 +89,8 @@ final class GroupQueues {
     this.memory = new MemoryBudget(heapBytes, MIN_ACCOUNT_BYTES);
   }
 
-  /** Returns a group with this ID, or throws {@link Reason#GROUP_NOT_FOUND}. */
+  /**  Returns the group with the given name and ID, or throws {@link Reason#GROUP_NOT_FOUND}.
+ */
   Group group(String name, long id) {
     Group group = term.reader.group(name);
     if (group == null || group.id() != id) {
@@ -159,10 +161,8 @@ final class GroupQueues {
     return applied;
   }
 
-  /**
-   * Serves a queue after the tasks that are already waiting, so that they share frames and log
-   * entries.
-   */
+  /**  Schedules a queue to be served after the pending tasks, so that the output of those tasks is batched into the same frames and log entries.
+ */
   private void wake(GroupQueue queue) {
     if (awake.add(queue)) {
       awakeByTenant.add(queue.tenant, queue);
@@ -189,14 +189,15 @@ final class GroupQueues {
     } while (due.size() < count && term.nanos() - beginNanos < SLICE_NANOS);
     isServing = false;
     serveSoon();
-    // Check after all reads, because as a follower this node would have applied the next leader's
-    // changes.
+    // Check leadership after all store reads. If this node has become a follower, the reads may
+    // reflect the next leader's changes.
     if (term.continues()) {
       due.forEach(GroupQueue::sendFrames);
     }
   }
 
-  /** Reports the messages that a log entry has published or removed. Thread-safe. */
+  /**  Notifies the group queues that a log entry has published or removed messages. Thread-safe.
+ */
   void onApplied(List<Wakeup> all) {
     List<Wakeup> wanted =
         all.stream().filter(wakeup -> queuesByEpoch.containsKey(wakeup.key().epoch())).toList();

@@ -60,7 +60,8 @@ record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
             response.completeExceptionally(rejection);
           }
         };
-    // Settlements must be fast, and committing them already confirms the leadership.
+    // Skip the leadership confirmation for settlements: they are latency-sensitive, and committing
+    // them confirms the leadership anyway.
     if (request.hasSettle()) {
       respond.run();
     } else if (request.hasGet()) { // cheap, and part of every worker call
@@ -221,8 +222,8 @@ record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
         subject = failure.subject();
         cursor = reader().cursor(group, failure.subject());
       }
-      // The message may just have been settled. It is still listed, so that only the last page is
-      // short.
+      // List the message even if it has just been settled, because only the last page may be
+      // incomplete.
       Cursor.Open open =
           Objects.requireNonNullElse(
               cursor.unsettled(failure.id()), Cursor.Open.untried(failure.id()));
@@ -277,8 +278,8 @@ record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
           "id is %s, but the highest id of \"%s\" is %s; seek to %s at most"
               .formatted(step.id(), subject, head, head + 1));
     }
-    // Every replica holds an entry's resent dead letters in memory, so their total size must be
-    // bounded.
+    // Look up the dead letter's size. Every replica holds all dead letters resent by a log entry in
+    // memory, so their total size must be bounded.
     LogDeadLetter letter =
         step.kind() == Step.Kind.RESEND
             ? reader().deadLetter(group(request), subject, step.id())

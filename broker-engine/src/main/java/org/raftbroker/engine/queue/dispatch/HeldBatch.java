@@ -15,14 +15,16 @@ final class HeldBatch {
   /** The leases in settlement order. Only the first lease's timeout is running. */
   final Deque<Lease> leases;
 
-  // Nullable, because a lost batch can keep its worker's slot indefinitely and must not keep the
-  // queue in memory.
+  // The subject's queue, or null once the batch has no leases. A lost batch can occupy its worker's
+  // slot indefinitely, and must not keep the queue in memory.
   private @Nullable SubjectQueue queue;
 
-  /** Null if a {@code Settle} call has claimed the batch. */
+  /**  The worker that holds the batch, or null if a {@code Settle} call has claimed the batch.
+ */
   @Nullable AttachedWorker worker;
 
-  /** Uses the monotonic clock, so that a wall-clock change cannot expire a lease. */
+  /**  The lease deadline on the monotonic clock, so that a wall-clock change cannot expire a lease.
+ */
   long deadlineNanos;
 
   /** When the batch was granted or claimed, or its previous message was settled. */

@@ -45,7 +45,8 @@ final class LeaderTerm {
   private static final long CONFIRMED_NANOS = TimeUnit.SECONDS.toNanos(4);
   private static final long CONFIRM_EVERY_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-  /** A token consists of a random per-term prefix followed by the batch number. */
+  /**  The number of token bits that hold the batch number. They follow a random per-term prefix.
+ */
   private static final int BATCH_BITS = 38;
 
   final ReplicatedShard shard;
@@ -98,7 +99,8 @@ final class LeaderTerm {
     return keepsItsSubjects();
   }
 
-  /** Ends the term after a split, which the node may learn of before its replica does. */
+  /**  Returns whether the shard still owns the same subjects, and ends the term if the shard was split. The node may learn of a split before its replica applies the split.
+ */
   private boolean keepsItsSubjects() {
     try {
       if (!over && !(shard.range().equals(range) && reader.split().range().equals(storedRange))) {
@@ -155,10 +157,8 @@ final class LeaderTerm {
     }
   }
 
-  /**
-   * Runs a task once a majority has confirmed this leader, so that its store has everything that
-   * was acknowledged before.
-   */
+  /**  Runs a task once a majority has confirmed this leader, so that the task sees all previously acknowledged changes in the store.
+ */
   void confirm(Runnable then, Consumer<Throwable> otherwise) {
     long askedNanos = nanos();
     when(
@@ -246,10 +246,8 @@ final class LeaderTerm {
 
   // -- ending the term
 
-  /**
-   * Registers a listener for the reason why the term ends. Listeners run in reverse registration
-   * order.
-   */
+  /**  Registers a listener that is called with the reason when the term ends. Listeners run in reverse registration order.
+ */
   void onEnd(Consumer<BrokerException> listener) {
     endListeners.add(listener);
   }
@@ -264,8 +262,8 @@ final class LeaderTerm {
   void end(String why) {
     over = true;
     BrokerException reason = GroupErrors.noLeader(shard.number(), why);
-    // Requests fail before the queues reject their settlements, so that callers retry at the next
-    // leader.
+    // Run the listeners in reverse order. Pending requests then fail before the queues reject their
+    // settlements, so callers retry with the next leader.
     new ArrayDeque<>(endListeners)
         .descendingIterator()
         .forEachRemaining(listener -> listener.accept(reason));

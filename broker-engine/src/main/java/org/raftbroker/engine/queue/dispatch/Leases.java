@@ -45,10 +45,8 @@ final class Leases {
 
   private static final int BATCH_BYTES = 250;
 
-  /**
-   * Suspect messages are redelivered at different times within this window, so that a dead worker's
-   * messages do not end up together again.
-   */
+  /**  Maximum redelivery delay for suspect messages. The delays vary, so that a crashed worker's messages are not delivered together again.
+ */
   private static final long MAX_SUSPECT_DELAY_MILLIS = 1_000;
 
   /** The minimum delay of a message whose dead letter exceeds its tenant's quota. */
@@ -206,13 +204,9 @@ final class Leases {
                 millis == 0 ? cursors.group().settings().getLeaseMillis() : millis);
   }
 
-  /**
-   * Assigns a worker the batches that it claims to hold, and releases its previous link's other
-   * batches, which never arrived.
-   *
-   * @param mayClaim whether the worker may hold leases from a previous leader that are not recorded
-   *     in the log
-   */
+  /**  Assigns a worker the batches that it claims to hold, and releases the other batches sent on its previous link, because the worker never received them.
+ * @param mayClaim whether the worker may hold leases from a previous leader that are not recorded in the log
+ */
   void adopt(
       AttachedWorker worker,
       List<Lease> stated,
@@ -264,9 +258,10 @@ final class Leases {
   }
 
   private List<Lease> acceptable(SubjectQueue queue, List<Lease> claimed) {
-    // Settled IDs may also be marked as taken, but they are only awaiting their commit.
+    // Ignore settled IDs, which stay marked as taken only until their settlement is committed.
     boolean isHeld = cursors.group().isOrdered() && queue.isTaken(queue.cursor.firstId());
-    // The cursor would begin at the lease, although a seek has moved the group's start past it.
+    // Reject a lease if a seek has moved the group's start past its message. Otherwise the cursor
+    // would be initialized at that message.
     boolean isBeforeStart = !queue.cursor.isStarted() && cursors.group().startMillis() > 0;
     if (isHeld || isBeforeStart || queue.cursor.isStopped()) {
       return List.of();
@@ -447,10 +442,8 @@ final class Leases {
     return LEASE_BYTES + Character.BYTES * letter.getReason().length();
   }
 
-  /**
-   * Rereads the message for the next dead letter, because batches do not retain content, and
-   * proposes storing it.
-   */
+  /**  Proposes storing the next pending dead letter. Rereads the message first, because batches do not retain message content.
+ */
   void storeNextDeadLetter() {
     PendingLetter next = readsContent ? null : pendingLetters.peek();
     if (next == null || !reader.mayRead(next.queue, next.letter.getId())) {
@@ -476,9 +469,8 @@ final class Leases {
         });
   }
 
-  /**
-   * Retries the message if it is over quota. Waiting would block the other tenants of the group.
-   */
+  /**  Proposes a dead letter, or schedules a retry of the message if the tenant is over quota. Waiting for quota would block the group's other tenants.
+ */
   private void proposeWithinQuota(PendingLetter pending, Step step) {
     if (step.deadLetter() == null
         || resources.deadLetterQuota.test(step.subject(), step.estimatedBytes())) {
@@ -602,11 +594,9 @@ final class Leases {
     }
   }
 
-  /**
-   * Revokes each batch whose lease has expired, or whose worker has timed out.
-   *
-   * @param pausedNanos how long this node was just paused; workers could not settle meanwhile
-   */
+  /**  Revokes each batch whose lease has expired, or whose worker has timed out.
+ * @param pausedNanos the duration of the process pause that just ended, during which workers could not settle
+ */
   void expire(long pausedNanos) {
     long nowNanos = term.nanos();
     for (HeldBatch batch : List.copyOf(batches.values())) {

@@ -8,10 +8,8 @@ import org.raftbroker.proto.peer.DispatchRequest;
  * any thread; a frame with an error is the last frame. Thread-safe and non-blocking.
  */
 public interface Link {
-  /**
-   * The relay acknowledges the data accepted by the worker's connection once it reaches this size.
-   * The leader's send window is larger.
-   */
+  /**  The relay sends a flow-control acknowledgement each time the worker's connection has accepted this many bytes. The leader's send window is larger.
+ */
   long CONFIRMED_BYTES = 128 * 1024;
 
   /**

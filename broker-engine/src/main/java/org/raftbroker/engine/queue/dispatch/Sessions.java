@@ -5,12 +5,7 @@ import java.util.TreeMap;
 import org.raftbroker.group.Group;
 import org.raftbroker.raft.command.Command.RegisterWorker;
 
-/**
- * Tracks the workers that are registered in the log as possible lease holders in a group. A worker
- * is registered before its first lease, and a new leader grants no leases until all registered
- * workers have reported their leases, or have timed out. So an election pauses delivery only for as
- * long as they take to reconnect (Burrows, The Chubby Lock Service, 2006, section 2.9). Confined to
- * the dispatcher's thread.
+/**  Tracks the workers that are registered in the log as possible lease holders in a group. A worker is registered before its first lease, and a new leader grants no leases until all registered workers have reported their leases, or have timed out. An election therefore pauses delivery only for as long as the workers take to reconnect (Burrows, The Chubby Lock Service, 2006, section 2.9). Confined to the dispatcher's thread.
  */
 final class Sessions {
   private final LeaderTerm term;
@@ -33,10 +28,8 @@ final class Sessions {
     return awaited.isEmpty();
   }
 
-  /**
-   * Returns whether a worker can claim leases without taking them from a worker that has not
-   * reconnected yet. An expired lease is indistinguishable from its successor.
-   */
+  /**  Returns whether a worker can claim leases without taking them from a worker that has not reconnected yet. The check is needed because an expired lease cannot be distinguished from the lease that replaced it.
+ */
   boolean mayClaim(AttachedWorker worker) {
     return awaited.containsKey(worker.session()) || areComplete();
   }
@@ -54,7 +47,8 @@ final class Sessions {
     return true;
   }
 
-  /** Records that a worker is gone and holds no leases. */
+  /**  Unregisters a worker that has disconnected and holds no leases.
+ */
   void unregister(AttachedWorker worker) {
     if (!awaited.containsKey(worker.session())) {
       propose(worker.session(), RegisterWorker.LEFT, () -> {});

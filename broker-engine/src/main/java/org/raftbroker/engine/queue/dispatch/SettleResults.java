@@ -5,9 +5,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.raftbroker.proto.peer.SettleStatus;
 
-/**
- * The results of the settlements of one request, which become known one by one. Confined to the
- * dispatcher's thread.
+/**  Collects the settlement results for one request as they arrive. Confined to the dispatcher's thread.
  */
 final class SettleResults {
   /** Completes when all results are known. */

@@ -76,7 +76,8 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
    */
   abstract @Nullable Next next(long nowMillis);
 
-  /** Returns the best known time at which the result of {@link #next} became due. */
+  /**  Returns the best estimate of when the message returned by {@link #next} became due.
+ */
   long dueSince(Next next) {
     return Math.max(next.dueMillis, sinceMillis);
   }
@@ -99,7 +100,8 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
     ahead.dropBefore(firstKeptId);
   }
 
-  /** Returns the ID of the group's last message known to the dispatcher. */
+  /**  Returns the highest message ID in this subject that the dispatcher has seen for the group.
+ */
   long head() {
     return cursor.head(lastMessageId);
   }
@@ -123,7 +125,8 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
    */
   abstract void delay(long id, long dueMillis);
 
-  /** Excludes an ID from other batches until it is given back. */
+  /**  Marks an ID as taken, which excludes it from other batches until it is requeued.
+ */
   void take(long id) {
     taken.add(id);
   }

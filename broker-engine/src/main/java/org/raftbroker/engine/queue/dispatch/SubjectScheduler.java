@@ -33,10 +33,8 @@ import org.raftbroker.storage.SubjectState;
  * is evicted.
  */
 final class SubjectScheduler {
-  /**
-   * The resolution of lease timeouts and delays, and the maximum time that a step waits to be
-   * batched.
-   */
+  /**  The resolution of lease timeouts and delays, and the maximum time that a cursor update waits to be batched.
+ */
   static final Duration TICK = Duration.ofMillis(50);
 
   static final Comparator<SubjectQueue> OLDEST_FIRST =
@@ -50,7 +48,8 @@ final class SubjectScheduler {
 
   private static final int MIN_PAGE = 4;
 
-  /** A subject that is due later than this does not stay in memory. */
+  /**  Subjects that are due further in the future than this are not kept in memory.
+ */
   private static final long NEAR_MILLIS = 5_000;
 
   /** Proposes a step that does not change the queue's cursor. */
@@ -67,7 +66,7 @@ final class SubjectScheduler {
   private final Map<Subject, SubjectQueue> queues = new HashMap<>();
   private final List<Bucket> buckets;
   private final NavigableSet<SubjectQueue> waiting = new TreeSet<>(OLDEST_FIRST);
-  // Null unless the group has a fairness depth.
+  // The due subjects by tenant share, or null if the group has no fairness depth.
   private final @Nullable Shares shares;
   private long sequence;
   private int ready;
@@ -91,9 +90,9 @@ final class SubjectScheduler {
     }
   }
 
-  /**
-   * @param group the group, of which only the immutable settings are used
-   */
+  /** 
+ * @param group the group to schedule; only its immutable settings are used
+ */
   SubjectScheduler(
       Group group, ShardReader reader, MemoryBudget memory, String tenant, Steps steps) {
     this.group = group;
@@ -112,7 +111,8 @@ final class SubjectScheduler {
     }
   }
 
-  /** Reads everything from the store again, because some changes were not reported. */
+  /**  Reloads all state from the store after change notifications were dropped.
+ */
   void refresh(long nowMillis) {
     rewind();
     for (SubjectQueue queue : List.copyOf(queues.values())) {
@@ -150,13 +150,11 @@ final class SubjectScheduler {
         && dueMillis > horizonMillis(nowMillis) + NEAR_MILLIS;
   }
 
-  /**
-   * Returns the due-time horizon. A fast clock may have advanced the log time, which must not delay
-   * messages.
-   */
+  /**  Returns the latest due time for which subjects are kept in memory. Takes the log time into account, so that messages are not delayed if a fast clock has advanced the log time.
+ */
   private long horizonMillis(long nowMillis) {
-    // If the delayed queues do not fit in memory, they would otherwise be loaded and evicted
-    // endlessly.
+    // Do not look ahead if the delayed queues do not fit in memory, because they would be loaded
+    // and evicted endlessly.
     return hasEvictedWaiting ? nowMillis : Math.max(nowMillis, reader.lastTimeMillis());
   }
 
@@ -224,7 +222,7 @@ final class SubjectScheduler {
   private void loadPage(Bucket bucket, long horizonMillis, long nowMillis) {
     int limit = Math.max(MIN_PAGE, PAGE / buckets.size());
     List<Pending> page = reader.pending(requireNonNull(bucket.boundary), limit + 1);
-    // From here on, evicting a queue moves the boundary back.
+    // Clear the boundary first. Any queue that is evicted after this point moves it back.
     bucket.boundary = null;
     for (int i = 0; i < page.size(); i++) {
       Pending pending = page.get(i);
@@ -331,7 +329,8 @@ final class SubjectScheduler {
   private boolean evict(SubjectQueue queue) {
     Pending pending = reader.pending(group, queue.subject);
     boolean isExact = pending == null || pending.dueMillis() >= queue.placement.dueMillis;
-    // The index rejects a new due time while the first unsettled message is a removed message.
+    // Skip the index update if the due time is already exact, or if the first unsettled message was
+    // removed, in which case the update would be rejected.
     if (isExact || queue.isRemoved(queue.cursor.firstId())) {
       drop(queue);
       Optional.ofNullable(pending).ifPresent(this::leaveToIndex);
@@ -374,10 +373,8 @@ final class SubjectScheduler {
     }
   }
 
-  /**
-   * Returns the queue whose turn it is, or null if none is due, or the index must be read first.
-   * The caller must {@link #place} it afterwards.
-   */
+  /**  Returns the next queue to serve, or null if no queue is due or the index must be read first. The caller must {@link #place} the queue afterwards.
+ */
   @Nullable SubjectQueue poll(long nowMillis) {
     NavigableSet<SubjectQueue> all = buckets.get(0).due;
     SubjectQueue queue = shares != null ? shares.first() : all.isEmpty() ? null : all.first();
@@ -418,7 +415,8 @@ final class SubjectScheduler {
     return busy.isFull();
   }
 
-  /** Returns whether workers claim more than an earlier leader could have granted. */
+  /**  Returns whether workers have claimed more leases than an earlier leader could have granted.
+ */
   boolean isOverdrawn() {
     return busy.isOverdrawn();
   }
@@ -445,7 +443,8 @@ final class SubjectScheduler {
     }
   }
 
-  /** Returns why no queue is ready, or would be ready for an idle worker. */
+  /**  Returns the reason why an idle worker would receive no messages now.
+ */
   GroupStatus.Idle idle() {
     if (queues.size() > waiting.size()) {
       return GroupStatus.Idle.SUBJECTS_BUSY;

@@ -20,7 +20,8 @@ final class Suspects {
   private final Workers workers;
   private final Leases leases;
   private final Queue<Suspect> waiting = new ArrayDeque<>();
-  // Suspects do not retain their content, so they are reread one at a time.
+  // Whether a suspect message is being read. Suspects do not retain their content, and are reread
+  // one at a time.
   private boolean isReading;
 
   private record Suspect(SubjectQueue queue, long id) {}
@@ -60,7 +61,8 @@ final class Suspects {
           if (worker.isAlone() && mayLease.getAsBoolean()) {
             waiting.remove();
             next.queue.requeue(next.id);
-            // Otherwise, the queue's next turn skips the message.
+            // Deliver the message only if it is still valid. Otherwise the queue skips it on its
+            // next turn.
             read.filter(message -> !message.isExpiredAt(term.millis()))
                 .filter(
                     message ->

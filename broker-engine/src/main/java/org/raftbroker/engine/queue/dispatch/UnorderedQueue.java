@@ -68,10 +68,8 @@ final class UnorderedQueue extends SubjectQueue {
     return super.heapBytes() + NEXT_BYTES * returned.size();
   }
 
-  /**
-   * Prioritizes all messages of a large cursor that were due when it was loaded. Otherwise the
-   * cursor would be loaded and stored again for each message.
-   */
+  /**  Returns the due time used for scheduling. For a large cursor, all messages that were due when the cursor was loaded are prioritized, to avoid loading and storing the cursor once per message.
+ */
   @Override
   long dueSince(Next next) {
     boolean goesFirst =
@@ -92,10 +90,8 @@ final class UnorderedQueue extends SubjectQueue {
     }
   }
 
-  /**
-   * Returns the head. The cursor may refer to a message that the dispatcher has not been notified
-   * of yet.
-   */
+  /**  Returns the highest known message ID. Also considers the cursor, which may refer to a message that the dispatcher has not been notified of yet.
+ */
   @Override
   long head() {
     return Math.max(super.head(), cursor.passedId());

@@ -19,7 +19,7 @@ final class Workers {
   private final LeaderTerm term;
   private final Sessions sessions;
   private final Runnable wake;
-  // Includes workers without a link that still hold batches.
+  // The workers by session ID, including disconnected workers that still hold batches.
   private final Map<Long, AttachedWorker> bySession = new LinkedHashMap<>();
   // The workers that had free capacity as of their last change.
   private final Set<AttachedWorker> line = new LinkedHashSet<>();
@@ -64,10 +64,8 @@ final class Workers {
     return previous;
   }
 
-  /**
-   * Registers a worker, which may receive batches once the next leader is guaranteed to wait for
-   * it.
-   */
+  /**  Registers a worker in the log. The worker may receive batches once the registration is committed, which guarantees that the next leader will wait for the worker.
+ */
   void register(AttachedWorker worker) {
     if (worker.registration == Registration.NONE
         && sessions.register(

@@ -10,7 +10,8 @@ import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.storage.JournalPage;
 import org.raftbroker.storage.MessageRange;
 
-/** One read for a pattern, in journal order. */
+/**  Reads one page of messages that match a pattern, in journal order.
+ */
 record JournalRead(ReplicatedShard shard, JournalPage page) {
   static final int MAX_RANGES = 256;
 
@@ -33,8 +34,8 @@ record JournalRead(ReplicatedShard shard, JournalPage page) {
     int left = PatternReader.MAX_BYTES;
     for (int i = 0; i < Math.min(MAX_RANGES, page.ranges().size()) && left > 0; i++) {
       JournalPage.Range range = page.ranges().get(i);
-      // A read of removed IDs returns the next message instead, which may be far larger than the
-      // range.
+      // Skip ranges whose messages were removed. Reading such a range would return the subject's
+      // next message, which may be far larger.
       CompletableFuture<MessageRange> read =
           range.toId() < shard.reader().firstId(range.subject())
               ? CompletableFuture.completedFuture(new MessageRange(List.of(), range.toId()))

@@ -23,9 +23,8 @@ final class JournalWaiters {
    */
   private static final int MAX_COMPARISONS = 250_000;
 
-  /**
-   * A reader's registration, with the position up to which nothing has matched since it registered.
-   */
+  /**  A waiting journal reader. Tracks the position up to which no message has matched the reader's pattern.
+ */
   final class Waiter implements AutoCloseable {
     private final SubjectPattern pattern;
     private final CompletableFuture<JournalPosition> position = new CompletableFuture<>();
@@ -34,7 +33,8 @@ final class JournalWaiters {
       this.pattern = pattern;
     }
 
-    /** Completes on the apply thread, or when the waiter is closed. */
+    /**  Returns the position from which to resume reading. The future completes on the apply thread, or when the waiter is closed.
+ */
     CompletableFuture<JournalPosition> position() {
       return position;
     }
@@ -58,9 +58,9 @@ final class JournalWaiters {
     return waiter;
   }
 
-  /**
-   * @param journalEnd returns the position after the entry of these messages
-   */
+  /** 
+ * @param journalEnd supplies the journal position after the log entry that contains these messages
+ */
   synchronized void applied(List<StoredMessage> messages, Supplier<JournalPosition> journalEnd) {
     if (waiting.isEmpty()) {
       return;
@@ -84,10 +84,8 @@ final class JournalWaiters {
     end = after;
   }
 
-  /**
-   * Lets all waiting readers resume from their previous positions, because the store has messages
-   * that were never reported.
-   */
+  /**  Wakes all waiting readers at their previous positions. Called when messages were added to the store without a notification.
+ */
   synchronized void skippedAhead() {
     end = JournalPosition.at(0);
     waiting.values().forEach(Waiter::close);

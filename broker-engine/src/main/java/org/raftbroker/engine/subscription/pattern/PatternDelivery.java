@@ -40,7 +40,8 @@ import org.raftbroker.time.Scheduler;
 
 /** This node's pattern subscriptions. Thread-safe and non-blocking. */
 public final class PatternDelivery {
-  /** How long to keep trying a shard's replicas. Longer than an election. */
+  /**  The timeout for retrying reads across a shard's replicas, which is longer than a leader election.
+ */
   private static final long TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(5);
 
   private static final Duration RETRY = Duration.ofMillis(100);
@@ -48,10 +49,12 @@ public final class PatternDelivery {
   /** Maximum size of broadcasts queued for event loops, counted once per subscription. */
   private static final long MAX_WAITING_BROADCAST_BYTES = 32 << 20;
 
-  /** How many reads of each kind may be in progress or waiting for an event loop. */
+  /**  Maximum number of reads per limiter that may be in flight or waiting for an event loop.
+ */
   static final int MAX_READS = 4;
 
-  /** The replicas of other nodes. */
+  /**  A client for the replicas on other nodes.
+ */
   public interface RemoteReplicas {
     /** Returns the other members that have a replica of a shard. */
     List<String> members(int shard);
@@ -101,13 +104,9 @@ public final class PatternDelivery {
     this.observer = observer;
   }
 
-  /**
-   * Starts a subscription as {@link Delivery#subscribe} does. It sends nothing before its {@link
-   * PatternSubscription#onReady}.
-   *
-   * @throws BrokerException {@link Reason#START_INVALID} for an ID, or a position that this cluster
-   *     did not issue
-   */
+  /**  Starts a subscription as {@link Delivery#subscribe} does. Nothing is sent until {@link PatternSubscription#onReady} is called.
+ * @throws BrokerException {@link Reason#START_INVALID} if the start is a message ID, or a position that this cluster did not issue
+ */
   public CompletableFuture<PatternSubscription> subscribe(
       SubjectPattern pattern, Start start, boolean progress, Outbound outbound) {
     return position(start)
@@ -119,7 +118,8 @@ public final class PatternDelivery {
   private CompletableFuture<PatternPosition> position(Start start) {
     if (start instanceof Start.FromPosition resumed) {
       PatternPosition position = decode(resumed.position());
-      // Another node may have learned of a split first. The shards are authoritative.
+      // If the position has more shards than the local layout, query the shards, because the node
+      // that issued the position may have learned of a split first.
       return position.getShardsCount() <= shards.layout().count()
           ? completedFuture(position)
           : newest().thenApply(now -> withoutUndoneSplits(position, now.getShardsCount()));
@@ -143,10 +143,8 @@ public final class PatternDelivery {
             .build());
   }
 
-  /**
-   * Merges the positions of shards whose split was undone by a restore into their parents'
-   * positions, using the earlier time.
-   */
+  /**  Adapts a position after a restore has undone splits. Each child shard's position is merged into its parent's position, using the earlier of the two times.
+ */
   private PatternPosition withoutUndoneSplits(PatternPosition position, int count) {
     PatternPosition.Builder merged = position.toBuilder();
     for (int child = position.getShardsCount() - 1; child >= count; child--) {
@@ -218,9 +216,8 @@ public final class PatternDelivery {
         && part.getSubjectBytes().size() <= Subject.MAX_BYTES;
   }
 
-  /**
-   * Runs a read and the delivery of its result. Unless it is a poll, it first waits for a permit.
-   */
+  /**  Runs a read and delivers its result. All reads except polls first wait for a permit.
+ */
   CompletableFuture<Void> limit(
       SubjectPattern pattern, MatchRequest request, Supplier<CompletableFuture<Void>> delivery) {
     if (!PatternReader.isRead(request.getMode())) {
@@ -262,9 +259,9 @@ public final class PatternDelivery {
     return retry(attempt, 0);
   }
 
-  /**
-   * @param failedNanos when the first attempt failed; 0 if none has
-   */
+  /** 
+ * @param failedNanos the time of the first failure, or 0 if no attempt has failed
+ */
   private <T extends @Nullable Object> CompletableFuture<T> retry(
       Supplier<CompletableFuture<T>> attempt, long failedNanos) {
     return attempt

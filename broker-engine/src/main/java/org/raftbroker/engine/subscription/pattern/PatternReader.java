@@ -39,10 +39,8 @@ import org.slf4j.LoggerFactory;
 public final class PatternReader implements ApplyListener, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(PatternReader.class);
 
-  /**
-   * A read ends with the message that reaches this size: about what a client's connection accepts
-   * at once.
-   */
+  /**  A read stops once its messages reach this size, which is about the amount that a client connection accepts at once.
+ */
   static final int MAX_BYTES = 64 * 1024;
 
   /**
@@ -51,9 +49,8 @@ public final class PatternReader implements ApplyListener, AutoCloseable {
    */
   private static final int MAX_POLL_BYTES = 4 * 1024;
 
-  /**
-   * A read that finds nothing ends after this time, so that the subscription can report progress.
-   */
+  /**  The long-poll timeout. A read that finds no messages returns after this time, so that the subscription can report progress.
+ */
   static final Duration WAIT = Duration.ofSeconds(3);
 
   private final ReplicatedShards all;
@@ -61,10 +58,12 @@ public final class PatternReader implements ApplyListener, AutoCloseable {
   private final List<JournalWaiters> waiters;
   private final Scheduler reads;
 
-  /** Dedicated threads, because scans wait for the archive. */
+  /**  Runs scans on dedicated threads, because scans block on archive reads.
+ */
   private final Scheduler scans;
 
-  // The limiters' queues need no limit, because a subscription has one read per shard at a time.
+  // Limits concurrent reads. The wait queue needs no bound, because each subscription has at most
+  // one read in flight per shard.
   private final FairLimiter readTurns;
   private final FairLimiter scanTurns;
 
@@ -87,12 +86,13 @@ public final class PatternReader implements ApplyListener, AutoCloseable {
     return inTurn(SubjectPattern.accepted(request.getPattern()), () -> readNow(request))
         .thenApply(response -> withNextMode(response, request.getMode()))
         .exceptionally(PatternReader::rejection)
-        // Checked after the read, because a position beyond a split would make the caller miss the
-        // new shard's messages.
+        // Check for a split after the read, because a position beyond a split would make the caller
+        // miss the new shard's messages.
         .thenApply(reply -> missesASplit(request) ? shardCount() : reply);
   }
 
-  /** Lets the caller keep reading, without polls in between, while the responses are large. */
+  /**  Sets the mode of the caller's next request. While responses are large, the caller continues reading without polling in between.
+ */
   private static MatchResponse withNextMode(MatchResponse response, MatchMode mode) {
     return isRead(mode) && response.getSerializedSize() > MAX_POLL_BYTES
         ? response.toBuilder().setNextMode(mode).build()
@@ -249,7 +249,8 @@ public final class PatternReader implements ApplyListener, AutoCloseable {
     }
   }
 
-  /** Catches up if a scan started on a replica that was further ahead. */
+  /**  Waits for this replica to catch up, which is necessary if the scan started on a replica that was further ahead.
+ */
   private static CompletableFuture<Void> reach(ReplicatedShard shard, long timeMillis) {
     return shard.reader().lastTimeMillis() < timeMillis
         ? shard.local().readBarrier()

@@ -41,9 +41,9 @@ public final class PatternSubscription {
   private final boolean progress;
   private final PatternPosition.Builder position;
 
-  // The actual scan position of each shard, while it refers to a subject outside the pattern. The
-  // client must not see that name, so the client-visible position lags; no matching message lies
-  // between the two.
+  // Scan positions that are hidden from the client because they name a subject outside the pattern,
+  // by shard. The client sees an earlier position instead; no matching message lies between the two
+  // positions.
   private final Map<Integer, ShardPosition> hidden = new HashMap<>();
 
   // The next read mode of each shard that has a backlog.
@@ -208,10 +208,8 @@ public final class PatternSubscription {
     onReady();
   }
 
-  /**
-   * Sends a notice unless an earlier notice covers it. If the transport is not ready, the next read
-   * repeats the check.
-   */
+  /**  Sends a rollback notice, unless an earlier notice already covers this rollback. If the transport is not ready, the next read repeats the check.
+ */
   private void reportRollback(int shard, long pointMillis) {
     if (isReady()) {
       position.setShards(shard, withReceived(position.getShards(shard), pointMillis));
@@ -227,7 +225,7 @@ public final class PatternSubscription {
   }
 
   private static long publishedAtMillis(MatchedMessage matched) {
-    // A journal position has the message's time, which saves copying the frame.
+    // Take the publish time from the journal position if possible, to avoid copying the frame.
     return matched.getAfter().getUntilMillis() == 0
         ? matched.getAfter().getTimeMillis()
         : MessageFrame.publishedAtMillis(matched.getMessage().toByteArray());

@@ -14,9 +14,7 @@ import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 
-/**
- * One read for a pattern in a range that the journal no longer covers. It scans a closed time range
- * subject by subject, after which the journal takes over. Blocks, including on archive reads.
+/**  Reads the messages that match a pattern in a time range that the journal no longer covers. Scans the range subject by subject, after which reading continues from the journal. Blocks, including on archive reads.
  */
 final class ScanRead {
   private static final int PAGE = 256;
@@ -39,8 +37,8 @@ final class ScanRead {
   static ShardPosition since(long timeMillis, ShardReader reader) {
     JournalPosition end = reader.journalEnd();
     ShardPosition.Builder scan = ShardPosition.newBuilder().setTimeMillis(timeMillis);
-    // The journal lacks a part of the current millisecond if the journal was just created, or if a
-    // faulty clock has frozen the log time.
+    // Check whether the journal covers the whole current millisecond. It may not if it was just
+    // created, or if a faulty clock has frozen the log time.
     boolean hasNow =
         reader.journal(JournalPosition.at(end.timeMillis()), subject -> false, 0) != null;
     return (hasNow
@@ -49,10 +47,8 @@ final class ScanRead {
         .build();
   }
 
-  /**
-   * Returns where the journal takes over. Later entries may still get the last millisecond of the
-   * scan.
-   */
+  /**  Returns the journal position at which reading continues after the scan. Later log entries may have the same timestamp as the end of the scan.
+ */
   private JournalPosition end() {
     return position.getLogIndex() == 0
         ? JournalPosition.at(position.getUntilMillis())
@@ -60,7 +56,8 @@ final class ScanRead {
   }
 
   MatchResponse messages() {
-    // Positions are supplied by clients, so this position may name any subject.
+    // Check the position's subject against the pattern, because positions come from clients and may
+    // name any subject.
     if (position.getNextId() > 0 && isWanted(Subject.accepted(position.getSubject()))) {
       read(Subject.accepted(position.getSubject()), position.getNextId());
     }
@@ -95,7 +92,8 @@ final class ScanRead {
         }
         response.addMessages(
             PatternReader.matched(message, position.setNextId(message.id() + 1).build()));
-        // The size of a small message is dominated by the two copies of its subject name.
+        // Also count the two copies of the subject name, which dominate the size of a small
+        // message.
         left -= message.frame().length + 2 * subject.name().length();
       }
       id = run.knownHead() + 1;

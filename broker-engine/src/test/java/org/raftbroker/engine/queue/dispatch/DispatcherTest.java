@@ -180,7 +180,7 @@ final class DispatcherTest {
    * groups exhausted the heap.
    */
   @Test
-  void waitsWhileOtherGroupsOfItsTenantHoldThePayloadMemory() {
+  void pausesDeliveryWhileTenantPayloadBudgetIsExhausted() {
     create(settings());
     leader.publish(Stream.of("a"));
     MemoryBudget.Account sibling = resources.payloads.open("");
@@ -213,7 +213,7 @@ final class DispatcherTest {
   }
 
   @Test
-  void deadLettersPoisonMessageAfterMaxAttemptsWithoutChargingOtherMessages() {
+  void poisonMessageIsDeadLetteredWithoutUsingOtherMessagesAttempts() {
     create(
         settings()
             .setMaxBatchSize(3)
@@ -322,7 +322,8 @@ final class DispatcherTest {
     }
   }
 
-  /** Regression test: a subject waited for the time of a message that no longer existed. */
+  /**  Regression test: a subject stayed blocked until the due time of a removed message.
+ */
   @Test
   void removingMessageCancelsItsDelayOrRetry() {
     create(settings().setRetryMinMillis(3_600_000).setRetryMaxMillis(3_600_000));
@@ -448,7 +449,7 @@ final class DispatcherTest {
    * leased the next message.
    */
   @Test
-  void aNewLeaderKeepsTheLeaseOfAPurgedMessage() {
+  void newLeaderKeepsLeaseOnPurgedMessage() {
     create(settings());
     leader.publish(Stream.of("a", "a"));
     TestWorker holder = new TestWorker(1);
@@ -471,7 +472,7 @@ final class DispatcherTest {
    * for the current lease.
    */
   @Test
-  void onlyTheLastDurableLeaseOutlivesAnElection() {
+  void onlyLatestDurableLeaseSurvivesElection() {
     create(settings().setLeaseMillis(300));
     leader.publish(Stream.of("a"));
     TestWorker first = receiver();
@@ -488,7 +489,8 @@ final class DispatcherTest {
     assertThat(other.settle(current, ACK)).isEqualTo(SettleStatus.SETTLED);
   }
 
-  /** Regression test: clients reattach to release unread messages, which cleared the suspicion. */
+  /**  Regression test: reattaching to release unread messages cleared a message's suspect status.
+ */
   @Test
   void deadLettersMessageThatIsNeverSettled() {
     create(settings().setLeaseMillis(500).setMaxAttempts(1));
@@ -585,7 +587,7 @@ final class DispatcherTest {
   }
 
   @Test
-  void aTenantWithManySubjectsDoesNotDelayAnother() {
+  void tenantWithManySubjectsDoesNotDelayOtherTenants() {
     create(settings().setFairnessDepth(2));
     leader.publish(
         Stream.concat(
@@ -678,7 +680,7 @@ final class DispatcherTest {
   }
 
   @Test
-  void deliversDueMessagesBehindDelayedMessagesThatExceedMemoryBudget() {
+  void largeDelayedBacklogDoesNotBlockDueMessages() {
     create(settings().setUnordered(true));
     for (int i = 0; i < 10; i++) {
       leader.shard.publish(Collections.nCopies(1_000, message("s" + i, 0, 3_600_000))).join();
@@ -695,13 +697,13 @@ final class DispatcherTest {
    * not advance in an idle group.
    */
   @Test
-  void releasesClosedWorkersAndTheirCallsInAnIdleGroup() {
+  void idleGroupDoesNotLeakClosedWorkers() {
     create(settings());
     leader.publish(Stream.of("a"));
     var call = new WeakReference<>(visit(TestWorker::next));
     new TestWorker(1).awaitIdle(Idle.SUBJECTS_BUSY);
 
-    // Only the leader's record of the worker has this string.
+    // Only the leader's worker state references this string.
     var name = new WeakReference<>(visit(worker -> {}).worker.getName());
 
     await()
@@ -834,7 +836,7 @@ final class DispatcherTest {
    * subjects were waiting.
    */
   @Test
-  void settlementsShareLogEntriesWhileOtherSubjectsWait() {
+  void batchesSettlementsWhileOtherSubjectsAreReady() {
     create(settings());
     leader.publish(IntStream.range(0, 60).mapToObj(i -> "s" + i));
     TestWorker worker = new TestWorker(1);

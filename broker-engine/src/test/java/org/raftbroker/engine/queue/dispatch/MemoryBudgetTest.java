@@ -14,7 +14,7 @@ final class MemoryBudgetTest {
    * budget.
    */
   @Test
-  void aTenantWithManyGroupsLeavesRoomForOthers() {
+  void tenantWithManyGroupsCannotExhaustBudget() {
     MemoryBudget budget = new MemoryBudget(HEAP, 64 << 10);
     List<MemoryBudget.Account> accounts =
         Stream.generate(() -> budget.open("acme")).limit(2_000).toList();

@@ -30,7 +30,8 @@ import org.raftbroker.proto.peer.ShardPosition;
 import org.raftbroker.storage.JournalPage;
 import org.raftbroker.storage.JournalPosition;
 
-/** Reads patterns from a real store whose journal is so small that tests reach its end. */
+/**  Tests pattern reads on a real store with a journal small enough to overflow.
+ */
 final class PatternReaderTest {
   private static final int JOURNAL_BYTES = 32 << 10;
 
@@ -51,7 +52,7 @@ final class PatternReaderTest {
   }
 
   @Test
-  void eachPositionResumesWithTheNextMessageInPublishOrder() {
+  void resumingFromAnyPositionReturnsNextPublishedMessage() {
     leader.publish(Stream.of("orders.b", "orders.b", "other.a", "orders.a", "orders.b"));
     leader.publish(Stream.of("orders.a.deep", "orders.a"));
     List<String> all =
@@ -85,7 +86,7 @@ final class PatternReaderTest {
   }
 
   @Test
-  void interruptedScanBeforeJournalStartMissesNoMessages() {
+  void resumedScanOfHistoryOlderThanJournalMissesNoMessages() {
     leader.publish(Stream.of("orders.0"));
     leader.moveClock(Duration.ofSeconds(1));
     leader.publish(Stream.of("orders.1"));
@@ -151,7 +152,7 @@ final class PatternReaderTest {
    * page held that message 256 times.
    */
   @Test
-  void purgedRangesDoNotRereadNextMessage() {
+  void readingPurgedRangesDoesNotDuplicateNextMessage() {
     Subject subject = new Subject("orders.a");
     leader.publish(IntStream.range(0, 200).mapToObj(i -> i % 2 == 0 ? "orders.a" : "other"));
     leader.shard.purge(subject, 100).join();

@@ -40,7 +40,7 @@ final class PatternSubscriptionTest {
    * pattern.
    */
   @Test
-  void positionsNameOnlyMatchingSubjects(@TempDir Path directory) {
+  void positionsDoNotRevealSubjectsOutsidePattern(@TempDir Path directory) {
     try (TestShard leader = new TestShard(directory);
         PatternReader matches = new PatternReader(leader.shards, leader.timer)) {
       leader.publish(IntStream.range(0, 1_000).mapToObj(i -> "payroll." + i));
@@ -73,7 +73,8 @@ final class PatternSubscriptionTest {
     }
   }
 
-  /** A position with more shards than the restored cluster used to be rejected as invalid. */
+  /**  Regression test: a position with more shards than the restored cluster was rejected.
+ */
   @Test
   void resumesFromEarlierPositionAfterSplitIsUndone(@TempDir Path directory) {
     try (TestShard leader = new TestShard(directory);
