@@ -10,11 +10,12 @@ import (
 )
 
 const (
-	// frameSettlements keeps a frame within a node's request size limit, even with the longest subjects and reasons.
+	// frameSettlements is the maximum number of settlements per frame. It keeps a frame within a node's request size
+	// limit, even with the longest subjects and reasons.
 	frameSettlements = 1000
 	longestTick      = 250 * time.Millisecond
-	// moveBefore is how long before its deadline a worker starts trying other nodes, and moveAttempt is the timeout per
-	// node.
+	// moveBefore is how long before its session deadline a worker starts to fail over, and moveAttempt is the timeout
+	// per node.
 	moveBefore  = 3 * time.Second
 	moveAttempt = 2 * time.Second
 )
@@ -25,7 +26,7 @@ type batches struct {
 	concurrency    int
 	handlerTimeout time.Duration
 	warnings       warnings
-	// tickPeriod is how often tick must be called. It never increases.
+	// tickPeriod is how often tick must be called. The interval never increases.
 	tickPeriod time.Duration
 
 	byToken map[uint64]*batch
@@ -34,7 +35,8 @@ type batches struct {
 	unsent         []*unanswered
 	running, stuck int
 	draining       bool
-	// After the deadline, another worker may receive the batches. Zero means no deadline yet.
+	// deadline is the session deadline, after which the batches may be reassigned to another worker. It is zero until a
+	// node sets it.
 	deadline time.Time
 
 	// State of the current stream.
@@ -52,13 +54,13 @@ type batch struct {
 	lost       bool
 }
 
-// unanswered is a settlement that has no result yet.
+// unanswered is a settlement that is awaiting its result.
 type unanswered struct {
 	*contract.Settlement
 	sends int
 }
 
-// run is one handler invocation. It is stuck if it is still running after its message was settled.
+// run is one handler invocation. A handler counts as stuck if it keeps running after its message was settled.
 type run struct {
 	*contract.LeasedMessage
 	batch     *batch
@@ -78,8 +80,8 @@ func (b *batch) current() *contract.Lease {
 	return b.left[0].Lease
 }
 
-// isAtRisk returns whether the batch has work that a lease expiry would lose. It ignores resent settlements: on a slow
-// link, their results may be queued behind a large message on every new stream.
+// isAtRisk returns whether work on this batch would be lost if its lease expired. It ignores resent settlements: on a
+// slow link, their results may be queued behind a large message on every new stream.
 func (b *batch) isAtRisk() bool {
 	return b.current() != nil || (!b.lost && slices.ContainsFunc(b.unanswered, func(u *unanswered) bool { return u.sends <= 1 }))
 }
@@ -107,7 +109,7 @@ func (b *batches) receive(frame *contract.ConsumeResponse, now time.Time) {
 func (b *batches) add(arrived *contract.Batch, now time.Time) {
 	batch := &batch{left: arrived.Messages, lease: time.Duration(arrived.LeaseMillis) * time.Millisecond, renewedAt: now}
 	b.byToken[batch.current().Token] = batch
-	// This ensures that a renewal is sent between a third and half of the way through the lease.
+	// Tick often enough to renew the lease after one third to one half of its duration.
 	b.tickPeriod = min(b.tickPeriod, batch.lease/6)
 	if arrived.Alone && !b.draining {
 		b.settle(batch, &contract.Settlement{Lease: batch.current(), Action: contract.Settlement_START})
@@ -116,7 +118,8 @@ func (b *batches) add(arrived *contract.Batch, now time.Time) {
 	}
 }
 
-// lose marks a batch as lost, so that no more of its messages start. One more settlement frees its slot on the node.
+// lose marks a batch as lost, so that no more of its messages start. A final settlement is still required to free the
+// batch's concurrency slot on the node.
 func (b *batches) lose(batch *batch, now time.Time) {
 	current := batch.current()
 	batch.lost = true
@@ -146,7 +149,7 @@ func (b *batches) answer(batch *batch, result *contract.SettleResult, now time.T
 		b.queue(batch)
 		return
 	}
-	// A resent settlement is also rejected if the original took effect.
+	// Do not warn about a resent settlement, because it is rejected even if the original succeeded.
 	if result.Error != nil && sent.sends == 1 && sent.Action != contract.Settlement_RELEASE {
 		b.warnings.add(warnLost, sent.Lease, now)
 	}
@@ -176,7 +179,8 @@ func (b *batches) finish(run *run, outcome *contract.Settlement, now time.Time) 
 	}
 	batch.run, batch.renewedAt = nil, now
 	b.running--
-	// The deadline stopped the handler, and a broker failure must not consume an attempt.
+	// If the session deadline stopped the handler, release the message instead of failing it, because a broker outage
+	// must not count as a failed attempt.
 	if run.stopped && (outcome.Action == contract.Settlement_RETRY || outcome.Action == contract.Settlement_DEAD_LETTER) {
 		outcome = &contract.Settlement{Lease: run.Lease, Action: contract.Settlement_RELEASE}
 	}
@@ -203,14 +207,14 @@ func (b *batches) tick(now time.Time) {
 			b.renew(batch, now)
 		}
 	}
-	// Release the waiting batches if stuck handlers leave no free slot. The batches were already in flight when the node
-	// learned of the stuck handlers.
+	// Release the waiting batches if stuck handlers leave no free slot. The node sent these batches before it was
+	// notified of the stuck handlers.
 	if b.stuck > 0 && b.running+b.stuck >= b.concurrency {
 		b.releaseWaiting()
 	}
 }
 
-// isUrgent returns whether the worker holds leases that are at risk but have not expired yet.
+// isUrgent returns whether the worker holds unexpired leases on unfinished work, and so must reconnect quickly.
 func (b *batches) isUrgent(now time.Time) bool {
 	if now.Before(b.deadline) {
 		for _, batch := range b.byToken {
@@ -222,7 +226,8 @@ func (b *batches) isUrgent(now time.Time) bool {
 	return false
 }
 
-// mustMove returns whether the worker must try another node, because the current node is not extending its deadline.
+// mustMove returns whether the worker must try another node, because the current node is not extending the session
+// deadline.
 func (b *batches) mustMove(now time.Time) bool {
 	return b.isOverdue(now.Add(moveBefore)) && now.Sub(b.openedAt) >= moveAttempt && b.isUrgent(now)
 }
@@ -256,7 +261,8 @@ func (b *batches) nextFrame() *contract.ConsumeRequest {
 	return frame
 }
 
-// resume returns the leases that a new stream must declare, and marks all unconfirmed settlements for resending.
+// resume returns the held leases to report when opening a new stream, and marks all unconfirmed settlements for
+// resending.
 func (b *batches) resume(now time.Time) (held []*contract.Lease) {
 	b.unsent, b.openedAt, b.sentStuck, b.sentDrain = nil, now, 0, false
 	for _, batch := range b.byToken {

@@ -53,8 +53,8 @@ func call[Answer any](ctx context.Context, nodes *nodes, method string, request 
 	}
 }
 
-// pages returns the items of a list. Results are fetched one page at a time: read returns the items for a page token,
-// and the next token.
+// pages returns the items of a paginated list RPC. Results are fetched one page at a time: read returns the items for a
+// page token, and the next token.
 func pages[Item any](read func(token string) ([]*Item, string, error)) iter.Seq2[*Item, error] {
 	return func(yield func(*Item, error) bool) {
 		for token, more := "", true; more; more = token != "" {

@@ -14,15 +14,17 @@ import (
 )
 
 // Client is a client for a RaftBroker cluster. It uses one node at a time and fails over to the next. Publishes are the
-// exception: they go to the leader once a node identifies it. A Client is safe for concurrent use.
+// exception: they go to the leader once a node has returned a leader hint. A Client is safe for concurrent use.
 type Client struct {
 	nodes  *nodes
 	inject func(context.Context, map[string]string)
-	// Generated idempotency keys start with # and are sequential, which lets nodes store dozens of them in one row.
+	// origin is the prefix of generated idempotency keys. The keys start with # and are sequential, which lets nodes
+	// store dozens of keys in one row.
 	origin string
 	keys   atomic.Int64
 
-	// closing is cancelled when Close begins, which drains the workers. The mutex serializes this with worker startup.
+	// closing is cancelled when Close begins, which drains the workers. The mutex serializes the cancellation with
+	// worker startup.
 	mutex      sync.Mutex
 	closing    context.Context
 	beginClose context.CancelFunc
@@ -145,7 +147,7 @@ func (c *Client) Broadcast(ctx context.Context, subject string, body []byte, opt
 	return Reach{int(response.GetReached()), int(response.GetUnreachableNodes())}, err
 }
 
-// Reserve reserves 1 to 1,000,000 IDs that will never have a message, and returns the last reserved ID.
+// Reserve reserves 1 to 1,000,000 IDs that will never be assigned to a message, and returns the last reserved ID.
 func (c *Client) Reserve(ctx context.Context, subject string, count int32) (int64, error) {
 	request := &contract.IncIdxRequest{Subject: subject, Count: count}
 	response, err := call[contract.IncIdxResponse](ctx, c.nodes, contract.Broker_IncIdx_FullMethodName, request, atMostOnce)

@@ -11,7 +11,7 @@ type Config struct {
 	// Addresses lists the host:port of each node, in failover order. If you run many clients, shuffle the addresses to
 	// spread the load.
 	Addresses []string
-	// Timeout limits a call, including retries, and the time a subscription spends finding a node; 0 means 30 s.
+	// Timeout limits a call, including retries, and the time a subscription spends connecting to a node; 0 means 30 s.
 	Timeout time.Duration
 	// TLS configures encryption and an optional client certificate. If nil, TLS is disabled.
 	TLS *tls.Config

@@ -24,7 +24,7 @@ const (
 	consumeMethod         = "Consume"
 	defaultDrainTimeout   = 30 * time.Second
 	defaultHandlerTimeout = time.Hour
-	// urgentPause is the maximum reconnect delay while the worker has leases at risk.
+	// urgentPause is the maximum reconnect delay while the worker holds leases on unfinished work.
 	urgentPause = 250 * time.Millisecond
 )
 
@@ -34,16 +34,16 @@ var (
 	errNotDrained   = status.Error(codes.DeadlineExceeded, "the worker did not drain in time; its messages may be delivered again")
 )
 
-// Handler processes a message from a consumer group. Returning nil acknowledges it. An error or a panic retries it
-// after the group's backoff, with its text as the reason; [RetryAfter], [Release] and [DeadLetter] choose other
-// outcomes. The context is cancelled with [ErrLeaseLost] or [ErrHandlerTimeout], or when [Client.Consume] returns, but
-// not while the worker drains. On cancellation, the handler should return an error.
+// Handler processes a message from a consumer group. Returning nil acknowledges it. After an error or a panic, the
+// message is retried after the group's backoff, with the error text as the failure reason; [RetryAfter], [Release] and
+// [DeadLetter] choose other outcomes. The context is cancelled with [ErrLeaseLost] or [ErrHandlerTimeout], or when
+// [Client.Consume] returns, but not while the worker drains. On cancellation, the handler should return an error.
 type Handler func(context.Context, Delivery) error
 
 // GroupStatus reports a group's backlog and the reason a worker is idle.
 type GroupStatus = contract.GroupStatus
 
-// ConsumeOption sets an option of a worker.
+// ConsumeOption configures a worker.
 type ConsumeOption func(*worker)
 
 // Concurrency sets the maximum number of concurrent handlers: 1 to 10,000; default 1.
@@ -120,14 +120,14 @@ func (c *Client) Consume(ctx context.Context, group string, handler Handler, opt
 // identity returns the worker identity that this process presents to a group, with a new session.
 func identity(group string, concurrency int) *contract.Worker {
 	self := &contract.Worker{Group: group, Concurrency: int32(concurrency), Session: rand.Uint64() | 1}
-	// Without a name, the node uses the worker's address.
+	// If the host name is unavailable, leave the name empty. The node then uses the worker's address.
 	if host, err := os.Hostname(); err == nil {
 		self.Name = fmt.Sprintf("%.100s:%d", host, os.Getpid())
 	}
 	return self
 }
 
-// addWorker makes Close wait for one more worker, unless Close has begun.
+// addWorker registers a worker that Close must wait for. It returns false if Close has already been called.
 func (c *Client) addWorker() bool {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
@@ -152,12 +152,12 @@ type worker struct {
 
 	mutex   sync.Mutex
 	batches batches
-	// move cancels the current stream.
+	// move cancels the current stream to force a failover.
 	move context.CancelCauseFunc
 }
 
-// run reopens the stream whenever it fails. Once a node has accepted the worker, it retries until a node rejects the
-// worker.
+// run reopens the stream whenever it fails. After the first successful connection, retries continue indefinitely unless
+// a node rejects the worker.
 func (w *worker) run(self *contract.Worker) error {
 	retries, accepted := newRetries(w.nodes), false
 	for self.ReportsStart = true; ; self.Reconnects++ {
@@ -195,7 +195,7 @@ func (w *worker) run(self *contract.Worker) error {
 	}
 }
 
-// tick is the worker's only lease timer, which avoids the cost of a timer per message.
+// tick runs a single timer for all of the worker's leases, which avoids the cost of a timer per message.
 func (w *worker) tick() {
 	for {
 		select {
@@ -243,7 +243,8 @@ func (w *worker) consumeAt(node *node, self *contract.Worker, allowance time.Dur
 	return errEnded
 }
 
-// send returns whether it has half-closed the stream after draining. If the stream breaks, the receiver gets the reason.
+// send writes frames to the stream, and returns whether it half-closed the stream after draining. Stream errors are
+// reported by the receiving goroutine.
 func (w *worker) send(ctx context.Context, stream contract.Broker_ConsumeClient, self *contract.Worker) bool {
 	for ; ctx.Err() == nil; self = nil {
 		var frame *contract.ConsumeRequest

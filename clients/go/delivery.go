@@ -11,7 +11,8 @@ import (
 
 const longestDelay = 366 * 24 * time.Hour
 
-// The [context.Cause] of a handler's context if the handler must stop, because another worker may receive the message.
+// These errors are the [context.Cause] when a handler's context is cancelled because its message may be redelivered to
+// another worker.
 var (
 	// ErrLeaseLost means that the lease has ended, or that no node has confirmed it in time.
 	ErrLeaseLost = errors.New("the lease was lost")
@@ -38,8 +39,8 @@ func RetryAfter(delay time.Duration, reason error) error {
 	return outcome{contract.Settlement_RETRY, delay, reason}
 }
 
-// Release returns an error that a handler can return to release its message for a delay of up to 366 days, without
-// counting an attempt.
+// Release returns an error that a handler can return to release its message for redelivery after a delay of up to 366
+// days, without counting an attempt.
 func Release(delay time.Duration) error { return outcome{contract.Settlement_RELEASE, delay, nil} }
 
 // DeadLetter returns an error that a handler can return to dead-letter its message without further attempts.
@@ -72,7 +73,7 @@ func settlementOf(lease *contract.Lease, err error) *contract.Settlement {
 	settlement := &contract.Settlement{
 		Lease:  lease,
 		Action: chosen.action,
-		// Nodes keep only 256 characters, and protobuf rejects invalid UTF-8.
+		// Truncate and sanitize the reason, because nodes keep only 256 characters and protobuf rejects invalid UTF-8.
 		Reason: strings.ToValidUTF8(fmt.Sprintf("%.256s", err.Error()), "?"),
 	}
 	millis := millisOf(min(max(chosen.delay, 0), longestDelay))

@@ -12,7 +12,8 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// Error is a failed call: a node rejected it, or no node responded in time. Get it with [errors.As], or use [ReasonOf].
+// Error describes a failed call: a node rejected it, or no node responded in time. Extract it with [errors.As], or use
+// [ReasonOf].
 type Error struct {
 	// Node is the address of the node that was called last.
 	Node string
@@ -36,7 +37,8 @@ type Error struct {
 func errorOf(err error, node string) *Error {
 	answer := status.Convert(err)
 	failure := &Error{Node: node, Code: answer.Code(), Message: answer.Message(), cause: err}
-	// A proxy that loses its node resets the stream, which gRPC reports as Internal.
+	// Treat a stream reset as an outage. A proxy resets the stream when its upstream node fails, which gRPC reports as
+	// Internal.
 	if failure.Code == codes.Internal && strings.Contains(failure.Message, "RST_STREAM") {
 		failure.Code = codes.Unavailable
 	}
@@ -82,12 +84,12 @@ func (e *Error) Unwrap() error { return e.cause }
 func (e *Error) MayHaveHappened() bool { return e.isOutage() }
 
 // isOutage returns whether the node is unreachable, unavailable or unresponsive, in which case another node may
-// succeed. Cancellation counts too, because calls to a killed node end with that status.
+// succeed. This includes the CANCELLED status, which calls return when their node is killed.
 func (e *Error) isOutage() bool {
 	return e.Code == codes.Unavailable || e.Code == codes.DeadlineExceeded || e.Code == codes.Canceled
 }
 
-// isTransient returns whether the same call may succeed later.
+// isTransient returns whether the error is temporary, so that a retry may succeed.
 func (e *Error) isTransient() bool {
 	return e.isOutage() || (e.Code == codes.ResourceExhausted && e.RetryAfter > 0)
 }

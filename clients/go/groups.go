@@ -10,7 +10,7 @@ import (
 type (
 	// GroupSettings holds a group's subjects, lease duration and retry settings. A nil field uses its default.
 	GroupSettings = contract.GroupSettings
-	// GroupStart is where a group starts in its subjects.
+	// GroupStart is a group's start position in its subjects.
 	GroupStart = contract.GroupStart
 	// GroupDescription holds a group's settings and backlog.
 	GroupDescription = contract.GroupDescription
@@ -82,7 +82,7 @@ func (g Groups) SeekSubject(ctx context.Context, group, subject string, id int64
 }
 
 func (g Groups) seek(ctx context.Context, request *contract.SeekGroupRequest) (*GroupDescription, error) {
-	// Retrying the seek would redeliver messages that were settled in the meantime.
+	// Send at most once, because a repeated seek would redeliver messages that were settled in the meantime.
 	return call[GroupDescription](ctx, g.nodes, contract.Admin_SeekGroup_FullMethodName, request, atMostOnce)
 }
 

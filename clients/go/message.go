@@ -96,7 +96,7 @@ func (s Start) received(millis int64) Start {
 	return s
 }
 
-// after returns where to resume after this frame.
+// after returns the position from which the subscription resumes after this frame.
 func (s Start) after(frame *contract.MessageResponse) Start {
 	switch {
 	case len(frame.GetPosition()) > 0:
@@ -106,7 +106,8 @@ func (s Start) after(frame *contract.MessageResponse) Start {
 	case frame.GetProgress().GetRollback() != nil:
 		return s.received(frame.GetProgress().GetRollback().GetRecoveryPointMillis())
 	case frame.GetProgress() != nil && s.request == nil:
-		// After a reconnect, "now" would mean a later position. All other start positions are stable.
+		// Resolve "now" to a fixed ID, so that a reconnect does not skip messages. The other start positions do not
+		// depend on when the client connects.
 		return FromID(frame.GetProgress().GetHeadId() + 1).received(0)
 	}
 	return s

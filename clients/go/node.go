@@ -24,22 +24,24 @@ const (
 	// gRPC allows no shorter interval.
 	keepaliveTime    = 10 * time.Second
 	keepaliveTimeout = 3 * time.Second
-	// maxMessageBytes is larger than the highest configurable body size limit (8 MiB), unlike gRPC's default of 4 MiB.
+	// maxMessageBytes is the maximum gRPC message size. The default of 4 MiB is too small for the highest configurable
+	// body size limit (8 MiB).
 	maxMessageBytes = 16 << 20
-	// anyAddress keeps a new connection from always choosing the same address of a DNS name. gRPC skips unresponsive
-	// addresses automatically.
+	// anyAddress shuffles the addresses that a DNS name resolves to, so that new connections do not always pick the
+	// same address. gRPC skips unresponsive addresses automatically.
 	anyAddress = `{"loadBalancingConfig": [{"pick_first": {"shuffleAddressList": true}}]}`
 )
 
 var hostAndPort = regexp.MustCompile(`^(\[\S+]|[^:\s/,]+):\d{1,5}$`)
 
-// node is one address and one connection to it.
+// node holds a node's address and the connection to that address.
 type node struct {
 	address    string
 	connection *grpc.ClientConn
 	broker     contract.BrokerClient
 	created    time.Time
-	// users counts the calls on the connection, plus one until the node is replaced. Guarded by the mutex in nodes.
+	// users is the connection's reference count: one per call, plus one until the node is replaced. Guarded by the
+	// mutex in nodes.
 	users int
 }
 

@@ -16,12 +16,13 @@ import (
 
 const (
 	defaultTimeout = 30 * time.Second
-	// shortestLife is the minimum age at which a connection is replaced, because many calls may fail at the same time.
+	// shortestLife is the minimum age at which a connection may be replaced, so that many simultaneous call failures
+	// cause only one reconnect.
 	shortestLife = time.Second
 )
 
-// nodes are the nodes that a client knows. All calls use the current node and fail over to the next. Publishes are the
-// exception: they go to the leader once a node identifies it.
+// nodes tracks the client's nodes and their connections. All calls use the current node and fail over to the next.
+// Publishes are the exception: they go to the leader once a node has returned a leader hint.
 type nodes struct {
 	timeout time.Duration
 	config  Config
@@ -80,7 +81,8 @@ func (n *nodes) release(node *node) {
 	defer n.mutex.Unlock()
 	if node.users--; node.users == 0 {
 		delete(n.open, node)
-		// Close in the background, because it may block on a dead peer. It fails only if the connection is already closed.
+		// Close in the background, because Close may block on a dead peer. The error is ignored, because it occurs only
+		// if the connection is already closed.
 		go node.connection.Close()
 	}
 }
@@ -95,7 +97,7 @@ func (n *nodes) follow(address string) bool {
 		return false
 	}
 	node := n.all[index]
-	// Start connecting if necessary. A later response will identify the leader again.
+	// Start connecting if necessary. The client can switch later, when another response repeats the leader hint.
 	node.connection.Connect()
 	if node.connection.GetState() != connectivity.Ready {
 		return false

@@ -19,12 +19,13 @@ import (
 )
 
 const (
-	// windowBytes limits the total size of in-flight messages. It also limits a single message: every node rejects a
-	// message of this size, and a larger message could break the stream instead.
+	// windowBytes limits the total size of in-flight messages. It is also the client-side size limit for one message:
+	// no node accepts a larger message, and sending it could break the stream.
 	windowBytes = 10 << 20
 	// frameBytes limits the total message size per frame. A larger message gets its own frame.
 	frameBytes = 512 << 10
-	// leastBytes is the minimum size charged per message, which limits the window to 5,120 messages and a frame to 256.
+	// leastBytes is the minimum size at which a message is counted. This caps the number of messages at 5,120 in flight
+	// and 256 per frame.
 	leastBytes = 2 << 10
 
 	streamMethod = "PublishStream"
@@ -56,11 +57,12 @@ type Publisher struct {
 	unanswered []*Pending
 	// sent is the number of in-flight messages sent on the current stream.
 	sent int
-	// moving is whether the current stream closes once all its responses have arrived, because another node is the leader.
+	// moving is whether the current stream should close after its last response, so that the publisher can switch to
+	// the leader.
 	moving bool
-	// silence cancels the current stream if the node does not respond in time.
+	// silence is the timer that cancels the current stream if the node does not respond in time.
 	silence *time.Timer
-	// largest is the size of the largest frame of the current stream.
+	// largest is the size of the largest frame sent on the current stream.
 	largest int64
 	// retries is owned by the run goroutine, which holds the mutex to modify it while a stream is open.
 	retries *retries
@@ -77,7 +79,7 @@ type Pending struct {
 	err      error
 }
 
-// NewPublisher starts a publisher. Close it before the client.
+// NewPublisher starts a publisher. Close it before closing the client.
 func (c *Client) NewPublisher() *Publisher {
 	p := &Publisher{client: c, window: semaphore.NewWeighted(windowBytes), added: make(chan struct{}, 1)}
 	p.ctx, p.end = context.WithCancel(context.Background())
@@ -108,8 +110,8 @@ func (p *Publisher) Publish(ctx context.Context, subject string, body []byte, op
 }
 
 func (p *Publisher) admit(ctx context.Context, message *Pending) error {
-	// A message that cannot be encoded, for example because its subject is not UTF-8, would break the stream for all
-	// messages.
+	// Encode the message now, so that an encoding error, such as invalid UTF-8 in the subject, fails only this message
+	// and not the whole stream.
 	encoded, err := proto.Marshal(message.request)
 	if err != nil {
 		return err
@@ -152,7 +154,7 @@ func (p *Publisher) run() {
 		}
 		failure := p.client.nodes.failed(p.ctx, node, Event{Method: streamMethod}, err)
 		if p.client.nodes.answered.Load() && time.Since(began) > longestPause && failure.Code != codes.DeadlineExceeded {
-			// The stream outlasted the maximum backoff, so the next attempt can start immediately.
+			// Reset the backoff, because the stream stayed open for longer than the maximum retry delay.
 			p.retries = newRetries(p.client.nodes)
 		}
 		pause := p.retries.pauseAfter(failure)
@@ -284,8 +286,8 @@ func (p *Publisher) allowance() time.Duration {
 	return max(usual, min(p.retries.allowance(p.largest), time.Until(p.unanswered[0].giveUpAt)))
 }
 
-// settle completes the oldest messages with the responses, in order. Messages that this node cannot publish now, but
-// another node might, keep their queue positions for the next node, and settle returns the reason.
+// settle completes the oldest messages with the responses, in order. If a message fails but might succeed on another
+// node, it keeps its queue position and settle returns the error.
 func (p *Publisher) settle(results []*contract.PublishResult, node *node) error {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
@@ -327,8 +329,8 @@ func (p *Publisher) requeue(failure *Error, hopeless bool) {
 	defer p.mutex.Unlock()
 	p.sent = 0
 	if !failure.isTransient() && len(p.unanswered) > 0 {
-		// The node rejected a whole frame after responding to the earlier frames, so the first in-flight message is in the
-		// rejected frame.
+		// Fail the first in-flight message. It must belong to the rejected frame, because the node responds to all
+		// earlier frames before rejecting a frame.
 		p.answer(p.unanswered[0], 0, failure)
 		p.unanswered = slices.Delete(p.unanswered, 0, 1)
 		return

@@ -16,16 +16,17 @@ import (
 
 const (
 	receiveMethod = "Receive"
-	// Granting a lease requires a commit, so a wait below shortestWait could miss messages that are ready.
+	// shortestWait is the minimum wait time. Granting a lease requires a commit, so a shorter wait could miss messages
+	// that are ready.
 	shortestWait = 250 * time.Millisecond
 	// linger is how long to wait for more messages after the first arrives.
 	linger = 50 * time.Millisecond
 )
 
-// Receive returns messages from a group for the caller to settle later. The parameter most limits their number (1 to
-// 10,000). It returns shortly after the first message arrives. The result is empty if none arrives within the wait
-// time, which is at least 250 ms. An ordered group returns at most one message per subject. Unlike [Client.Consume],
-// this method does not renew leases.
+// Receive returns messages from a group for the caller to settle later. The "most" parameter is the maximum number of
+// messages (1 to 10,000). Receive returns shortly after the first message arrives. The result is empty if none arrives
+// within the wait time, which is at least 250 ms. An ordered group returns at most one message per subject. Unlike
+// [Client.Consume], this method does not renew leases.
 func (c *Client) Receive(ctx context.Context, group string, most int, wait time.Duration) ([]ReceivedMessage, error) {
 	if most < 1 {
 		return nil, fmt.Errorf("the maximum message count is %d; the minimum is 1", most)
@@ -41,14 +42,14 @@ func (c *Client) Receive(ctx context.Context, group string, most int, wait time.
 	return r.messages, err
 }
 
-// receive is one call of [Client.Receive]. It has its own session, so that releasing its messages does not affect other
-// calls.
+// receive executes a single [Client.Receive] call. Each call has its own session, so that releasing its messages does
+// not affect other calls.
 type receive struct {
 	nodes    *nodes
 	self     *contract.Worker
 	wait     time.Duration
 	messages []ReceivedMessage
-	// endAt is zero until the first frame arrives, which starts the wait time.
+	// endAt is when to stop waiting for messages. It is zero until the first frame arrives.
 	endAt time.Time
 }
 
@@ -114,8 +115,8 @@ func (r *receive) take(frame *contract.ConsumeResponse) {
 }
 
 // releaseUnread releases the messages that were in flight when the call ended, by opening a new stream in the same
-// session. That stream must not receive messages, so it either has no free capacity, or drains and closes. If this
-// fails, their leases expire.
+// session. To avoid receiving more messages, the new stream either declares no free capacity or drains and closes. If
+// the release fails, the leases simply expire.
 func (r *receive) releaseUnread(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
@@ -137,9 +138,10 @@ func (r *receive) releaseUnread(ctx context.Context) {
 	}
 }
 
-// ReceivedMessage is a message from [Client.Receive]. Settle or extend it before its lease expires. Each method returns
-// once a majority of replicas have persisted the settlement. It fails with LEASE_LOST if the lease has ended; after a
-// node failure, the call's own first attempt may have ended it. Durations are limited to between 0 and 366 days.
+// ReceivedMessage is a message from [Client.Receive]. Settle the message or extend its lease before the lease expires.
+// Each method returns once a majority of replicas have persisted the settlement. It fails with LEASE_LOST if the lease
+// is no longer valid. After a node failure, this error can also mean that the call's first attempt succeeded. Durations
+// are clamped to between 0 and 366 days.
 type ReceivedMessage struct {
 	Delivery
 

@@ -39,7 +39,7 @@ func (r Retention) List(ctx context.Context) ([]*RetentionPolicy, error) {
 	return response.GetPolicies(), err
 }
 
-// Delete deletes the policy of a pattern, or fails with RETENTION_NOT_FOUND.
+// Delete deletes the policy for a pattern, or fails with RETENTION_NOT_FOUND.
 func (r Retention) Delete(ctx context.Context, pattern string) error {
 	request := &contract.DeleteRetentionRequest{Subjects: pattern}
 	_, err := call[contract.DeleteRetentionResponse](ctx, r.nodes, contract.Admin_DeleteRetention_FullMethodName, request, atMostOnce)

@@ -11,10 +11,11 @@ import (
 const (
 	firstPause   = 100 * time.Millisecond
 	longestPause = time.Second
-	// attemptTimeout limits the duration of a single attempt. An unresponsive node must not consume the whole call
-	// timeout.
+	// attemptTimeout limits the duration of a single attempt, so that an unresponsive node cannot consume the whole
+	// call timeout.
 	attemptTimeout = 3 * time.Second
-	// slowBytesPerSecond is 2 Mbit/s. On a slower link, a large message needs several attempts.
+	// slowBytesPerSecond is the assumed minimum bandwidth, 2 Mbit/s. On a slower link, a large message needs several
+	// attempts.
 	slowBytesPerSecond = 256 << 10
 	maxDoublings       = 10
 )
@@ -44,7 +45,7 @@ func (r *retries) allowance(requestBytes int64) time.Duration {
 	return (attemptTimeout + time.Duration(requestBytes)*time.Second/slowBytesPerSecond) << min(r.timeouts, maxDoublings)
 }
 
-// shouldFailFast returns whether the client is closed, or its addresses are probably wrong.
+// shouldFailFast returns whether to stop retrying because the client is closed or its addresses are probably wrong.
 func (r *retries) shouldFailFast() bool {
 	return r.nodes.closed.Load() || (!r.nodes.answered.Load() && r.absences == r.failures && r.absences >= r.nodes.count())
 }

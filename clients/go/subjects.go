@@ -52,7 +52,7 @@ func (s Subjects) List(ctx context.Context, prefix string) iter.Seq2[*SubjectDes
 // still have a message.
 func (s Subjects) Purge(ctx context.Context, subject string, upToID int64) (int64, error) {
 	request := &contract.PurgeSubjectRequest{Subject: subject, UpToId: upToID}
-	// Retrying a full purge would remove messages published in the meantime.
+	// Send a full purge at most once, because a retry would remove messages published in the meantime.
 	response, err := call[contract.PurgeSubjectResponse](ctx, s.nodes, contract.Admin_PurgeSubject_FullMethodName, request, upToID != 0)
 	return response.GetFirstId(), err
 }

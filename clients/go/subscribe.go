@@ -16,15 +16,14 @@ import (
 
 const subscribeMethod = "SubscribeBatches"
 
-// silence is how long a stream may be idle, unless the client timeout is longer. A progress frame arrives at least
-// every 10 s, but a large message on a slow link takes longer. Keepalive works at the byte level and detects a dead
-// connection sooner.
+// silence is how long a stream may be idle, unless the client timeout is longer. The value is well above the 10 s
+// progress frame interval, to allow for large messages on slow links. Keepalive pings detect a dead connection sooner.
 const silence = 25 * time.Second
 
-// errStopped means that the caller has left the loop.
+// errStopped means that the caller has stopped iterating.
 var errStopped = errors.New("stopped")
 
-// SubscribeOption sets an option of a subscription.
+// SubscribeOption configures a subscription.
 type SubscribeOption func(*subscription)
 
 // OnProgress sets a callback that runs between messages, once all messages up to the subject's highest ID have been
@@ -74,7 +73,7 @@ func (c *Client) Subscribe(ctx context.Context, subject string, start Start, opt
 	}
 }
 
-// subscription is a series of streams, each from one node.
+// subscription holds the state of a subscription across reconnects.
 type subscription struct {
 	nodes      *nodes
 	subject    string
@@ -85,7 +84,8 @@ type subscription struct {
 	retries *retries
 }
 
-// follow delivers messages until the stream breaks, and returns the reason; errStopped if the caller has left the loop.
+// follow delivers messages until the stream fails, and returns the error. It returns errStopped if the caller stops
+// iterating.
 func (s *subscription) follow(ctx context.Context, node *node, deliver func(Message) bool) (err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	watchdog := time.AfterFunc(min(s.retries.allowance(0), s.retries.left()), func() { cancel(errSilent) })
@@ -105,14 +105,14 @@ func (s *subscription) follow(ctx context.Context, node *node, deliver func(Mess
 	if err != nil {
 		return err
 	}
-	// The headers arrive when the subscription is established.
+	// Wait for the response headers, which confirm that the subscription is established.
 	if _, err := stream.Header(); err != nil {
 		return err
 	}
 	for {
 		watchdog.Reset(max(silence, s.nodes.timeout))
 		batch, err := stream.Recv()
-		// The caller's processing time does not count toward the idle timeout.
+		// Suspend the idle timeout while the caller processes messages.
 		watchdog.Stop()
 		if errors.Is(err, io.EOF) {
 			return status.Error(codes.Unavailable, "the node ended the subscription")

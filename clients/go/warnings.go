@@ -18,7 +18,7 @@ const (
 )
 
 // warnings logs the messages that a worker had to abandon. Thousands may be lost at once, so logging is rate-limited;
-// the next line reports the number of suppressed warnings.
+// the next log line reports the number of suppressed warnings.
 type warnings struct {
 	group             string
 	windowBegan       time.Time

@@ -63,8 +63,8 @@ def lazy(_: Delivery) -> Generator[None, None, None]:
 
 
 def fork(subject: str, address: str) -> str:
-    """Returns the results that forked children get with the parent's client, with a pickled copy, and while the parent
-    is subscribed."""
+    """Returns the results of calls from forked children: using the parent's client, using a pickled copy, and while the
+    parent is subscribed."""
 
     def in_child(client: BlockingClient, to: str) -> object:
         def publish() -> None:
@@ -340,7 +340,7 @@ class Driver:
         assert signal.getsignal(signal.SIGTERM) == earlier
 
     async def leave(self, group: str, how: str) -> str:
-        """Processes one message, and leaves the loop at the second: with "raise", or with "break" inside `with`."""
+        """Processes one message and exits the loop on the second, either by raising or by a `break` inside `with`."""
         seen: list[str] = []
 
         def is_last(message: Delivery) -> bool:
@@ -387,7 +387,8 @@ class Driver:
 
 
 async def main() -> None:
-    # Each blocking subscription occupies a thread, and the default pool depends on the CPU count.
+    # Use a fixed pool size, because each blocking subscription occupies a thread and the default size depends on the
+    # CPU count.
     asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(32))
     driver = Driver()
     while line := await asyncio.to_thread(sys.stdin.readline):

@@ -44,7 +44,7 @@ function textOf(failure: unknown): string {
   return failure instanceof Error ? failure.message : String(failure);
 }
 
-/** Shows the messages of one subject as they arrive, and keeps the newest of them. */
+/** Displays a subject's messages as they arrive, keeping only the most recent messages. */
 class Watch {
   private readonly form = element("watch", HTMLFormElement);
   private readonly start = element("start", HTMLSelectElement);
@@ -102,7 +102,7 @@ class Watch {
 
   /** Offers to resume after the last message received, so that no message is missed. */
   private offerResume(offered: boolean): void {
-    // Some browsers show hidden options, so disable it too.
+    // Disable the option as well as hiding it, because some browsers display hidden options.
     this.next.hidden = this.next.disabled = !offered;
     this.next.textContent = `message ${this.nextId}, the next one`;
     if (offered) {
@@ -120,7 +120,7 @@ class Watch {
     time.dateTime = message.publishedAt.toISOString();
     time.textContent = message.publishedAt.toLocaleTimeString();
     const body = document.createElement("span");
-    // textContent, not innerHTML: a message must not add HTML to the page.
+    // Use textContent instead of innerHTML, so that a message cannot inject HTML into the page.
     body.textContent = message.text();
     row.append(id, time, body);
     this.messages.prepend(row);
@@ -136,7 +136,10 @@ class Publishing {
   private readonly lines = element("lines", HTMLTextAreaElement);
   private readonly button = element("publish-button", HTMLButtonElement);
   private readonly state = element("publish-state", HTMLElement);
-  /** The last attempt, if the message may have been published. A retry with the same key is deduplicated. */
+  /**
+   * The last publish, if its outcome is unknown. A retry reuses its idempotency key to avoid a
+   * duplicate.
+   */
   private uncertain: { subject: string; line: string; key: string } | undefined;
 
   constructor() {
@@ -179,7 +182,7 @@ class Publishing {
   }
 }
 
-/** Shows one message. */
+/** Fetches and displays a single message. */
 class Fetching {
   private readonly form = element("fetch", HTMLFormElement);
   private readonly id = element("fetch-id", HTMLInputElement);

@@ -9,7 +9,7 @@ import { Code, ConnectError } from "@connectrpc/connect";
 import { BrokerError } from "./errors.js";
 import type { Node, Nodes } from "./nodes.js";
 
-/** A stream has ended with the status OK. */
+/** Signals that a stream completed with status OK. */
 export class StreamEnded extends Error {}
 
 /**
@@ -45,7 +45,10 @@ export class Attempt {
     }
   }
 
-  /** Runs a step until the attempt is aborted. The transport itself ignores the signal while it connects. */
+  /**
+   * Runs an asynchronous operation, and rejects early if the attempt is aborted. This is needed
+   * because the transport ignores the abort signal while connecting.
+   */
   run<T>(step: () => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       this.signal.throwIfAborted();

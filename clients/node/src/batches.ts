@@ -10,12 +10,15 @@ import {
 import { settlementOf } from "./delivery.js";
 import { CUT_OFF, LOST, TIMED_OUT, type Warnings } from "./warnings.js";
 
-/** Keeps a frame within a node's request size limit, even with the longest subjects and reasons. */
+/**
+ * Maximum number of settlements per frame. Keeps a frame within a node's request size limit, even
+ * with the longest subjects and reasons.
+ */
 const FRAME_SETTLEMENTS = 1_000;
 
 const LONGEST_TICK_MILLIS = 250;
 
-/** How long before its deadline a worker starts trying other nodes, and the timeout per node. */
+/** How long before its session deadline a worker starts to fail over, and the timeout per node. */
 const MOVE_BEFORE_MILLIS = 3_000;
 const MOVE_ATTEMPT_MILLIS = 2_000;
 
@@ -24,7 +27,10 @@ interface Unanswered {
   sends: number;
 }
 
-/** One handler invocation. It is stuck if it is still running after its message was settled. */
+/**
+ * One handler invocation. A handler counts as stuck if it keeps running after its message was
+ * settled.
+ */
 export interface Run {
   readonly message: LeasedMessage;
   readonly batch: Held;
@@ -53,8 +59,9 @@ function currentOf({ lost, run, left }: Held): Lease | undefined {
 }
 
 /**
- * Returns whether the batch has work that a lease expiry would lose. Ignores resent settlements: on a slow link, their
- * results may be queued behind a large message on every new stream.
+ * Returns whether work on this batch would be lost if its lease expired. Ignores resent
+ * settlements: on a slow link, their results may be queued behind a large message on every new
+ * stream.
  */
 function isAtRisk(batch: Held): boolean {
   return (
@@ -64,21 +71,22 @@ function isAtRisk(batch: Held): boolean {
 }
 
 /**
- * A worker's batches from arrival until their last settlement is confirmed. Decides which message may start, which
- * handler must stop, and what must be sent. Times are milliseconds of a monotonic clock.
+ * Tracks a worker's batches from arrival until their last settlement is confirmed. Decides which
+ * message may start, which handler must stop, and what must be sent. Times are in milliseconds on a
+ * monotonic clock.
  */
 export class Batches {
   draining = false;
   /** The number of running handlers, excluding stuck handlers. */
   running = 0;
-  /** How often `tick` must be called. It never increases. */
+  /** How often `tick` must be called. The interval never increases. */
   tickMillis = LONGEST_TICK_MILLIS;
   private readonly byToken = new Map<bigint, Held>();
   /** The batches whose next message is waiting for a free handler. */
   private readonly waiting = new Set<Held>();
   private unsent: Unanswered[] = [];
   private stuck = 0;
-  /** After this time, another worker may receive the batches. */
+  /** The session deadline, after which the batches may be reassigned to another worker. */
   private deadline = Infinity;
 
   // State of the current stream.
@@ -87,7 +95,10 @@ export class Batches {
   private sentStuck = 0;
   private sentDrain = false;
 
-  /** @param reports whether the worker reports starts and stuck handlers. If not, a stuck handler takes no slot. */
+  /**
+   * @param reports whether the worker reports handler starts and stuck handlers to the node. If
+   * false, a stuck handler does not occupy a concurrency slot.
+   */
   constructor(
     private readonly concurrency: number,
     private readonly handlerTimeoutMillis: number,
@@ -120,7 +131,7 @@ export class Batches {
       lost: false,
     };
     this.byToken.set(first.token, batch);
-    // This ensures that a renewal is sent between a third and half of the way through the lease.
+    // Tick often enough to renew the lease after one third to one half of its duration.
     this.tickMillis = Math.min(this.tickMillis, batch.leaseMillis / 6);
     if (alone && this.reports && !this.draining) {
       this.settle(batch, settlementOf(first, Action.START));
@@ -129,7 +140,10 @@ export class Batches {
     }
   }
 
-  /** Marks a batch as lost, so that no more of its messages start. One more settlement frees its slot on the node. */
+  /**
+   * Marks a batch as lost, so that no more of its messages start. A final settlement is still
+   * required to free the batch's concurrency slot on the node.
+   */
   private lose(batch: Held, now: number): void {
     const current = currentOf(batch);
     batch.lost = true;
@@ -137,7 +151,7 @@ export class Batches {
       return;
     }
     this.warnings.add(LOST, current, now);
-    // A batch that is neither running nor waiting is released after the result of START.
+    // A batch that is neither running nor waiting is released later, when its START result arrives.
     if (batch.run !== undefined) {
       this.abandon(batch.run, settlementOf(current, Action.RELEASE), LOST);
     } else if (this.waiting.delete(batch)) {
@@ -160,7 +174,7 @@ export class Batches {
       this.queue(batch);
       return;
     }
-    // A resent settlement is also rejected if the original took effect.
+    // Do not warn about a resent settlement, because it is rejected even if the original succeeded.
     if (error !== undefined && sent.sends === 1 && action !== Action.RELEASE) {
       this.warnings.add(LOST, lease!, now);
     }
@@ -201,7 +215,8 @@ export class Batches {
     batch.run = undefined;
     batch.renewedAt = now;
     this.running--;
-    // The deadline stopped the handler, and a broker failure must not consume an attempt.
+    // If the session deadline stopped the handler, release the message instead of failing it,
+    // because a broker outage must not count as a failed attempt.
     const failed = outcome.action === Action.RETRY || outcome.action === Action.DEAD_LETTER;
     const excused = failed && run.stop.signal.aborted;
     this.settle(batch, excused ? settlementOf(outcome.lease!, Action.RELEASE) : outcome);
@@ -228,20 +243,26 @@ export class Batches {
         this.renew(batch, current, now);
       }
     }
-    // Release the waiting batches if stuck handlers leave no free slot. The batches were already in flight when the
-    // node learned of the stuck handlers.
+    // Release the waiting batches if stuck handlers leave no free slot. The node sent these batches
+    // before it was notified of the stuck handlers.
     if (this.reports && this.stuck > 0 && this.isFull) {
       this.releaseWaiting();
     }
   }
 
-  /** Returns whether the worker holds leases that are at risk but have not expired yet. */
+  /**
+   * Returns whether the worker holds unexpired leases on unfinished work, and so must reconnect
+   * quickly.
+   */
   isUrgent(now: number): boolean {
     const { deadline, byToken } = this;
     return now < deadline && deadline < Infinity && [...byToken.values()].some(isAtRisk);
   }
 
-  /** Returns whether the worker must try another node, because the current node is not extending its deadline. */
+  /**
+   * Returns whether the worker must try another node, because the current node is not extending the
+   * session deadline.
+   */
   mustMove(now: number): boolean {
     return (
       now + MOVE_BEFORE_MILLIS >= this.deadline &&
@@ -277,7 +298,10 @@ export class Batches {
     return { settlements: taken.map((sent) => sent.settlement), drain: this.draining, ...stuck };
   }
 
-  /** Returns the leases that a new stream must declare, and marks all unconfirmed settlements for resending. */
+  /**
+   * Returns the held leases to report when opening a new stream, and marks all unconfirmed
+   * settlements for resending.
+   */
   resume(now: number): Lease[] {
     const held: Lease[] = [];
     this.unsent = [];

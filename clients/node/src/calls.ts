@@ -15,8 +15,8 @@ import type { CallOptions } from "./options.js";
 import { Retries } from "./retries.js";
 
 /**
- * Sends a request to each node in turn until a node responds or rejects it, or the timeout expires. With `once`, it is
- * not sent again after a node may have received it.
+ * Sends a request to each node in turn until a node responds or rejects it, or the timeout expires.
+ * If `once` is set, a request that may have reached a node is not retried.
  */
 export async function call<I extends DescMessage, O extends DescMessage>(
   nodes: Nodes,
@@ -56,7 +56,7 @@ export async function call<I extends DescMessage, O extends DescMessage>(
   }
 }
 
-/** Yields the items of a list. Results are fetched one page at a time. */
+/** Yields the items of a paginated list RPC. Results are fetched one page at a time. */
 export async function* pages<Page extends { nextPageToken: string }, Item>(
   read: (pageToken: string) => Promise<Page>,
   itemsOf: (page: Page) => Item[],
@@ -89,7 +89,7 @@ export async function* batches(
       for (;;) {
         attempt.limit(nodes.silenceMillis);
         const { messages } = await next();
-        // The caller's processing time does not count toward the idle timeout.
+        // Suspend the idle timeout while the caller processes messages.
         attempt.limit(undefined);
         attempt.report(messages.filter((frame) => frame.progress === undefined).length);
         served = true;

@@ -37,7 +37,7 @@ export abstract class CommonClient {
   async close(): Promise<void> {
     while (this.workers.size > 0) {
       this.workers.forEach((_, worker) => worker.drain());
-      // Each caller of `consume` gets the failure of its worker.
+      // Ignore worker errors here, because each error is reported to the caller of `consume`.
       await Promise.allSettled(this.workers.values());
     }
     this.nodes.close();
@@ -79,7 +79,10 @@ export abstract class CommonClient {
     return { subscriptions: answer.reached, unreachableNodes: answer.unreachableNodes };
   }
 
-  /** Reserves 1 to 1,000,000 IDs that will never have a message, and resolves to the last reserved ID. */
+  /**
+   * Reserves 1 to 1,000,000 IDs that will never be assigned to a message, and resolves to the last
+   * reserved ID.
+   */
   async reserve(subject: string, count: number, { signal }: CallOptions = {}): Promise<number> {
     const request = { subject, count };
     const answer = await call(this.nodes, Broker.method.incIdx, request, { signal, once: true });
@@ -104,7 +107,8 @@ export abstract class CommonClient {
   ): AsyncGenerator<Message, void> {
     const returned = new AbortController();
     const messages = this.messages(subject, start, options, returned.signal);
-    // A generator's own return() waits for the next message, which may never come.
+    // Override return(), because the built-in version waits for the next message, which may never
+    // arrive.
     const finish = messages.return.bind(messages);
     messages.return = (value) => {
       returned.abort();

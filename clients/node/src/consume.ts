@@ -5,7 +5,7 @@ import { Worker } from "./worker.js";
 
 type Frame = MessageInitShape<typeof ConsumeRequestSchema>;
 
-/** A worker in Node.js: batches and settlements share a Consume stream. */
+/** The Node.js worker, which receives batches and sends settlements on a single Consume stream. */
 export class ConsumeWorker extends Worker {
   protected readonly method = Broker.method.consume;
   /** The attempt whose stream was half-closed after draining. */
@@ -13,7 +13,8 @@ export class ConsumeWorker extends Worker {
 
   protected async workAt(attempt: Attempt, self: Self, firstFrameMillis: number): Promise<void> {
     attempt.limit(firstFrameMillis);
-    // Capture this now, so that a transport that connects late cannot take data meant for the next stream.
+    // Build the first frame now, so that a transport that connects late cannot take data meant for
+    // the next stream.
     const first = { worker: self, ...this.batches.nextFrame() };
     const next = await attempt.open(this.method, this.frames(attempt, first));
     try {

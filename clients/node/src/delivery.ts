@@ -24,14 +24,15 @@ export function groupMessageOf({ message, lease, lastFailure }: LeasedMessage): 
 }
 
 /**
- * One attempt to process a message from a consumer group. `retry`, `release` and `deadLetter` choose the outcome. The
- * last choice is sent when the handler ends, even if it throws. Durations are limited to between 0 and 366 days.
+ * One attempt to process a message from a consumer group. `retry`, `release` and `deadLetter` set
+ * the outcome. The last outcome set is sent when the handler ends, even if it throws. Durations are
+ * clamped to between 0 and 366 days.
  */
 export interface Delivery extends GroupMessage {
   /**
-   * Aborts if the handler must stop, because another worker may receive the message: the lease is lost, no node has
-   * confirmed it in time, or the handler has timed out. Stop with an exception, because returning normally may
-   * acknowledge the message.
+   * Aborts if the handler must stop, because another worker may receive the message: the lease is
+   * lost, no node has confirmed it in time, or the handler has timed out. The handler should stop
+   * with an exception, because returning normally may acknowledge the message.
    */
   readonly signal: AbortSignal;
   /**
@@ -46,8 +47,9 @@ export interface Delivery extends GroupMessage {
 }
 
 /**
- * Processes a message. Returning acknowledges it, after a returned promise has resolved. An exception retries it, with
- * its text as the reason. Generator functions are not supported, because their body would never run: the message is
+ * Processes a message. The message is acknowledged when the handler returns, or when its promise
+ * resolves. If the handler throws, the message is retried with the exception text as the failure
+ * reason. Generator functions are not supported, because their body would never run: the message is
  * released, and the worker ends with a TypeError.
  */
 export type Handler = (message: Delivery) => unknown;

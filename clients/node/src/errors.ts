@@ -37,7 +37,10 @@ export class BrokerError extends Error {
       Number(retry?.retryDelay?.seconds ?? 0n) * 1000 + (retry?.retryDelay?.nanos ?? 0) / 1e6;
   }
 
-  /** Converts a transport error. If the node has sent no status, the connection has failed. */
+  /**
+   * Converts a transport error. An error without a status from the node is treated as a connection
+   * failure.
+   */
   static of(error: ConnectError, node: string): BrokerError {
     const refused =
       error.metadata.has("grpc-status") ||
@@ -59,7 +62,7 @@ export class BrokerError extends Error {
     return new BrokerError(node, error);
   }
 
-  /** The subject's highest ID after UNEXPECTED_LAST_ID. */
+  /** The subject's highest ID if the reason is UNEXPECTED_LAST_ID. */
   get lastId(): number | undefined {
     return this.metadata.lastId === undefined ? undefined : Number(this.metadata.lastId);
   }
@@ -70,8 +73,8 @@ export class BrokerError extends Error {
   }
 
   /**
-   * Whether the node is unreachable, unavailable or unresponsive, in which case another node may succeed. Cancellation
-   * counts too, because calls to a killed node end with that status.
+   * Whether the node is unreachable, unavailable or unresponsive, in which case another node may
+   * succeed. This includes the CANCELLED status, which calls return when their node is killed.
    */
   get isOutage(): boolean {
     return (
@@ -81,13 +84,13 @@ export class BrokerError extends Error {
     );
   }
 
-  /** Whether the same call may succeed later. */
+  /** Whether the error is temporary, so that a retry may succeed. */
   get isTransient(): boolean {
     return this.isOutage || (this.code === Code.ResourceExhausted && this.retryAfterMillis > 0);
   }
 }
 
-/** Returns the name as gRPC writes it, for example INVALID_ARGUMENT. */
+/** Returns the canonical gRPC name of a status code, for example INVALID_ARGUMENT. */
 function nameOf(code: Code): string {
   return code === Code.Canceled
     ? "CANCELLED"

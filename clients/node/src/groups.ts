@@ -78,7 +78,8 @@ export class Groups {
   /** Moves the group's cursor in all of its subjects. Workers lose their leases. */
   seek(name: string, start: GroupStart, { signal }: CallOptions = {}): Promise<GroupDescription> {
     const to = { case: "start", value: startOf(start) } as const;
-    // Retrying the seek would redeliver messages that were settled in the meantime.
+    // Send at most once, because a repeated seek would redeliver messages that were settled in the
+    // meantime.
     return call(this.nodes, Admin.method.seekGroup, { name, to }, { signal, once: true });
   }
 

@@ -34,7 +34,10 @@ export type { RetentionPolicy } from "./retention.js";
 export type { SubjectSettings } from "./subjects.js";
 export type { Groups, Publisher, ReceivedMessage, Retention, Subjects };
 
-/** The contents of PEM files. Without `ca`, the client trusts the default CAs of Node.js. */
+/**
+ * TLS settings, given as the contents of PEM files. Without `ca`, the client trusts the default CAs
+ * of Node.js.
+ */
 export interface Tls {
   readonly ca?: string;
   readonly cert?: string;
@@ -52,7 +55,10 @@ export class Client extends CommonClient {
     super(addresses, options, (address, interceptors) => node(address, interceptors, options.tls));
   }
 
-  /** Returns a publish stream, for rates above a few hundred messages per second. Close it before the client. */
+  /**
+   * Returns a publish stream, for rates above a few hundred messages per second. Close it before
+   * closing the client.
+   */
   publisher(): Publisher {
     return new Publisher(this.nodes, this.requests);
   }
@@ -90,8 +96,8 @@ const KEEPALIVE = { pingIntervalMs: 10_000, pingTimeoutMs: 3_000 };
 const MEMORY = { maxSessionMemory: 4_096 };
 
 /**
- * An HTTP/2 session reports its failure after its calls have ended. By then the session may be closed, and the
- * unhandled error would crash the process.
+ * A session manager that handles late HTTP/2 session errors. A session may emit an error after it
+ * has been closed, and an unhandled error would crash the process.
  */
 class Sessions extends Http2SessionManager {
   override async request(...request: Parameters<Http2SessionManager["request"]>) {

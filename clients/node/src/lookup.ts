@@ -1,7 +1,10 @@
 import { lookup } from "node:dns";
 import type { LookupFunction } from "node:net";
 
-/** Returns a DNS lookup function for one name that rotates its addresses, least recently preferred first. */
+/**
+ * Returns a DNS lookup function that rotates through a host name's addresses, putting the least
+ * recently preferred address first.
+ */
 export function rotatingLookup(): LookupFunction {
   let used: string[] = [];
   return (name, options, callback) =>

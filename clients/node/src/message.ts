@@ -1,7 +1,7 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { MessageResponse, SubscribeRequestSchema } from "./contract/broker_pb.js";
 
-// By default, a decoder drops a byte order mark.
+// A UTF-8 decoder that preserves a leading byte order mark, which is dropped by default.
 const UTF8 = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** A message in a subject. */
@@ -61,8 +61,8 @@ function dateUnlessZero(millis: bigint): Date | undefined {
 }
 
 /**
- * Converts an ID to a number, which fits into JSON and URLs. Reaching 2^53 takes 285 years at a million messages per
- * second.
+ * Converts an ID to a number, for use in JSON and URLs. Precision is not a concern: reaching 2^53
+ * takes 285 years at a million messages per second.
  */
 export function numberOf(id: bigint): number {
   if (id > BigInt(Number.MAX_SAFE_INTEGER)) {
@@ -79,7 +79,7 @@ export interface Cursor {
   readonly lastReceivedMillis?: bigint;
 }
 
-/** Returns where to resume after this frame. */
+/** Returns the position from which the subscription resumes after this frame. */
 export function cursorAfter(cursor: Cursor, frame: MessageResponse): Cursor {
   if (frame.position.length > 0) {
     return { start: { position: frame.position } };
@@ -90,7 +90,8 @@ export function cursorAfter(cursor: Cursor, frame: MessageResponse): Cursor {
   if (frame.progress?.rollback) {
     return { ...cursor, lastReceivedMillis: frame.progress.rollback.recoveryPointMillis };
   }
-  // After a reconnect, "now" would mean a later position. All other start positions are stable.
+  // Resolve "now" to a fixed ID, so that a reconnect does not skip messages. The other start
+  // positions do not depend on when the client connects.
   return cursor.start === "now" && frame.progress
     ? { start: { id: numberOf(frame.progress.headId) + 1 }, lastReceivedMillis: 0n }
     : cursor;

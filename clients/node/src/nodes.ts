@@ -1,46 +1,51 @@
 import type { Interceptor, Transport } from "@connectrpc/connect";
 import type { ClientEvent, ClientOptions } from "./options.js";
 
-/** One node and the connection to it. This is all that differs between Node.js and browsers. */
+/** A node and its connection. This interface hides the differences between Node.js and browsers. */
 export interface Node {
   readonly address: string;
   readonly transport: Transport;
   /** Returns whether the node is connected, and starts connecting if not. */
   isConnected(): boolean;
-  /** Fails if it is certain that no request can be sent. */
+  /** Connects to the node. Rejects only if requests definitely cannot be sent. */
   connect(): Promise<void>;
   close(): void;
   /** Returns this node with a new connection, which prefers a different IP address for the host name. */
   renewed(): Node;
 }
 
-/** A running attempt. */
+/** An in-flight call attempt. */
 interface Call {
   readonly node: Node;
   cancel(): void;
 }
 
 /**
- * How long a stream may be idle, unless the client timeout is longer. A progress frame arrives at least every 10 s, but
- * a large message on a slow link takes longer. Keepalive works at the byte level and detects a dead connection sooner.
+ * How long a stream may be idle, unless the client timeout is longer. The value is well above the
+ * 10 s progress frame interval, to allow for large messages on slow links. Keepalive pings detect a
+ * dead connection sooner.
  */
 const SILENCE_MILLIS = 25_000;
 
-/** The minimum age at which a connection is replaced, because many calls may fail at the same time. */
+/**
+ * The minimum age at which a connection may be replaced, so that many simultaneous call failures
+ * cause only one reconnect.
+ */
 const SHORTEST_LIFE_MILLIS = 1_000;
 
 export type Connector = (address: string, interceptors: Interceptor[]) => Node;
 
 /**
- * The nodes that a client knows. All calls use the current node and fail over to the next. Publishes are the exception:
- * they go to the leader once a node identifies it.
+ * Tracks the client's nodes and their connections. All calls use the current node and fail over to
+ * the next. Publishes are the exception: they go to the leader once a node has returned a leader
+ * hint.
  */
 export class Nodes {
   readonly timeoutMillis: number;
   /** Whether any node has ever responded, which shows that the addresses are correct. */
   answered = false;
   closed = false;
-  /** In failover order: a failed node moves to the end. */
+  /** The nodes in failover order. A failed node moves to the end. */
   private nodes: readonly Node[];
   private leader: Node | undefined;
   private readonly calls = new Set<Call>();
@@ -90,7 +95,7 @@ export class Nodes {
    */
   follow(address: string): boolean {
     const node = this.nodes.find((known) => known.address === address);
-    // If the leader is not connected yet, a later response will identify it again.
+    // Ignore the leader hint until the leader is connected. A later response will repeat the hint.
     if (this.closed || !node?.isConnected()) {
       return false;
     }
@@ -107,7 +112,7 @@ export class Nodes {
     if (event.error?.isOutage) {
       this.leave(node);
     }
-    // An exception from the observer is an application error and must not fail the call.
+    // Run the observer in a microtask, so that an exception in it cannot fail the call.
     queueMicrotask(() => this.options.observe?.(event));
   }
 

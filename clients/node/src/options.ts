@@ -39,7 +39,7 @@ export interface PublishOptions {
    * your own data. By default, the client generates a key, which deduplicates only its own retries.
    */
   readonly idempotencyKey?: string;
-  /** Delivered with the message unchanged. */
+  /** The message headers, which are delivered unchanged. */
   readonly headers?: Readonly<Record<string, string>>;
   /** The message's time to live, rounded up to whole seconds; 0 means that it never expires. */
   readonly expirationSeconds?: number;
@@ -74,7 +74,7 @@ export interface ConsumeOptions {
    * fails.
    */
   readonly handlerTimeoutMillis?: number;
-  /** Drains the worker. */
+  /** Aborting this signal drains the worker. */
   readonly signal?: AbortSignal | undefined;
   /** How long running handlers have to finish once draining starts; default 30,000. */
   readonly drainTimeoutMillis?: number;

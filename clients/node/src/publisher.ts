@@ -15,15 +15,18 @@ import type { Requests } from "./requests.js";
 import { ATTEMPT_MILLIS, LONGEST_PAUSE_MILLIS, pause, Retries } from "./retries.js";
 
 /**
- * Limits the total size of in-flight messages. It also limits a single message: every node rejects a message of this
- * size, and a larger message could break the stream instead.
+ * Limits the total size of in-flight messages. It is also the client-side size limit for one
+ * message: no node accepts a larger message, and sending it could break the stream.
  */
 const WINDOW_BYTES = 10 << 20;
 
 /** Limits the total message size per frame. A larger message gets its own frame. */
 const FRAME_BYTES = 512 << 10;
 
-/** The minimum size charged per message, which limits the window to 5,120 messages and a frame to 256. */
+/**
+ * The minimum size at which a message is counted. This caps the number of messages at 5,120 in
+ * flight and 256 per frame.
+ */
 const LEAST_BYTES = 2 << 10;
 
 interface Pending {
@@ -56,15 +59,21 @@ export class Publisher {
   private sent = 0;
   private attempt: Attempt | undefined;
   private retries: Retries;
-  /** The size of the largest frame of the current stream. */
+  /** The size of the largest frame sent on the current stream. */
   private largestBytes = 0;
   private onAdded = () => {};
-  /** Whether the stream closes once all its responses have arrived, because another node is the leader. */
+  /**
+   * Whether the stream should close after its last response, so that the publisher can switch to
+   * the leader.
+   */
   private moving = false;
   private running = false;
   private closed = false;
 
-  /** The part of the window in use. Callers acquire capacity one at a time. */
+  /**
+   * The number of bytes in use in the in-flight window. Only one caller acquires capacity at a
+   * time.
+   */
   private takenBytes = 0;
   private turn = Promise.resolve();
   private onFreed = () => {};
@@ -153,7 +162,8 @@ export class Publisher {
         performance.now() - began > LONGEST_PAUSE_MILLIS &&
         failure.code !== Code.DeadlineExceeded
       ) {
-        // The stream outlasted the maximum backoff, so the next attempt can start immediately.
+        // Reset the backoff, because the stream stayed open for longer than the maximum retry
+        // delay.
         this.retries = new Retries(this.nodes);
       }
       const millis = this.retries.pauseAfter(failure);
@@ -167,8 +177,8 @@ export class Publisher {
   }
 
   /**
-   * Sends all unacknowledged and new messages to a node until the stream breaks, and resolves to the reason. Resolves
-   * to undefined if the next stream starts at the leader, or the publisher is closed.
+   * Sends all unacknowledged and new messages to a node until the stream breaks, and resolves to
+   * the error. Resolves to undefined if the publisher is switching to the leader or is closed.
    */
   private async publishAt(node: Node): Promise<BrokerError | undefined> {
     const attempt = (this.attempt = new Attempt(this.nodes, node, Broker.method.publishStream));
@@ -184,7 +194,8 @@ export class Publisher {
           return attempt.failed(outage);
         }
         this.moving ||= leader !== node.address && this.nodes.follow(leader);
-        // Order is preserved, because nothing is sent to the leader until this node has responded to every message.
+        // To preserve ordering, switch to the leader only after this node has responded to every
+        // message.
         if (this.moving && this.sent === 0) {
           return undefined;
         }
@@ -248,8 +259,8 @@ export class Publisher {
   }
 
   /**
-   * Completes the oldest messages with the responses, in order. Messages that this node cannot publish now, but another
-   * node might, keep their queue positions for the next node, and the reason is returned.
+   * Completes the oldest messages with the responses, in order. If a message fails but might
+   * succeed on another node, it keeps its queue position and the error is returned.
    */
   private settle(results: readonly PublishResult[], node: Node): BrokerError | undefined {
     this.retries.timeouts = 0;

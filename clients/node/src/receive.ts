@@ -17,8 +17,8 @@ export class ReceiveWorker extends Worker {
   protected readonly method = Broker.method.receive;
 
   protected async workAt(attempt: Attempt, self: Self, firstFrameMillis: number): Promise<void> {
-    // The Receive RPC does not support draining, so a draining worker closes this stream instead. The leases remain
-    // valid.
+    // Use a separate attempt for the stream. The Receive RPC does not support draining, so a
+    // draining worker closes this stream instead. The leases remain valid.
     const stream = new Attempt(this.nodes, attempt.node, this.method, attempt.signal);
     stream.limit(firstFrameMillis);
     try {
@@ -30,7 +30,10 @@ export class ReceiveWorker extends Worker {
     }
   }
 
-  /** Rejects when the stream breaks. Never settles once the worker drains. */
+  /**
+   * Reads frames from the stream, and rejects if the stream fails. Once the worker is draining, the
+   * promise stays pending.
+   */
   private async read(stream: Attempt, self: Self): Promise<never> {
     try {
       const next = await stream.open(this.method, only(self));
@@ -45,13 +48,17 @@ export class ReceiveWorker extends Worker {
     }
   }
 
-  /** Sends one call at a time, which keeps the order. Meanwhile, settlements accumulate for the next call. */
+  /**
+   * Sends settlements in sequential Settle calls, to preserve their order. New settlements
+   * accumulate while a call is in flight.
+   */
   private async settleAll(attempt: Attempt, stream: Attempt): Promise<void> {
     while (!attempt.signal.aborted && !this.batches.isDrained) {
       if (this.batches.draining) {
         stream.end();
       }
-      // A new leader knows the leases only once the stream has declared them.
+      // Wait for the stream to connect before settling, because the stream reports the held leases
+      // to a new leader.
       const { connected, draining } = this.batches;
       const settlements = connected || draining ? this.batches.nextFrame().settlements : [];
       await (settlements.length > 0 ? this.settle(settlements, attempt) : this.nextChange());
@@ -68,7 +75,8 @@ export class ReceiveWorker extends Worker {
         node.transport.unary(method, attempt.signal, undefined, undefined, request),
       );
       attempt.report(settlements.length);
-      // An extension's result has the same token and ID as the result of the following settlement.
+      // Drop EXTEND results, because they have the same token and ID as the result of the following
+      // settlement.
       const results = message.results.filter((_, i) => settlements[i]!.action !== Action.EXTEND);
       this.answer(results, node);
     } finally {

@@ -15,16 +15,20 @@ import type { Nodes } from "./nodes.js";
 import { ATTEMPT_MILLIS, Retries } from "./retries.js";
 import { newSession } from "./worker.js";
 
-/** Granting a lease requires a commit, so a shorter wait could miss messages that are ready. */
+/**
+ * The minimum wait time. Granting a lease requires a commit, so a shorter wait could miss messages
+ * that are ready.
+ */
 const SHORTEST_WAIT_MILLIS = 250;
 
 /** How long to wait for more messages after the first arrives. */
 const LINGER_MILLIS = 50;
 
 /**
- * A message from `Client.receive`. Settle or extend it before its lease expires. Each method resolves once a majority
- * of replicas have persisted the settlement. It rejects with LEASE_LOST if the lease has ended; after a node failure,
- * the call's own first attempt may have ended it. Durations are limited to between 0 and 366 days.
+ * A message from `Client.receive`. Settle the message or extend its lease before the lease expires.
+ * Each method resolves once a majority of replicas have persisted the settlement. It rejects with
+ * LEASE_LOST if the lease is no longer valid. After a node failure, this error can also mean that
+ * the call's first attempt succeeded. Durations are clamped to between 0 and 366 days.
  */
 export interface ReceivedMessage extends GroupMessage {
   /** Acknowledges the message. The group never delivers it again. */
@@ -39,12 +43,15 @@ export interface ReceivedMessage extends GroupMessage {
   extend(millis?: number): Promise<void>;
 }
 
-/** One call of `receive`. It has its own session, so that releasing its messages does not affect other calls. */
+/**
+ * Executes a single `receive` call. Each call has its own session, so that releasing its messages
+ * does not affect other calls.
+ */
 export class Receive {
   private readonly self: Self;
   private messages: LeasedMessage[] = [];
   private retries: Retries;
-  /** The wait time starts at the first frame. */
+  /** When to stop waiting for messages. Undefined until the first frame arrives. */
   private endAt: number | undefined;
 
   constructor(
@@ -123,8 +130,9 @@ export class Receive {
   }
 
   /**
-   * Releases the messages that were in flight when the call ended, by opening a new stream in the same session. That
-   * stream must not receive messages, so it either has no free capacity, or drains and closes.
+   * Releases the messages that were in flight when the call ended, by opening a new stream in the
+   * same session. To avoid receiving more messages, the new stream either declares no free capacity
+   * or drains and closes.
    */
   private async releaseUnread(): Promise<void> {
     const held = this.messages.map(({ lease }) => lease!);

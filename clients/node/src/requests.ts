@@ -5,7 +5,10 @@ import type { ClientOptions, PublishOptions } from "./options.js";
 const MAX_SECONDS = 2 ** 31 - 1;
 const UTF8 = new TextEncoder();
 
-/** Generates a unique idempotency key. crypto.randomUUID exists only in pages loaded by HTTPS. */
+/**
+ * Generates a unique idempotency key. Avoids crypto.randomUUID, which is available only on HTTPS
+ * pages.
+ */
 export function newKey(): string {
   return Array.from(crypto.getRandomValues(new Uint32Array(4)), (n) => n.toString(36)).join("-");
 }
@@ -49,7 +52,8 @@ function checkedHeaders(headers: Readonly<Record<string, string>>): typeof heade
 }
 
 /**
- * Builds requests. Generated keys start with # and are sequential, which lets nodes store dozens of them in one row.
+ * Builds requests. Generated keys start with # and are sequential, which lets nodes store dozens of
+ * keys in one row.
  */
 export class Requests {
   private readonly origin = newKey();

@@ -30,7 +30,7 @@ export class Retention {
     return (await call(this.nodes, Admin.method.listRetention, {}, options)).policies;
   }
 
-  /** Deletes the policy of a pattern, or fails with RETENTION_NOT_FOUND. */
+  /** Deletes the policy for a pattern, or fails with RETENTION_NOT_FOUND. */
   async delete(pattern: string, { signal }: CallOptions = {}): Promise<void> {
     await call(
       this.nodes,

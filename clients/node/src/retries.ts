@@ -5,7 +5,10 @@ import type { Nodes } from "./nodes.js";
 const FIRST_PAUSE_MILLIS = 100;
 export const LONGEST_PAUSE_MILLIS = 1_000;
 
-/** Limits the duration of a single attempt. An unresponsive node must not consume the whole call timeout. */
+/**
+ * Limits the duration of a single attempt, so that an unresponsive node cannot consume the whole
+ * call timeout.
+ */
 export const ATTEMPT_MILLIS = 3_000;
 
 /** The assumed minimum bandwidth, 2 Mbit/s. On a slower link, a large message needs several attempts. */
@@ -30,7 +33,7 @@ export class Retries {
     return this.began + this.nodes.timeoutMillis - performance.now();
   }
 
-  /** Whether the client is closed, or its addresses are probably wrong. */
+  /** Whether to stop retrying because the client is closed or its addresses are probably wrong. */
   get shouldFailFast(): boolean {
     const { closed, answered, count } = this.nodes;
     return closed || (!answered && this.absences === this.failures && this.absences >= count);

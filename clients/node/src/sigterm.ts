@@ -1,4 +1,7 @@
-/** How long a program without its own listener is given to exit after its workers have drained. */
+/**
+ * How long a program without its own SIGTERM listener is given to exit after its workers have
+ * drained.
+ */
 const GRACE_MILLIS = 3_000;
 
 const drains = new Set<() => void>();
@@ -10,8 +13,8 @@ const drains = new Set<() => void>();
 let awaited: Set<() => void> | undefined;
 
 /**
- * The signal-exit package also listens, but terminates the process only if there is no other listener. This reads the
- * listener counts of its versions 3 and 4.
+ * Returns the number of listeners installed by the signal-exit package (versions 3 and 4). These
+ * listeners terminate the process only if no other listener exists.
  */
 function passiveListeners(): number {
   const emitters = [
@@ -31,7 +34,7 @@ function onSigterm(): void {
   drains.forEach((drain) => drain());
 }
 
-/** Calls `drain` for each SIGTERM until the work has ended. Afterwards, the signal has its usual effect. */
+/** Calls `drain` on each SIGTERM until `work` settles, and then restores normal signal handling. */
 export async function drainingOnSigterm(work: Promise<void>, drain: () => void): Promise<void> {
   if (drains.add(drain).size === 1) {
     // Prepend, because a listener added with `once` is removed when it is called.
@@ -50,7 +53,7 @@ export async function drainingOnSigterm(work: Promise<void>, drain: () => void):
   }
 }
 
-/** Does not wait for workers that the program has restarted in the meantime. */
+/** Terminates the process, without waiting for workers that were restarted after SIGTERM. */
 function end(): void {
   process.off("SIGTERM", onSigterm);
   process.kill(process.pid, "SIGTERM");

@@ -61,7 +61,8 @@ export class Subjects {
    */
   async purge(subject: string, upToId = 0, { signal }: CallOptions = {}): Promise<number> {
     const request = { subject, upToId: BigInt(upToId) };
-    // Retrying a full purge would remove messages published in the meantime.
+    // Send a full purge at most once, because a retry would remove messages published in the
+    // meantime.
     const options = { signal, once: upToId === 0 };
     return Number((await call(this.nodes, Admin.method.purgeSubject, request, options)).firstId);
   }

@@ -17,8 +17,8 @@ const LINES_PER_WINDOW = 10;
 const WINDOW_MILLIS = 10_000;
 
 /**
- * Logs the messages that a worker had to abandon. Thousands may be lost at once, so logging is rate-limited; the next
- * line reports the number of suppressed warnings.
+ * Logs the messages that a worker had to abandon. Thousands may be lost at once, so logging is
+ * rate-limited; the next log line reports the number of suppressed warnings.
  */
 export class Warnings {
   private windowBegan = -Infinity;
@@ -42,7 +42,7 @@ export class Warnings {
     const more = this.suppressed === 0 ? "" : ` suppressed=${this.suppressed}`;
     this.lines++;
     this.suppressed = 0;
-    // An exception from the callback is an application error and must not fail the stream.
+    // Run the callback in a microtask, so that an exception in it cannot fail the stream.
     queueMicrotask(() =>
       this.log(`${problem}: group=${this.group} subject=${subject} id=${id}${more}`),
     );

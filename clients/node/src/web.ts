@@ -46,7 +46,10 @@ function envoy(baseUrl: string, interceptors: Interceptor[]): Node {
   };
 }
 
-/** Names both possible causes of a failure, because a browser reports them to scripts in the same way. */
+/**
+ * Wraps fetch so that its error message lists both possible causes of a failure, which scripts in a
+ * browser cannot distinguish.
+ */
 const explainedFetch: typeof fetch = (url, request) =>
   fetch(url, request).catch((cause: unknown) => {
     throw new Error("no response, or this page's origin is not allowed", { cause });

@@ -19,7 +19,7 @@ import { Warnings } from "./warnings.js";
 
 const FATAL = [Code.InvalidArgument, Code.NotFound, Code.PermissionDenied, Code.Unauthenticated];
 
-/** The maximum reconnect delay while the worker has leases at risk. */
+/** The maximum reconnect delay while the worker holds leases on unfinished work. */
 const URGENT_PAUSE_MILLIS = 250;
 
 export function newSession(): bigint {
@@ -29,13 +29,13 @@ export function newSession(): bigint {
 /** Delivers a group's messages to a handler over a series of streams. Subclasses send the settlements. */
 export abstract class Worker {
   protected readonly batches: Batches;
-  /** The only lease timer, which avoids the cost of a timer per message. */
+  /** A single timer for all leases, which avoids the cost of a timer per message. */
   private ticks: ReturnType<typeof setInterval> | undefined;
   private attempt: Attempt | undefined;
   private onChange = () => {};
   private readonly concurrency: number;
   private readonly drainMillis: number;
-  /** The error that makes the handler unusable. */
+  /** The error to report if the handler turns out to be invalid. */
   private mistake: Error | undefined;
   private readonly session = newSession();
   private reconnects = 0;
@@ -69,7 +69,8 @@ export abstract class Worker {
         `drainTimeoutMillis is ${this.drainMillis}; it must be 1 to ${2 ** 31 - 1}`,
       );
     }
-    // Promise.then ignores an argument that is not a function, which would acknowledge every message.
+    // Validate the handler, because Promise.then ignores a non-function argument and every message
+    // would be acknowledged unprocessed.
     if (typeof handler !== "function") {
       throw new TypeError(`the handler is of type ${typeof handler}; pass a function`);
     }
@@ -86,7 +87,10 @@ export abstract class Worker {
   /** Consumes from one node. Resolves when the worker has drained, and rejects when the stream breaks. */
   protected abstract workAt(attempt: Attempt, self: Self, firstFrameMillis: number): Promise<void>;
 
-  /** Stops starting new messages. The worker ends when all settlements have results, or after the drain timeout. */
+  /**
+   * Stops starting new messages. The worker terminates once all settlements are confirmed, or after
+   * the drain timeout.
+   */
   readonly drain = (): void => {
     this.batches.drain();
     this.deadline ??= setTimeout(() => {
@@ -129,8 +133,8 @@ export abstract class Worker {
   }
 
   /**
-   * Reopens the stream whenever it fails. Once a node has accepted the worker, it retries until a node rejects the
-   * worker.
+   * Reopens the stream whenever it fails. After the first successful connection, retries continue
+   * indefinitely unless a node rejects the worker.
    */
   private async search(): Promise<void> {
     let retries = new Retries(this.nodes);
@@ -186,7 +190,7 @@ export abstract class Worker {
     }
     this.answer(results, attempt.node);
     if (status !== undefined) {
-      // An exception from the callback is an application error and must not fail the stream.
+      // Run the callback in a microtask, so that an exception in it cannot fail the stream.
       queueMicrotask(() => this.options.onStatus?.(status));
     }
     this.changed();
@@ -235,7 +239,8 @@ export abstract class Worker {
     try {
       // Call asynchronously, or the stack would grow with each handler that throws synchronously.
       if (isLazy(await Promise.resolve(message).then(this.handler))) {
-        // A retry would fail again, until all messages of the group are dead letters.
+        // Release instead of retrying: an invalid handler always fails, so retries would eventually
+        // dead-letter every message in the group.
         message.release();
         this.mistake = new TypeError(
           "the handler returned a generator or an observable, whose code would never run; return a promise",
@@ -254,7 +259,7 @@ export abstract class Worker {
   }
 }
 
-/** A handler may throw anything, including a value that cannot be converted to a string. */
+/** Describes a thrown value, even if the value cannot be converted to a string. */
 function textOf(error: unknown): string {
   try {
     return String(error);

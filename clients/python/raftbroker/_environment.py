@@ -2,5 +2,6 @@
 
 import os
 
-# gRPC's fork support restarts its threads in the child, where they crash if the parent had a stream open.
+# Disable gRPC's fork support. It restarts gRPC's threads in the child, where they crash if the parent had a stream
+# open.
 os.environ.setdefault("GRPC_ENABLE_FORK_SUPPORT", "0")

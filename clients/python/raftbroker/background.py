@@ -1,4 +1,5 @@
-"""The thread that runs all blocking clients. With several event loops, gRPC would wake every loop for every event."""
+"""The event loop thread shared by all blocking clients. A single loop is used because gRPC wakes every loop for every
+event."""
 
 from __future__ import annotations
 
@@ -17,7 +18,7 @@ from raftbroker.nodes import Nodes
 _Result = TypeVar("_Result")
 
 _FORK_SECONDS = 5.0
-"""How long a fork waits for the loop, which a callback may block."""
+"""Maximum time that a fork waits for the event loop, which may be blocked by a callback."""
 
 
 class Background:
@@ -89,7 +90,8 @@ class Background:
 BACKGROUND = Background()
 
 if hasattr(os, "register_at_fork"):
-    # Python runs this "before" hook ahead of the hook in `fork`, which was registered earlier and so sees the result.
+    # Python runs "before" hooks in reverse registration order, so this hook disconnects idle clients before the hook in
+    # the `fork` module runs.
     os.register_at_fork(
         before=BACKGROUND._before_fork, after_in_parent=BACKGROUND._after_fork, after_in_child=BACKGROUND._reset
     )

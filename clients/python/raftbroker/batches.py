@@ -1,4 +1,4 @@
-"""A worker's batches from arrival until their last settlement is confirmed."""
+"""Tracks a worker's batches from arrival until their last settlement is confirmed."""
 
 from __future__ import annotations
 
@@ -19,12 +19,13 @@ from raftbroker.contract.broker_pb2 import (
 from raftbroker.warnings import CUT_OFF, LOST, TIMED_OUT, Warnings
 
 _FRAME_SETTLEMENTS = 1000
-"""Keeps a frame within a node's request size limit, even with the longest subjects and reasons."""
+"""Maximum number of settlements per frame. Keeps a frame within a node's request size limit, even with the longest
+subjects and reasons."""
 
 _LONGEST_TICK = 0.25
 
 _MOVE_BEFORE, _MOVE_ATTEMPT = 3.0, 2.0
-"""How long before its deadline a worker starts trying other nodes, and the timeout per node."""
+"""How long before its session deadline a worker starts to fail over, and the timeout per node."""
 
 
 @dataclass(slots=True, eq=False)
@@ -35,7 +36,7 @@ class _Unanswered:
 
 @dataclass(slots=True, eq=False)
 class Run:
-    """One handler invocation. It is stuck if it is still running after its message was settled."""
+    """One handler invocation. A handler counts as stuck if it keeps running after its message was settled."""
 
     message: LeasedMessage
     batch: _Held
@@ -67,15 +68,14 @@ class _Held:
 
     @property
     def is_at_risk(self) -> bool:
-        """Whether the batch has work that a lease expiry would lose. Ignores resent settlements: on a slow link, their
-        results may be queued behind a large message on every new stream.
-        """
+        """Whether work on this batch would be lost if its lease expired. Ignores resent settlements: on a slow link,
+        their results may be queued behind a large message on every new stream."""
         return self.current is not None or (not self.lost and any(u.sends <= 1 for u in self.unanswered.values()))
 
 
 class Batches:
-    """Decides which message may start, which handler must stop, and what must be sent. Times are seconds of a monotonic
-    clock."""
+    """Decides which message may start, which handler must stop, and what must be sent. Times are in seconds on a
+    monotonic clock."""
 
     def __init__(self, concurrency: int, handler_timeout: float, warnings: Warnings) -> None:
         self._concurrency = concurrency
@@ -87,9 +87,9 @@ class Batches:
         self._unsent: list[_Unanswered] = []
         self.running = self._stuck = 0
         self.draining = False
-        # How often `tick` must be called. It never increases.
+        # How often `tick` must be called. The interval never increases.
         self.tick_seconds = _LONGEST_TICK
-        # After this time, another worker may receive the batches.
+        # The session deadline, after which the batches may be reassigned to another worker.
         self._deadline = math.inf
         # State of the current stream.
         self.connected = self._sent_drain = False
@@ -117,7 +117,7 @@ class Batches:
     def _add(self, arrived: Batch, now: float) -> None:
         first = arrived.messages[0].lease
         batch = self._by_token[first.token] = _Held(deque(arrived.messages), arrived.lease_millis / 1000, now)
-        # This ensures that a renewal is sent between a third and half of the way through the lease.
+        # Tick often enough to renew the lease after one third to one half of its duration.
         self.tick_seconds = min(self.tick_seconds, batch.lease_seconds / 6)
         if arrived.alone and not self.draining:
             self._settle(batch, Settlement(lease=first, action=Settlement.START))
@@ -125,8 +125,8 @@ class Batches:
             self._queue(batch, self.waiting.append)
 
     def _lose(self, batch: _Held, now: float) -> None:
-        """Marks a batch as lost, so that no more of its messages start. One more settlement frees its slot on the
-        node."""
+        """Marks a batch as lost, so that no more of its messages start. A final settlement is still required to free
+        the batch's concurrency slot on the node."""
         current, batch.lost = batch.current, True
         if current is None:
             return
@@ -146,7 +146,7 @@ class Batches:
                 self._lose(batch, now)
             self._queue(batch, self.waiting.append)
             return
-        # A resent settlement is also rejected if the original took effect.
+        # Do not warn about a resent settlement, because it is rejected even if the original succeeded.
         if refused and sent.sends == 1 and action != Settlement.RELEASE:
             self._warnings.add(LOST, sent.settlement.lease, now)
         if not (batch.unanswered or batch.run or batch.left):
@@ -169,7 +169,8 @@ class Batches:
             return
         batch.run, batch.renewed_at = None, now
         self.running -= 1
-        # The deadline stopped the handler, and a broker failure must not consume an attempt.
+        # If the session deadline stopped the handler, release the message instead of failing it, because a broker
+        # outage must not count as a failed attempt.
         if run.stopped and outcome.action in (Settlement.RETRY, Settlement.DEAD_LETTER):
             outcome = Settlement(lease=outcome.lease, action=Settlement.RELEASE)
         self._settle(batch, outcome)
@@ -191,17 +192,18 @@ class Batches:
                 run.stop()
             elif self.connected and now - batch.renewed_at >= batch.lease_seconds / 3:
                 self._renew(batch, now)
-        # Release the waiting batches if stuck handlers leave no free slot. The batches were already in flight when the
-        # node learned of the stuck handlers.
+        # Release the waiting batches if stuck handlers leave no free slot. The node sent these batches before it was
+        # notified of the stuck handlers.
         if self._stuck and self.running + self._stuck >= self._concurrency:
             self._release_waiting()
 
     def is_urgent(self, now: float) -> bool:
-        """Returns whether the worker holds leases that are at risk but have not expired yet."""
+        """Returns whether the worker holds unexpired leases on unfinished work, and so must reconnect quickly."""
         return now < self._deadline < math.inf and any(batch.is_at_risk for batch in self._by_token.values())
 
     def must_move(self, now: float) -> bool:
-        """Returns whether the worker must try another node, because the current node is not extending its deadline."""
+        """Returns whether the worker must try another node, because the current node is not extending the session
+        deadline."""
         return now + _MOVE_BEFORE >= self._deadline and now - self._opened_at >= _MOVE_ATTEMPT and self.is_urgent(now)
 
     def drain(self) -> None:
@@ -230,7 +232,8 @@ class Batches:
         return ConsumeRequest(settlements=[u.settlement for u in taken], drain=self.draining, stuck_handlers=stuck)
 
     def resume(self, now: float) -> list[Lease]:
-        """Returns the leases that a new stream must declare, and marks all unconfirmed settlements for resending."""
+        """Returns the held leases to report when opening a new stream, and marks all unconfirmed settlements for
+        resending."""
         self._unsent, self._opened_at, self._sent_stuck, self._sent_drain = [], now, 0, False
         held: list[Lease] = []
         for batch in self._by_token.values():

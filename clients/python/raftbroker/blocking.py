@@ -110,7 +110,8 @@ class BlockingClient(_Wrapper[Client]):
         self.close()
 
     def publisher(self) -> BlockingPublisher:
-        """Returns a publish stream, for rates above a few hundred messages per second. Close it before the client."""
+        """Returns a publish stream, for rates above a few hundred messages per second. Close it before closing the
+        client."""
         return BlockingPublisher(_create(self._inner.publisher))
 
     def subscribe(

@@ -31,8 +31,8 @@ _Page = TypeVar(
 
 
 async def call(nodes: Nodes, path: str, request: Message, kind: type[_Answer], *, once: bool = False) -> _Answer:
-    """Sends a request to each node in turn until a node responds or rejects it, or the timeout expires. With `once`, it
-    is not sent again after a node may have received it."""
+    """Sends a request to each node in turn until a node responds or rejects it, or the timeout expires. If `once` is
+    set, a request that may have reached a node is not retried."""
     method = path.rpartition("/")[2]
     encoded = request.SerializeToString()
     retries = Retries(nodes)

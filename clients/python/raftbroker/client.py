@@ -62,7 +62,7 @@ class Client:
     async def close(self) -> None:
         """Drains the workers, then cancels all calls and closes all connections."""
         try:
-            # Workers on a different loop were inherited through a fork.
+            # Skip workers on a different event loop, which were inherited from the parent process in a fork.
             workers = [worker for worker in self._workers if worker.loop is asyncio.get_running_loop()]
             for worker in workers:
                 worker.drain()
@@ -81,7 +81,8 @@ class Client:
         return response.id
 
     def publisher(self) -> Publisher:
-        """Returns a publish stream, for rates above a few hundred messages per second. Close it before the client."""
+        """Returns a publish stream, for rates above a few hundred messages per second. Close it before closing the
+        client."""
         return Publisher(self._nodes, self._requests)
 
     async def fetch(self, subject: str, id: int) -> Message:
@@ -96,7 +97,7 @@ class Client:
         return Reach(response.reached, response.unreachable_nodes)
 
     async def reserve(self, subject: str, count: int) -> int:
-        """Reserves 1 to 1,000,000 IDs that will never have a message, and returns the last reserved ID."""
+        """Reserves 1 to 1,000,000 IDs that will never be assigned to a message, and returns the last reserved ID."""
         request = broker.IncIdxRequest(subject=subject, count=count)
         return (await call(self._nodes, _BROKER + "IncIdx", request, broker.IncIdxResponse, once=True)).newIdx
 

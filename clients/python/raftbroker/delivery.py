@@ -31,12 +31,12 @@ class Attempt(Message):
 
 @dataclass(frozen=True, slots=True)
 class Delivery(Attempt):
-    """One attempt to process a message from a consumer group. `retry`, `release` and `dead_letter` choose the outcome.
-    The last choice is sent when the handler or loop iteration ends, even after an exception. Durations are limited to
+    """One attempt to process a message from a consumer group. `retry`, `release` and `dead_letter` set the outcome. The
+    last outcome set is sent when the handler or loop iteration ends, even after an exception. Durations are clamped to
     between 0 and 366 days.
 
-    Without such a choice, `with message:` acknowledges if its block ends without an exception, also with `break` or
-    `return`. Otherwise it retries with the exception's text, and re-raises the exception.
+    If no outcome is set, `with message:` acknowledges if its block ends without an exception, including through `break`
+    or `return`. Otherwise it retries with the exception's text, and re-raises the exception.
     """
 
     _run: Run = field(repr=False)
@@ -45,8 +45,8 @@ class Delivery(Attempt):
     @property
     def is_lost(self) -> bool:
         """Whether the handler must stop, because another worker may receive the message: the lease is lost, no node has
-        confirmed it in time, or the handler has timed out. `Client` also cancels the handler's task. Stop with an
-        exception, because returning normally may acknowledge the message."""
+        confirmed it in time, or the handler has timed out. `Client` also cancels the handler's task. The handler should
+        stop with an exception, because returning normally may acknowledge the message."""
         return self._run.stopped
 
     def retry(self, reason: str, delay_seconds: float = 0) -> None:

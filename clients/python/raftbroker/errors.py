@@ -12,8 +12,8 @@ from google.rpc.status_pb2 import Status
 # CANCELLED counts as an outage, because calls to a killed node end with that status.
 _OUTAGES = {grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED, grpc.StatusCode.CANCELLED}
 
-# gRPC reports an INTERNAL error with such a text if the connection breaks while a message is being written, or if a
-# proxy loses its node and resets the stream.
+# Matches the INTERNAL errors that indicate an outage: the connection broke while a message was being written, or a
+# proxy reset the stream after its upstream node failed.
 _BROKEN = re.compile("^Internal error from Core|RST_STREAM")
 
 _CODES = {code.value[0]: code for code in grpc.StatusCode}
@@ -76,7 +76,7 @@ class BrokerError(Exception):
 
     @property
     def last_id(self) -> int | None:
-        """The subject's highest ID after UNEXPECTED_LAST_ID; otherwise None."""
+        """The subject's highest ID if the reason is UNEXPECTED_LAST_ID; otherwise None."""
         return int(self.metadata["lastId"]) if "lastId" in self.metadata else None
 
     @property
@@ -91,5 +91,5 @@ class BrokerError(Exception):
 
     @property
     def is_transient(self) -> bool:
-        """Whether the same call may succeed later."""
+        """Whether the error is temporary, so that a retry may succeed."""
         return self.is_outage or (self.code is grpc.StatusCode.RESOURCE_EXHAUSTED and self.retry_after > 0)

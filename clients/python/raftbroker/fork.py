@@ -1,6 +1,9 @@
-"""gRPC's asyncio API uses one thread for all channels of a process. The thread does not survive a fork, and nothing
-restarts it. So a child can use gRPC only if the parent had no channel at the fork; `background` arranges that for idle
-clients."""
+"""Fork safety checks.
+
+gRPC's asyncio API uses one thread for all channels of a process. The thread does not survive a fork, and nothing
+restarts it. So a child can use gRPC only if the parent had no channel at the fork; `background` therefore disconnects
+idle clients before a fork.
+"""
 
 from __future__ import annotations
 
@@ -29,12 +32,13 @@ def track(channel: grpc.aio.Channel) -> None:
 
 
 def is_grpc_running() -> bool:
-    # gRPC has no API for this. Its thread exits once the last channel and call have been freed.
+    # Look for gRPC's polling thread by name, because no API exposes it. The thread exits once the last channel and call
+    # have been freed.
     return any("_poll_wrapper" in thread.name for thread in threading.enumerate())
 
 
 def require_grpc() -> None:
-    """Raises RuntimeError if a call in this process would hang forever."""
+    """Raises RuntimeError if gRPC is unusable after a fork, in which case calls would hang forever."""
     if _lost:
         raise RuntimeError(
             "this process was forked while its parent used gRPC, which is not fork-safe; fork only while no call, "
@@ -43,7 +47,7 @@ def require_grpc() -> None:
 
 
 def _has_native_threads() -> bool:
-    """Returns whether gRPC's core has threads; always False without Linux's /proc."""
+    """Returns whether gRPC's native threads are running. Always False on systems without /proc."""
     for thread in Path("/proc/self/task").glob("*"):
         with suppress(FileNotFoundError, ProcessLookupError):  # the thread has ended
             if (thread / "comm").read_bytes().startswith((b"grpc_", b"event_engine", b"lifeguard")):
@@ -56,7 +60,7 @@ def _before() -> None:
     _was_running = is_grpc_running()
     if _was_used and not _was_running:
         _was_used = False
-        # The core may shut down in the background. A child would inherit the lock that it holds meanwhile.
+        # Wait for gRPC core to finish shutting down in the background, so that the child does not inherit a held lock.
         give_up_at = time.monotonic() + _SHUTDOWN_SECONDS
         while _has_native_threads() and time.monotonic() < give_up_at:
             time.sleep(0.001)

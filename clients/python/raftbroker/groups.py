@@ -68,7 +68,7 @@ class Groups:
         return await self._seek(admin.SeekGroupRequest(name=group, message=admin.SubjectId(subject=subject, id=id)))
 
     async def _seek(self, request: admin.SeekGroupRequest) -> GroupDescription:
-        # Retrying the seek would redeliver messages that were settled in the meantime.
+        # Send at most once, because a repeated seek would redeliver messages that were settled in the meantime.
         return await call(self._nodes, _ADMIN + "SeekGroup", request, GroupDescription, once=True)
 
     async def delete(self, group: str) -> None:

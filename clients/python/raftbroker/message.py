@@ -114,7 +114,7 @@ class Start:
         return cls(_from_time=at.astimezone(UTC))
 
     def after(self, frames: Sequence[MessageResponse]) -> Start:
-        """Returns where to resume after these frames."""
+        """Returns the position from which the subscription resumes after these frames."""
         start = self
         for frame in reversed(frames):
             if frame.position:
@@ -124,7 +124,8 @@ class Start:
             if frame.progress.HasField("rollback"):
                 return replace(self, _last_received_millis=frame.progress.rollback.recovery_point_millis)
             if frame.HasField("progress") and start == Start.now():
-                # After a reconnect, "now" would mean a later position. All other start positions are stable.
+                # Resolve "now" to a fixed ID, so that a reconnect does not skip messages. The other start positions do
+                # not depend on when the client connects.
                 start = Start(_from_id=frame.progress.head_id + 1, _last_received_millis=0)
         return start
 

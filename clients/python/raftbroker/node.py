@@ -1,4 +1,4 @@
-"""One address, and the connection to it."""
+"""The connection to a single node."""
 
 from __future__ import annotations
 
@@ -18,34 +18,33 @@ from raftbroker.message import Start
 from raftbroker.options import ClientOptions
 
 SILENCE = 25.0
-"""How many seconds a stream may be idle, unless the client timeout is longer. A progress frame arrives at least every
-10 s, but a large message on a slow link takes longer. Keepalive works at the byte level and detects a dead connection
-sooner."""
+"""How many seconds a stream may be idle, unless the client timeout is longer. The value is well above the 10 s progress
+frame interval, to allow for large messages on slow links. Keepalive pings detect a dead connection sooner."""
 
 _CHANNEL_OPTIONS = [
     # A connection that is idle for 10 s is pinged, and closed if nothing arrives within 3 s.
     ("grpc.keepalive_time_ms", 10_000),
     ("grpc.keepalive_timeout_ms", 3_000),
-    # This is the timeout that gRPC actually applies, to all pings. Bandwidth probe pings queue behind large messages on
-    # a slow link, so a fixed window is used instead.
+    # gRPC applies this timeout to all pings. Bandwidth probe pings would queue behind large messages on a slow link, so
+    # a fixed flow-control window is used instead of probing.
     ("grpc.http2.ping_timeout_ms", 3_000),
     ("grpc.http2.bdp_probe", 0),
     ("grpc.http2.lookahead_bytes", 4 << 20),
     # Allow unlimited pings on an idle subscription. By default, gRPC stops after two.
     ("grpc.http2.max_pings_without_data", 0),
-    # gRPC's backoff between connection attempts. By default it grows to two minutes, during which the client would not
-    # use a node that has recovered.
+    # Limit gRPC's backoff between connection attempts. By default it grows to two minutes, during which the client
+    # would not use a node that has recovered.
     ("grpc.initial_reconnect_backoff_ms", 100),
     ("grpc.min_reconnect_backoff_ms", 2_000),
     ("grpc.max_reconnect_backoff_ms", 2_000),
-    # Larger than the highest configurable body size limit (8 MiB), unlike gRPC's default of 4 MiB.
+    # Raise gRPC's default limit of 4 MiB above the highest configurable body size limit (8 MiB).
     ("grpc.max_receive_message_length", 16 << 20),
-    # By default, a new channel would share the connection of the channel that it replaces.
+    # Give each channel its own connection. By default, a replacement channel would reuse the old connection.
     ("grpc.use_local_subchannel_pool", 1),
 ]
 
-# A new connection must not always choose the same address of a DNS name. gRPC skips unresponsive addresses
-# automatically.
+# Shuffle the resolved addresses, so that new connections do not always pick the same address. gRPC skips unresponsive
+# addresses automatically.
 _ANY_ADDRESS = ("grpc.service_config", '{"loadBalancingConfig": [{"pick_first": {"shuffleAddressList": true}}]}')
 
 
@@ -116,7 +115,8 @@ class Node:
         except grpc.aio.AioRpcError as error:
             raise BrokerError.of(error, self.address) from None
         except (asyncio.CancelledError, grpc.aio.UsageError):
-            # When its channel closes, gRPC ends a call as if the caller's task had been cancelled.
+            # Check whether the task was really cancelled, because gRPC also raises CancelledError when the channel
+            # closes.
             if (task := asyncio.current_task()) and task.cancelling():
                 raise
             raise BrokerError(self.address, grpc.StatusCode.CANCELLED, "the client is closed") from None
@@ -141,11 +141,11 @@ class Node:
     async def batches(
         self, subject: str, start: Start, seconds: float, silence: float
     ) -> AsyncGenerator[Sequence[MessageResponse], None]:
-        """Subscribes within `seconds` and yields what the node sends. It ends only with a BrokerError."""
+        """Subscribes with a timeout of `seconds`, and yields the node's frames until a BrokerError is raised."""
         with self.attempt():
             stream = self.broker.SubscribeBatches(start.request(subject), metadata=self.metadata())
             try:
-                # The headers arrive when the subscription is established.
+                # Wait for the response headers, which confirm that the subscription is established.
                 async with asyncio.timeout(seconds):
                     await stream.initial_metadata()
                 while True:

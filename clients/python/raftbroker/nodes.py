@@ -13,12 +13,13 @@ from raftbroker.node import SILENCE, Node
 from raftbroker.options import ClientOptions, Event
 
 _SHORTEST_LIFE = 1.0
-"""The minimum age in seconds at which a connection is replaced, because many calls may fail at the same time."""
+"""The minimum age in seconds at which a connection may be replaced, so that many simultaneous call failures cause only
+one reconnect."""
 
 
 class Nodes:
-    """The nodes that a client knows. All calls use the current node and fail over to the next. Publishes are the
-    exception: they go to the leader once a node identifies it."""
+    """Tracks the client's nodes and their connections. All calls use the current node and fail over to the next.
+    Publishes are the exception: they go to the leader once a node has returned a leader hint."""
 
     def __init__(self, addresses: Sequence[str], options: ClientOptions) -> None:
         if isinstance(addresses, str) or not addresses:
@@ -32,7 +33,7 @@ class Nodes:
         # Whether any node has ever responded, which shows that the addresses are correct.
         self.answered = False
         self.closed = False
-        # In failover order: a failed node moves to the end.
+        # The nodes in failover order. A failed node moves to the end.
         self._nodes = [Node(address, options) for address in addresses]
         self._leader: Node | None = None
         # All nodes, including replaced nodes that calls are still using.
@@ -59,7 +60,8 @@ class Nodes:
         a leader that is not configured or not connected, because that node may be unreachable."""
         for node in self._nodes:
             if node.address == address and not self.closed:
-                # Start connecting if necessary. A later response will identify the leader again.
+                # Start connecting if necessary. The client can switch later, when another response repeats the leader
+                # hint.
                 if node.channel.get_state(try_to_connect=True) is not grpc.ChannelConnectivity.READY:
                     return False
                 self._leader = node

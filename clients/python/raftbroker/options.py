@@ -12,7 +12,7 @@ from raftbroker.errors import BrokerError
 
 @dataclass(frozen=True, slots=True, repr=False)
 class Tls:
-    """The contents of PEM files."""
+    """TLS settings, given as the contents of PEM files."""
 
     ca: bytes | None = None
     """The CA certificates to trust. None uses gRPC's default roots."""
@@ -53,10 +53,10 @@ class ClientOptions(TypedDict, total=False):
 
 class PublishOptions(TypedDict, total=False):
     idempotency_key: str
-    """Publishes with the same key are deduplicated, even across processes, so derive the key from your own data. By
-    default, the client generates a key, which deduplicates only its own retries."""
+    """The idempotency key. Publishes with the same key are deduplicated, even across processes, so derive the key from
+    your own data. By default, the client generates a key, which deduplicates only its own retries."""
     headers: Mapping[str, str]
-    """Delivered with the message unchanged."""
+    """The message headers, which are delivered unchanged."""
     expiration_seconds: float
     """The message's time to live, rounded up to whole seconds; 0 means that it never expires."""
     expected_last_id: int

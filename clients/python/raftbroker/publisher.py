@@ -21,14 +21,15 @@ from raftbroker.requests import Requests
 from raftbroker.retries import ATTEMPT_TIMEOUT, LONGEST_PAUSE, Retries
 
 _WINDOW_BYTES = 10 << 20
-"""Limits the total size of in-flight messages. It also limits a single message: every node rejects a message of this
-size, and a larger message could break the stream instead."""
+"""Limits the total size of in-flight messages. It is also the client-side size limit for one message: no node accepts a
+larger message, and sending it could break the stream."""
 
 _FRAME_BYTES = 512 << 10
 """Limits the total message size per frame. A larger message gets its own frame."""
 
 _LEAST_BYTES = 2 << 10
-"""The minimum size charged per message, which limits the window to 5,120 messages and a frame to 256."""
+"""The minimum size at which a message is counted. This caps the number of messages at 5,120 in flight and 256 per
+frame."""
 
 _Stream = grpc.aio.StreamStreamCall[PublishStreamRequest, PublishStreamResponse]
 
@@ -53,15 +54,15 @@ class Publisher:
         self._unanswered: list[_Pending] = []
         # The number of in-flight messages sent on the current stream.
         self._sent = 0
-        # Whether the stream closes once all its responses have arrived, because another node is the leader.
+        # Whether the stream should close after its last response, so that the publisher can switch to the leader.
         self._moving = False
         self._added = asyncio.Event()
         # Cancels the current stream if the node does not respond in time.
         self._silence: asyncio.Timeout
-        # The size of the largest frame of the current stream.
+        # The size of the largest frame sent on the current stream.
         self._largest = 0
         self._retries = Retries(nodes)
-        # The part of the window in use. Callers acquire capacity one at a time.
+        # The number of bytes in use in the in-flight window. Only one caller acquires capacity at a time.
         self._taken = 0
         self._turn = asyncio.Lock()
         self._freed = asyncio.Event()
@@ -82,7 +83,7 @@ class Publisher:
 
     async def publish(self, subject: str, body: bytes | str, **options: Unpack[PublishOptions]) -> asyncio.Future[int]:
         """Publishes one message without waiting for the response. It waits only while 10 MiB or 5,120 messages are in
-        flight. The returned future has the ID, or the error, as `Client.publish` would return or raise it."""
+        flight. The returned future completes with the same ID or error as `Client.publish`."""
         answer = asyncio.get_running_loop().create_future()
         await self._send(self._requests.build(subject, body, options), answer)
         return answer
@@ -126,7 +127,7 @@ class Publisher:
                 self._nodes.report(node, Event("PublishStream", node.address, error=failure))
                 silent = failure.code is grpc.StatusCode.DEADLINE_EXCEEDED
                 if self._nodes.answered and time.monotonic() - began > LONGEST_PAUSE and not silent:
-                    # The stream outlasted the maximum backoff, so the next attempt can start immediately.
+                    # Reset the backoff, because the stream stayed open for longer than the maximum retry delay.
                     self._retries = Retries(self._nodes)
                 pause = self._retries.pause_after(failure)
                 self._requeue(failure, self._retries.should_fail_fast)
@@ -135,7 +136,8 @@ class Publisher:
                 await asyncio.sleep(pause)
 
     async def _publish_at(self, node: Node) -> None:
-        """Sends all unacknowledged and new messages to a node. Returns if the next stream starts at the leader."""
+        """Sends all unacknowledged and new messages to a node. Returns when the publisher should switch to the
+        leader."""
         stream = node.broker.PublishStream(metadata=node.metadata())
         self._largest = 0
         writer = asyncio.create_task(self._write(stream))
@@ -146,15 +148,14 @@ class Publisher:
                     if outage := self._settle(response.results, node):
                         raise outage
                     self._moving |= response.leader != node.address and self._nodes.follow(response.leader)
-                    # Order is preserved, because nothing is sent to the leader until this node has responded to every
-                    # message.
+                    # To preserve ordering, switch to the leader only after this node has responded to every message.
                     if self._moving and self._sent == 0:
                         return
             raise BrokerError(node.address, grpc.StatusCode.UNAVAILABLE, "the node ended the stream")
         finally:
             stream.cancel()
             writer.cancel()
-            # Ignore the writer's exception: if the stream breaks, the reader gets the reason.
+            # Ignore the writer's exception, because the reader reports stream errors.
             await asyncio.gather(writer, return_exceptions=True)
             self._moving = False
 
@@ -195,8 +196,8 @@ class Publisher:
         return max(min(ATTEMPT_TIMEOUT, self._nodes.timeout), min(self._retries.allowance(self._largest), left))
 
     def _settle(self, results: Sequence[PublishResult], node: Node) -> BrokerError | None:
-        """Completes the oldest messages with the responses, in order. Messages that this node cannot publish now, but
-        another node might, keep their queue positions for the next node, and the reason is returned."""
+        """Completes the oldest messages with the responses, in order. If a message fails but might succeed on another
+        node, it keeps its queue position and the error is returned."""
         self._retries.timeouts = 0
         outage: BrokerError | None = None
         elsewhere: list[_Pending] = []
@@ -228,8 +229,8 @@ class Publisher:
         if failure.is_transient:
             failed = [message for message in self._unanswered if hopeless or message.is_overdue]
         else:
-            # The node rejected a whole frame after responding to the earlier frames, so the first in-flight message is
-            # in the rejected frame.
+            # Fail the first in-flight message. It must belong to the rejected frame, because the node responds to all
+            # earlier frames before rejecting a frame.
             failed = self._unanswered[:1]
         for message in failed:
             self._unanswered.remove(message)

@@ -22,7 +22,7 @@ from raftbroker.retries import ATTEMPT_TIMEOUT, Retries
 from raftbroker.worker import identity
 
 _SHORTEST_WAIT = 0.25
-"""Granting a lease requires a commit, so a shorter wait could miss messages that are ready."""
+"""The minimum wait time. Granting a lease requires a commit, so a shorter wait could miss messages that are ready."""
 
 _LINGER = 0.05
 """How long to wait for more messages after the first arrives."""
@@ -46,9 +46,10 @@ class Settler:
 
 @dataclass(frozen=True, slots=True)
 class ReceivedMessage(Attempt):
-    """A message from `Client.receive`. Settle or extend it before its lease expires. Each method returns once a
-    majority of replicas have persisted the settlement. It fails with LEASE_LOST if the lease has ended; after a node
-    failure, the call's own first attempt may have ended it. Durations are limited to between 0 and 366 days."""
+    """A message from `Client.receive`. Settle the message or extend its lease before the lease expires. Each method
+    returns once a majority of replicas have persisted the settlement. It fails with LEASE_LOST if the lease is no
+    longer valid. After a node failure, this error can also mean that the call's first attempt succeeded. Durations are
+    clamped to between 0 and 366 days."""
 
     _settle: Settler = field(repr=False)
 
@@ -75,7 +76,8 @@ class ReceivedMessage(Attempt):
 
 
 class Receive:
-    """One call of `receive`. It has its own session, so that releasing its messages does not affect other calls."""
+    """Executes a single `receive` call. Each call has its own session, so that releasing its messages does not affect
+    other calls."""
 
     def __init__(self, nodes: Nodes, group: str, max_messages: int, wait_seconds: float) -> None:
         if max_messages < 1:
@@ -85,7 +87,7 @@ class Receive:
         self._wait = max(wait_seconds, _SHORTEST_WAIT)
         self._messages: list[broker.LeasedMessage] = []
         self._retries = Retries(nodes)
-        # The wait time starts at the first frame.
+        # Whether the first frame has arrived. The wait time is measured from that frame.
         self._accepted = False
         self._end_at = math.inf
 
@@ -146,7 +148,7 @@ class Receive:
 
     async def _release_unread(self, node: Node) -> None:
         """Releases the messages that were in flight when the call ended, by opening a new stream in the same session.
-        That stream must not receive messages, so it either has no free capacity, or drains and closes."""
+        To avoid receiving more messages, the new stream either declares no free capacity or drains and closes."""
         self._self.held.extend(leased.lease for leased in self._messages)
         self._self.concurrency = len(self._messages)
         with node.attempt():

@@ -15,8 +15,8 @@ _process = secrets.token_hex(6)
 
 
 def _after_fork() -> None:
-    """Prevents a forked child from reusing the keys of its parent and siblings. Nodes would drop its messages as
-    duplicates."""
+    """Prevents a forked child from reusing the idempotency keys of its parent and siblings. Nodes would otherwise drop
+    the child's messages as duplicates."""
     global _process
     _process = secrets.token_hex(6)
 
@@ -26,7 +26,7 @@ if hasattr(os, "register_at_fork"):
 
 
 class Requests:
-    """Builds requests. Generated keys start with # and are sequential, which lets nodes store dozens of them in one
+    """Builds requests. Generated keys start with # and are sequential, which lets nodes store dozens of keys in one
     row."""
 
     def __init__(self, inject: Callable[[dict[str, str]], None] | None) -> None:
@@ -39,7 +39,8 @@ class Requests:
         seconds = options.get("expiration_seconds", 0)
         if not 0 <= seconds < 2**31:
             raise ValueError(f"expiration_seconds is {seconds}; it must be 0 to {2**31 - 1}")
-        # Protobuf would treat None as an empty body, and a buffer may change before a coroutine reads it.
+        # Accept only bytes and str. Protobuf would treat None as an empty body, and a mutable buffer could change
+        # before it is sent.
         if not isinstance(body, bytes | str):
             raise TypeError(f"the body is of type {type(body).__name__}; pass bytes or str")
         if not isinstance(key := options.get("idempotency_key", ""), str | None):

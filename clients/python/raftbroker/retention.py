@@ -33,6 +33,6 @@ class Retention:
         return (await call(self._nodes, _ADMIN + "ListRetention", request, admin.ListRetentionResponse)).policies
 
     async def delete(self, pattern: str) -> None:
-        """Deletes the policy of a pattern, or fails with RETENTION_NOT_FOUND."""
+        """Deletes the policy for a pattern, or fails with RETENTION_NOT_FOUND."""
         request = admin.DeleteRetentionRequest(subjects=pattern)
         await call(self._nodes, _ADMIN + "DeleteRetention", request, admin.DeleteRetentionResponse, once=True)

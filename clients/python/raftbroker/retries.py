@@ -15,7 +15,8 @@ _FIRST_PAUSE = 0.1
 LONGEST_PAUSE = 1.0
 
 ATTEMPT_TIMEOUT = 3.0
-"""Limits the duration of a single attempt, in seconds. An unresponsive node must not consume the whole call timeout."""
+"""Limits the duration of a single attempt, in seconds, so that an unresponsive node cannot consume the whole call
+timeout."""
 
 _SLOW_BYTES_PER_SECOND = 256 << 10
 """The assumed minimum bandwidth, 2 Mbit/s. On a slower link, a large message needs several attempts."""
@@ -42,7 +43,7 @@ class Retries:
 
     @property
     def should_fail_fast(self) -> bool:
-        """Whether the client is closed, or its addresses are probably wrong."""
+        """Whether to stop retrying because the client is closed or its addresses are probably wrong."""
         return self._nodes.closed or (not self._nodes.answered and self._failures == self._absences >= len(self._nodes))
 
     def allowance(self, request_bytes: int = 0) -> float:

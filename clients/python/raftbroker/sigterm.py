@@ -11,14 +11,14 @@ from contextlib import contextmanager
 from types import FrameType
 
 _GRACE_SECONDS = 3.0
-"""How long a program without its own handler is given to exit after its workers have drained."""
+"""How long a program without its own SIGTERM handler is given to exit after its workers have drained."""
 
 _ending = threading.Event()
 """Set once SIGTERM is about to terminate the program. Restarted workers must not postpone termination."""
 
 
 class _Handler:
-    """One handler for all workers, because they may end in any order."""
+    """The SIGTERM handler. All workers share it, because they may terminate in any order."""
 
     def __init__(self) -> None:
         self.earlier = signal.getsignal(signal.SIGTERM) or signal.SIG_DFL

@@ -45,7 +45,7 @@ class Subjects:
         """Removes the messages up to the given ID, or all messages if the ID is 0. Returns the lowest ID that may still
         have a message."""
         request = admin.PurgeSubjectRequest(subject=subject, up_to_id=up_to_id)
-        # Retrying a full purge would remove messages published in the meantime.
+        # Send a full purge at most once, because a retry would remove messages published in the meantime.
         once = up_to_id == 0
         answer = await call(self._nodes, _ADMIN + "PurgeSubject", request, admin.PurgeSubjectResponse, once=once)
         return answer.first_id

@@ -19,8 +19,8 @@ _WINDOW_SECONDS = 10.0
 
 
 class Warnings:
-    """Thousands of messages may be lost at once, so logging is rate-limited; the next line reports the number of
-    suppressed warnings."""
+    """Logs abandoned messages. Thousands may be lost at once, so logging is rate-limited; the next log line reports the
+    number of suppressed warnings."""
 
     def __init__(self, group: str) -> None:
         self._group = group

@@ -27,7 +27,8 @@ from raftbroker.sigterm import on_sigterm
 from raftbroker.warnings import Warnings
 
 LEFT_EARLY = "the loop was left with an exception or a break"
-"""A generator cannot distinguish a `break` from an exception, and an exception must never acknowledge."""
+"""The retry reason when a loop exits early. A `break` also causes a retry, because a generator cannot distinguish it
+from an exception."""
 
 _FATAL = {
     grpc.StatusCode.INVALID_ARGUMENT,
@@ -37,7 +38,7 @@ _FATAL = {
 }
 
 _URGENT_PAUSE = 0.25
-"""The maximum reconnect delay while the worker has leases at risk."""
+"""The maximum reconnect delay while the worker holds leases on unfinished work."""
 
 _Stream = grpc.aio.StreamStreamCall[broker.ConsumeRequest, broker.ConsumeResponse]
 
@@ -50,7 +51,7 @@ def identity(group: str, concurrency: int) -> broker.Worker:
 
 class Worker:
     """Receives batches and sends settlements over successive Consume calls. Each handler or loop takes a message with
-    `next` and returns it with `finish`. Other threads go through `loop`."""
+    `next` and returns it with `finish`. Other threads must schedule their calls on `loop`."""
 
     def __init__(self, nodes: Nodes, group: str, concurrency: int, options: ConsumeOptions) -> None:
         require_known(options, ConsumeOptions.__optional_keys__)
@@ -81,7 +82,7 @@ class Worker:
         self._mistake: Exception | None = None
         self.task = asyncio.create_task(self._run())
         self.task.add_done_callback(self._ended)
-        # The only lease timer, which avoids the cost of a timer per message.
+        # A single timer for all leases, which avoids the cost of a timer per message.
         self._timer = self.loop.call_soon(self._tick)
 
     def draining_on_sigterm(self) -> AbstractContextManager[None]:
@@ -103,7 +104,7 @@ class Worker:
         self._to_write.set()
 
     def drain(self) -> None:
-        """Stops starting new messages. The worker ends when all settlements have results, or after the drain
+        """Stops starting new messages. The worker terminates once all settlements are confirmed, or after the drain
         timeout."""
         if self._batches.draining or self.task.done():
             return
@@ -153,8 +154,8 @@ class Worker:
             raise BrokerError(self._nodes.current.address, grpc.StatusCode.DEADLINE_EXCEEDED, text) from None
 
     async def _consume(self) -> None:
-        """Reopens the stream whenever it fails. Once a node has accepted the worker, it retries until a node rejects
-        the worker."""
+        """Reopens the stream whenever it fails. After the first successful connection, retries continue indefinitely
+        unless a node rejects the worker."""
         retries = Retries(self._nodes)
         while not (self._batches.draining and self._batches.is_empty):
             node = self._nodes.current
@@ -198,7 +199,7 @@ class Worker:
             self._silence = None
             stream.cancel()
             writer.cancel()
-            # Ignore the writer's exception: if the stream breaks, the reader gets the reason.
+            # Ignore the writer's exception, because the reader reports stream errors.
             await asyncio.gather(writer, return_exceptions=True)
 
     async def _write(self, stream: _Stream, first: broker.ConsumeRequest) -> None:
@@ -257,7 +258,7 @@ async def handle(start: Callable[[], Worker], handler: Callable[[Delivery], Awai
         task = asyncio.current_task()
         assert task
         while message := await worker.next(task.cancel):
-            # The handler, or something that it awaits, may be cancelled. That must not end this task.
+            # Suppress cancellation of the handler, or of anything that it awaits, so that this task keeps running.
             with suppress(asyncio.CancelledError), settling(message, worker.finish):
                 await completion(handler(message), message, worker)
             if message.is_lost:
@@ -288,7 +289,8 @@ async def completion(result: object, message: Delivery, worker: Worker) -> None:
         elif inspect.isawaitable(result):
             result = await result
         else:
-            # A retry would fail again, until all messages of the group are dead letters.
+            # Release instead of retrying: an invalid handler always fails, so retries would eventually dead-letter
+            # every message in the group.
             message.release()
             mistake = TypeError("the handler is a generator, whose code would never run; remove its yield")
             worker.loop.call_soon_threadsafe(worker.refuse, mistake)

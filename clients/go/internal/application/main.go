@@ -25,7 +25,7 @@ const (
 	clients           = 3
 	subjectsPerClient = 2
 	betweenPublishes  = 200 * time.Millisecond
-	// patience is how long a report waits for messages that were acknowledged before it.
+	// patience is how long a report waits for previously acknowledged messages to be delivered.
 	patience = time.Minute
 )
 

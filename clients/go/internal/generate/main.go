@@ -1,5 +1,5 @@
-// Generate creates the contract package from the .proto files, with the standard protoc plugins. It compiles them
-// itself, because protoc cannot read their imports: Go modules contain them only as descriptors.
+// Generate creates the contract package from the .proto files, with the standard protoc plugins. It compiles the files
+// without protoc, because Go modules provide the imported files only as descriptors.
 package main
 
 import (

@@ -27,17 +27,14 @@ import org.raftbroker.proto.Settlement.Action;
  * nanoseconds on a monotonic clock. Not thread-safe.
  */
 final class Batches {
-  /**
-   * Keeps a frame within a node's maximum request size, even with the longest subjects and reasons.
-   */
+  /**  Maximum number of settlements per frame. Keeps a frame within a node's maximum request size, even with the longest subjects and reasons.
+ */
   private static final int MAX_FRAME_SETTLEMENTS = 1000;
 
   private static final long MAX_TICK = TimeUnit.MILLISECONDS.toNanos(250);
 
-  /**
-   * How long before its deadline the worker starts trying other nodes, each for {@link
-   * #MOVE_ATTEMPT}.
-   */
+  /**  How long before its session deadline the worker starts to fail over. Each node is tried for {@link #MOVE_ATTEMPT}.
+ */
   private static final long MOVE_BEFORE = TimeUnit.SECONDS.toNanos(3);
 
   private static final long MOVE_ATTEMPT = TimeUnit.SECONDS.toNanos(2);
@@ -55,7 +52,7 @@ final class Batches {
   private boolean draining;
   private long tickNanos = MAX_TICK;
 
-  // After this time, the batches may be reassigned to another worker.
+  // The session deadline, after which the batches may be reassigned to another worker.
   private OptionalLong deadline = OptionalLong.empty();
 
   // When the current stream was opened.
@@ -124,11 +121,8 @@ final class Batches {
       return lost || message == null ? null : message.getLease();
     }
 
-    /**
-     * Returns whether the batch has work that a lease expiry would lose. Ignores resent
-     * settlements: on a slow link, their results may be queued behind a large message on every new
-     * stream.
-     */
+    /**  Returns whether work on this batch would be lost if its lease expired. Ignores resent settlements: on a slow link, their results may be queued behind a large message on every new stream.
+ */
     boolean isAtRisk() {
       return current() != null || (!lost && inFlight.stream().anyMatch(next -> next.sends <= 1));
     }
@@ -159,7 +153,7 @@ final class Batches {
     Held batch = new Held(arrived, now);
     Lease first = arrived.getMessages(0).getLease();
     byToken.put(first.getToken(), batch);
-    // Ensures that a renewal is sent when between a third and half of the lease has elapsed.
+    // Tick often enough to renew the lease after one third to one half of its duration.
     tickNanos = Math.min(tickNanos, batch.leaseNanos / 6);
     if (arrived.getAlone() && !draining) {
       settle(batch, Settlements.of(first, Action.START));
@@ -168,7 +162,8 @@ final class Batches {
     }
   }
 
-  /** Gives up a batch. A final settlement frees the batch's slot on the node. */
+  /**  Marks a batch as lost. A final settlement is still required to free the batch's concurrency slot on the node.
+ */
   private void lose(Held batch, long now) {
     Lease current = batch.current();
     batch.lost = true;
@@ -183,7 +178,8 @@ final class Batches {
     }
   }
 
-  /** Returns the handler's or worker's settlement that a result belongs to, if any. */
+  /**  Processes a settlement result, and returns the matching in-flight settlement, if any.
+ */
   @Nullable InFlight response(SettleResult result, long now) {
     Held batch = byToken.get(result.getToken());
     InFlight sent = batch == null ? null : remove(batch.inFlight, result.getId());
@@ -198,7 +194,7 @@ final class Batches {
       queue(batch, waiting::addLast);
       return null;
     }
-    // A resent settlement is also rejected if the original took effect.
+    // Do not warn about a resent settlement, because it is rejected even if the original succeeded.
     if (result.hasError() && sent.sends == 1 && action != Action.RELEASE) {
       warnings.add(Warnings.LOST, sent.settlement.getLease(), now);
     }
@@ -242,7 +238,8 @@ final class Batches {
     batch.run = null;
     batch.renewedAt = now;
     running--;
-    // The handler was stopped by the deadline, and a broker failure must not count as an attempt.
+    // If the session deadline stopped the handler, release the message instead of failing it,
+    // because a broker outage must not count as a failed attempt.
     boolean excused =
         run.stopped
             && (outcome.getAction() == Action.RETRY || outcome.getAction() == Action.DEAD_LETTER);
@@ -276,24 +273,23 @@ final class Batches {
         renew(batch, current, now);
       }
     }
-    // Release the waiting batches if stuck handlers leave no free slot. The batches were already in
-    // flight when the node learned of the stuck handlers.
+    // Release the waiting batches if stuck handlers leave no free slot. The node sent these batches
+    // before it was notified of the stuck handlers.
     if (stuck > 0 && running + stuck >= concurrency) {
       releaseWaiting();
     }
   }
 
-  /** Returns whether the worker holds leases that are at risk but have not expired yet. */
+  /**  Returns whether the worker holds unexpired leases on unfinished work, and so must reconnect quickly.
+ */
   boolean isUrgent(long now) {
     return deadline.isPresent()
         && !isOverdue(now)
         && byToken.values().stream().anyMatch(Held::isAtRisk);
   }
 
-  /**
-   * Returns whether the worker must fail over because the current node is not extending its
-   * deadline.
-   */
+  /**  Returns whether the worker must fail over because the current node is not extending the session deadline.
+ */
   boolean mustMove(long now) {
     return isOverdue(now + MOVE_BEFORE) && now - openedAt >= MOVE_ATTEMPT && isUrgent(now);
   }

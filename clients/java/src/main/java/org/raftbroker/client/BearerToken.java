@@ -18,10 +18,8 @@ public final class BearerToken extends CallCredentials implements ClientIntercep
 
   private final Supplier<String> token;
 
-  /**
-   * Invokes {@code token} for each call, on the calling thread, because a thread handoff would cost
-   * more than the call.
-   */
+  /**  Creates credentials that invoke {@code token} for each call. The supplier runs on the calling thread to avoid the cost of a thread handoff.
+ */
   public BearerToken(Supplier<String> token) {
     this.token = token;
   }

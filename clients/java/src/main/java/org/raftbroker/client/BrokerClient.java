@@ -67,10 +67,8 @@ public final class BrokerClient implements AutoCloseable {
 
   private static final Duration KEEPALIVE_TIMEOUT = Duration.ofSeconds(3);
 
-  /**
-   * If a host name resolves to several addresses, new connections must not always pick the same
-   * address.
-   */
+  /**  A service config that shuffles a host name's addresses, so that new connections do not always pick the same address.
+ */
   private static final Map<String, ?> ANY_ADDRESS =
       Map.of(
           "loadBalancingConfig", List.of(Map.of("pick_first", Map.of("shuffleAddressList", true))));
@@ -312,11 +310,8 @@ public final class BrokerClient implements AutoCloseable {
     return nodes.channel(node);
   }
 
-  /**
-   * Drains all workers, waits for them to terminate, and then cancels all calls. Close publishers
-   * first, so that their in-flight messages can complete. Must not be called from a handler, which
-   * would wait for itself.
-   */
+  /**  Drains all workers, waits for them to terminate, and then cancels all calls. Close publishers first, so that their in-flight messages can complete. Must not be called from a handler, because that would deadlock.
+ */
   @Override
   public void close() {
     workers.forEach(Worker::drain);
@@ -453,10 +448,11 @@ public final class BrokerClient implements AutoCloseable {
       return connector
           .apply(address)
           .intercept(interceptors)
-          // The callbacks only hand off work to other threads, so an executor would just add
-          // overhead.
+          // Run callbacks on the transport thread, because they only hand off work to other
+          // threads.
           .directExecutor()
-          // The client implements its own retries, because it can fail over to other nodes.
+          // Disable gRPC's retries. The client implements its own, which can fail over to other
+          // nodes.
           .disableRetry()
           .defaultServiceConfig(ANY_ADDRESS)
           .maxInboundMessageSize(MAX_RESPONSE_BYTES)

@@ -62,7 +62,8 @@ public final class BrokerClientException extends RuntimeException {
             ? known
             : Status.fromThrowable(failure).asRuntimeException();
     String description = Objects.requireNonNullElse(e.getStatus().getDescription(), "");
-    // A proxy that loses its upstream node resets the stream, which gRPC reports as INTERNAL.
+    // Treat a stream reset as an outage. A proxy resets the stream when its upstream node fails,
+    // which gRPC reports as INTERNAL.
     boolean reset = e.getStatus().getCode() == Code.INTERNAL && description.contains("RST_STREAM");
     return new BrokerClientException(
         node + ": " + e.getMessage(),
@@ -130,14 +131,15 @@ public final class BrokerClientException extends RuntimeException {
    */
   public boolean isOutage() {
     return switch (code) {
-      // While the caller is still waiting, CANCELLED can only mean that the node was killed. gRPC
-      // reports UNKNOWN if the connection turns out to be closed when the call starts.
+      // CANCELLED and UNKNOWN also indicate an outage: gRPC reports CANCELLED if the node is killed
+      // during the call, and UNKNOWN if the connection was already closed.
       case UNAVAILABLE, DEADLINE_EXCEEDED, CANCELLED, UNKNOWN -> true;
       default -> false;
     };
   }
 
-  /** Returns whether the call cannot have reached a node. */
+  /**  Returns whether the request definitely did not reach a node.
+ */
   public boolean neverSent() {
     for (Throwable cause = getCause(); cause != null; cause = cause.getCause()) {
       if (cause instanceof ConnectException

@@ -19,7 +19,7 @@ final class Callbacks {
 
   private final Executor threads = Executors.newCachedThreadPool(new Daemons("callback"));
 
-  // Guarded by this. Holds at most one element per in-flight call or message.
+  // Pending completions, at most one per in-flight call or message. Guarded by this.
   private final Queue<Runnable> waiting = new ArrayDeque<>();
   private long begun;
   private int running;

@@ -16,10 +16,8 @@ import org.raftbroker.proto.ConsumeResponse;
  * Reads need no flow control, because the worker's concurrency limits how much the node sends.
  */
 final class ConsumeCall {
-  /**
-   * How long the stream may be idle. Nodes send a status every 2 s, but a large message on a slow
-   * link takes longer. Keepalive, which works at the byte level, detects a dead connection sooner.
-   */
+  /**  The stream idle timeout. It is well above the 2 s status interval, to allow for large messages on slow links. Keepalive pings detect a dead connection sooner.
+ */
   private static final Duration MAX_SILENCE = Duration.ofSeconds(25);
 
   private final String node;
@@ -64,9 +62,8 @@ final class ConsumeCall {
     return node;
   }
 
-  /**
-   * Records that a frame has arrived, and allows at least the client's timeout for the next frame.
-   */
+  /**  Restarts the idle timer after a frame has arrived. The idle timeout is at least {@code timeout}.
+ */
   void heard(Duration timeout) {
     deadlineNanos = System.nanoTime() + Math.max(MAX_SILENCE.toNanos(), timeout.toNanos());
   }

@@ -45,7 +45,7 @@ final class Failover {
    * throws the most informative error so far.
    */
   Duration next(BrokerClientException failure) {
-    // An error returned by a node is more informative than a missing response.
+    // Prefer an error returned by a node, which is more informative than a missing response.
     BrokerClientException best =
         mostInformativeError == null
                 || mostInformativeError.reason().isEmpty()

@@ -108,7 +108,8 @@ public final class Groups {
   }
 
   private CompletableFuture<GroupDescription> seek(SeekGroupRequest.Builder request) {
-    // A repeated seek would redeliver messages that were settled in the meantime.
+    // Retry only if the seek was not applied, because a repeated seek would redeliver messages that
+    // were settled in the meantime.
     return client.call(AdminGrpc.getSeekGroupMethod(), request.build(), IF_NOT_APPLIED);
   }
 

@@ -5,16 +5,13 @@ import java.util.Base64;
 import java.util.concurrent.atomic.AtomicLong;
 import org.raftbroker.proto.PublishRequest;
 
-/**
- * Generates unique idempotency keys. The keys start with {@code #} and are sequential, so nodes can
- * store dozens of them in one row, which is several times cheaper than storing random keys.
- * Thread-safe.
+/**  Generates unique idempotency keys. The keys start with {@code #} and are sequential, so nodes can store dozens of keys in one row, which is several times cheaper than storing random keys. Thread-safe.
  */
 final class IdempotencyKeyGenerator {
   private static final SecureRandom RANDOM = new SecureRandom();
 
-  // Keys share a row if they differ only in the last character, so that position cycles through all
-  // visible characters.
+  // The first value of a key's last character. That character cycles through all visible
+  // characters, because nodes store keys in one row if only their last character differs.
   private static final char FIRST_END = '!';
   private static final int ENDS = '~' - FIRST_END + 1;
 

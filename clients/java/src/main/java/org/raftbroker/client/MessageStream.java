@@ -27,12 +27,13 @@ public final class MessageStream implements AutoCloseable {
   /** The flow-control window, in frames. A frame holds up to 64 KiB, or one larger message. */
   private static final int WINDOW_FRAMES = 16;
 
-  /** Frames are requested in groups: each request costs a task on the transport's thread. */
+  /**  The number of frames to request at once. Requests are batched because each schedules a task on the transport thread.
+ */
   private static final int REFILL_FRAMES = 4;
 
   private final ClientCall<SubscribeRequest, MessageBatch> call;
   private final Consumer<MessageBatch> onFrame;
-  // Bounded by the requested frames: at most WINDOW_FRAMES, InPlace and End.
+  // Flow control bounds this queue to WINDOW_FRAMES frames, plus the InPlace and End events.
   private final BlockingQueue<Event> events = new LinkedBlockingQueue<>();
   private Iterator<MessageResponse> batch = Collections.emptyIterator();
   private int takenSinceRefill;

@@ -82,7 +82,8 @@ final class Nodes implements AutoCloseable {
     if (closed || !addresses.contains(named)) {
       return false;
     }
-    // Starts connecting if necessary. A later response will repeat the leader hint.
+    // Start connecting if necessary. The client can switch later, when another response repeats the
+    // leader hint.
     boolean connected = channel(named).getState(true) == ConnectivityState.READY;
     if (connected) {
       leader = named;

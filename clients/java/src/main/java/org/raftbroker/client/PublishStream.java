@@ -84,9 +84,9 @@ final class PublishStream {
   }
 
   private void drain() {
-    drainDue.set(false); // before polling: a message that arrives now starts another drain
+    drainDue.set(false); // clear first, so that a new message schedules another drain
     if (inFlight.isEmpty()) {
-      lastProgressNanos = System.nanoTime(); // an idle stream was not waiting for responses
+      lastProgressNanos = System.nanoTime(); // idle time does not count toward the timeout
     }
     List<PendingPublish> fresh = drainTaken();
     if (attempt == null) {
@@ -148,8 +148,8 @@ final class PublishStream {
       }
     }
     if (outage != null) {
-      // This node cannot accept publishes now, but another node may. Preserve the order for the
-      // retry.
+      // Requeue the rejected messages in their original order, because another node may accept
+      // them.
       elsewhere.forEach(inFlight::addFirst);
       from.cancel("this node cannot publish at the moment");
       onBroken(from, outage);
@@ -227,7 +227,8 @@ final class PublishStream {
     String node = attempt == null ? nodes.toPublishAt() : attempt.node;
     for (PendingPublish message : inFlight) {
       if (message.late(now)) {
-        // The message keeps its place in the queue, because its response may still arrive.
+        // Fail the future but leave the message in the queue, because its response may still
+        // arrive.
         message
             .id()
             .completeExceptionally(
@@ -256,8 +257,8 @@ final class PublishStream {
     try {
       thread.execute(() -> guarded(task));
     } catch (RejectedExecutionException e) {
-      // The client is closed. Its thread has failed the messages it owned; these messages were
-      // queued afterwards.
+      // Fail the messages that were queued after the client closed. The client thread has already
+      // failed the earlier messages.
       BrokerClientException closed = closed(e);
       for (PendingPublish next = taken.poll(); next != null; next = taken.poll()) {
         next.id().completeExceptionally(closed);

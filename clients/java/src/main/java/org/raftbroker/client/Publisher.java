@@ -88,7 +88,7 @@ public final class Publisher implements AutoCloseable {
         ids.remove();
       }
       ids.add(id);
-      // Under the lock, so that messages are sent in the order of the calls.
+      // Send while holding the lock, so that messages are sent in call order.
       stream.send(pending);
       return id;
     }

@@ -33,10 +33,8 @@ final class Receive {
   /** How long to wait for more messages after the first has arrived. */
   private static final Duration LINGER = Duration.ofMillis(50);
 
-  /**
-   * How long the stream may be idle. Nodes send a status at least every 2 s, but a large message
-   * takes longer.
-   */
+  /**  The stream idle timeout. It is well above the 2 s status interval, to allow for large messages.
+ */
   private static final Duration MAX_SILENCE = Duration.ofSeconds(25);
 
   private static final Duration RELEASE_TIMEOUT = Duration.ofSeconds(3);
@@ -47,7 +45,7 @@ final class Receive {
   private final int max;
   private final List<LeasedMessage> messages = new ArrayList<>();
 
-  // Whether the first frame has arrived, which starts the wait time.
+  // Whether the first frame has arrived. The wait time is measured from that frame.
   private boolean accepted;
   private long beganNanos;
   private Duration wait;
@@ -133,11 +131,8 @@ final class Receive {
     frame.getBatchesList().forEach(batch -> messages.addAll(batch.getMessagesList()));
   }
 
-  /**
-   * Releases the messages that were in flight when the call ended, by opening a new stream for the
-   * session. That stream must not receive messages, so it either has no free capacity, or drains
-   * and leaves.
-   */
+  /**  Releases the messages that were in flight when the call ended, by opening a new stream for the session. To avoid receiving more messages, the new stream either declares no free capacity or drains and closes.
+ */
   private void releaseUnread() throws InterruptedException {
     String node = nodes.current();
     messages.forEach(message -> self.addHeld(message.getLease()));
@@ -163,7 +158,8 @@ final class Receive {
     return next;
   }
 
-  /** The response stream of one request. The concurrency limits how much the node sends. */
+  /**  The response stream of one request. It needs no flow control, because the requested concurrency limits how much the node sends.
+ */
   private final class Frames extends ClientCall.Listener<ConsumeResponse> implements AutoCloseable {
     private final String node;
     private final ClientCall<?, ConsumeResponse> call;
@@ -182,7 +178,8 @@ final class Receive {
       started.halfClose();
     }
 
-    /** Returns null if no frame arrives in time, and throws if the call has ended. */
+    /**  Returns the next frame, or null on timeout. Throws if the call has terminated.
+ */
     @Nullable ConsumeResponse next(Duration limit) throws InterruptedException {
       Object event = events.poll(limit.toNanos(), TimeUnit.NANOSECONDS);
       if (event instanceof BrokerClientException end) {

@@ -75,7 +75,8 @@ final class RetryRounds {
     return !nodes.haveResponded() && timeouts == 0;
   }
 
-  /** Starts over after a success. */
+  /**  Resets the retry state after a successful call.
+ */
   void reset() {
     failed = 0;
     timeouts = 0;

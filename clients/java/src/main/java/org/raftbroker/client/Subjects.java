@@ -74,7 +74,7 @@ public final class Subjects {
    */
   public CompletableFuture<Long> purge(String subject, long upToId) {
     var request = PurgeSubjectRequest.newBuilder().setSubject(subject).setUpToId(upToId).build();
-    // Repeating a full purge would remove messages published in the meantime.
+    // A full purge is not idempotent: repeating it would remove messages published in the meantime.
     RetryPolicy retryPolicy = upToId == 0 ? IF_NOT_APPLIED : ALWAYS;
     return UnaryCall.map(
         client.call(AdminGrpc.getPurgeSubjectMethod(), request, retryPolicy),

@@ -105,9 +105,9 @@ public final class Subscription implements AutoCloseable {
     } else if (frame.hasProgress()
         && lastReceivedMillis == 0
         && options.start().equals(StartAt.newMessages())) {
-      // Resolve the "new messages" start position to an ID, because it would mean a later position
-      // after a reconnect. Other start positions are stable. Once a message has been received, its
-      // ID must remain the resume point, because rollback detection uses it.
+      // Resolve the "new messages" start position to an ID, so that a reconnect does not skip
+      // messages. Other start positions are stable. Once a message has been received, its ID must
+      // remain the resume point, because rollback detection uses it.
       nextId = Math.max(nextId, frame.getProgress().getHeadId() + 1);
     }
   }
@@ -152,7 +152,8 @@ public final class Subscription implements AutoCloseable {
   }
 
   private void openAt(String candidate, Duration share) throws InterruptedException {
-    // Progress frames give the position even if no message has been delivered yet.
+    // Always request progress frames, which provide a resume position before the first message
+    // arrives.
     SubscribeRequest from = start().request();
     SubscribeRequest.Builder request =
         from.toBuilder().setSubject(options.subject()).setProgress(true);

@@ -2,8 +2,7 @@ package org.raftbroker.client;
 
 import org.raftbroker.proto.PublishRequest;
 
-/**
- * Validates the strings in a message. Protobuf would silently encode an unpaired surrogate as "?".
+/**  Rejects messages whose strings contain an unpaired surrogate, which protobuf would silently encode as "?".
  */
 final class Texts {
   private Texts() {}

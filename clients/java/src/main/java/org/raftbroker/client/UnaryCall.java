@@ -38,10 +38,11 @@ record UnaryCall<Q, A>(
   /** Sends the request to {@code node}; {@code response} completes now or after later attempts. */
   void attempt() {
     if (response.isDone()) {
-      return; // cancelled
+      return; // the caller cancelled the call
     }
     String to = node.get();
-    // An unresponsive node may have received the request, so only idempotent requests fail over.
+    // Give a non-idempotent request the entire remaining timeout. It cannot fail over, because an
+    // unresponsive node may already have received it.
     int bytes = request instanceof MessageLite message ? message.getSerializedSize() : 0;
     Duration share = retryPolicy == RetryPolicy.ALWAYS ? search.share(bytes) : search.left();
     CallOptions options =
@@ -73,7 +74,8 @@ record UnaryCall<Q, A>(
     }
     try {
       Duration wait = search.next(failure);
-      // If the attempt throws, it fails the response future.
+      // The scheduled future can be ignored, because attempt() reports errors through the response
+      // future.
       var unused = timer.schedule(this::attempt, wait.toNanos(), TimeUnit.NANOSECONDS);
     } catch (BrokerClientException e) {
       response.completeExceptionally(e);

@@ -43,7 +43,8 @@ public final class Worker implements AutoCloseable {
    */
   private static final Duration LINGER = Duration.ofMillis(1);
 
-  /** Maximum reconnect delay while the worker holds messages that are at risk. */
+  /**  Maximum reconnect delay while the worker holds leases on unfinished work.
+ */
   private static final Duration URGENT_PAUSE = Duration.ofMillis(250);
 
   private final Nodes nodes;
@@ -143,11 +144,8 @@ public final class Worker implements AutoCloseable {
     throwFailure();
   }
 
-  /**
-   * Drains the worker and waits for it to terminate; {@link #await} reports the outcome. An
-   * interrupt terminates the worker immediately. A handler must call {@link #drain} instead,
-   * because it would otherwise wait for itself.
-   */
+  /**  Drains the worker and waits for it to terminate; {@link #await} reports the outcome. An interrupt terminates the worker immediately. A handler must call {@link #drain} instead, to avoid a deadlock.
+ */
   @Override
   public void close() {
     drain();
@@ -260,7 +258,8 @@ public final class Worker implements AutoCloseable {
     }
   }
 
-  /** Starts the timer, or shortens its interval if a short lease requires that. */
+  /**  Starts the lease timer, or shortens its interval to renew a shorter lease in time.
+ */
   private synchronized void adjustTicks() {
     if (tickNanos != batches.tickNanos()) {
       tickNanos = batches.tickNanos();
@@ -293,10 +292,8 @@ public final class Worker implements AutoCloseable {
     }
   }
 
-  /**
-   * Wakes one thread at a time, and that thread wakes the next one if messages are still waiting.
-   * Fast handlers therefore need few threads, regardless of the concurrency.
-   */
+  /**  Wakes one handler thread, which in turn wakes another thread if messages are still waiting. Fast handlers therefore need few threads, regardless of the concurrency.
+ */
   private void addThreadIfNeeded(long now) {
     if (!threadDue && batches.canStart(now)) {
       threadDue = true;
@@ -328,7 +325,8 @@ public final class Worker implements AutoCloseable {
     return start(System.nanoTime(), interrupt);
   }
 
-  /** Settles this thread's previous message, and returns its next one. */
+  /**  Settles the message that this thread just processed, and returns the next message to process.
+ */
   private synchronized Batches.@Nullable Run next(
       Batches.Run previous, Settlement outcome, Runnable interrupt) {
     var unused = Thread.interrupted(); // clear an interrupt meant for the previous message
@@ -364,7 +362,8 @@ public final class Worker implements AutoCloseable {
     flush();
   }
 
-  /** Sends the pending settlements, and leaves the group if no more will follow. */
+  /**  Sends the pending settlements, and leaves the group once the worker has drained.
+ */
   private void flush() {
     ConsumeCall current = call;
     if (current == null) {
@@ -396,7 +395,8 @@ public final class Worker implements AutoCloseable {
     try {
       Runtime.getRuntime().removeShutdownHook(shutdownHook);
     } catch (IllegalStateException shuttingDown) {
-      // The shutdown hook is already running, and returns when the worker terminates.
+      // The shutdown hook cannot be removed during JVM shutdown. It returns when the worker
+      // terminates.
     }
     ended.countDown();
     opened.countDown();

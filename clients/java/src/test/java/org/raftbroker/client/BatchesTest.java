@@ -31,7 +31,7 @@ class BatchesTest {
   private int signals;
 
   @Test
-  void aFailureDropsTheRestOfItsBatch() {
+  void handlerFailureDropsTheRestOfTheBatch() {
     receive(batch(4));
 
     process(RETRY);
@@ -58,7 +58,7 @@ class BatchesTest {
   }
 
   @Test
-  void renewsAfterEachThirdOfTheLeaseSinceTheLastSettlement() {
+  void renewsLeaseAfterAThirdOfItsDuration() {
     receive(batch(2));
     pass(10);
     assertThat(sent()).as("while it waits").containsExactly(settlement(1, EXTEND));
@@ -75,7 +75,7 @@ class BatchesTest {
   }
 
   @Test
-  void timedOutHandlerFailsAndIsStuckUntilItReturns() {
+  void timedOutHandlerCountsAsStuckUntilItReturns() {
     receive(batch(2));
     Batches.Run run = start();
 
@@ -113,7 +113,7 @@ class BatchesTest {
   }
 
   @Test
-  void lostWaitingBatchReleasesItsNextMessage() {
+  void releasesNextMessageWhenAQueuedBatchLosesItsLease() {
     receive(batch(4));
     process(ACK);
 
@@ -124,7 +124,7 @@ class BatchesTest {
   }
 
   @Test
-  void noBatchWaitsForAStuckHandler() {
+  void releasesBatchesQueuedBehindAStuckHandler() {
     receive(batch(1));
     start();
     lose();
@@ -138,7 +138,7 @@ class BatchesTest {
   }
 
   @Test
-  void warnsOfRejectedSettlementsWithoutFlooding() {
+  void rateLimitsWarningsAboutRejectedSettlements() {
     receive(batch(1000));
     for (int id = 1; id <= 1000; id++) {
       process(ACK);
@@ -204,7 +204,7 @@ class BatchesTest {
   }
 
   @Test
-  void aRejectedStartLosesTheBatch() {
+  void marksBatchAsLostWhenStartIsRejected() {
     receive(batch(1).setAlone(true));
     sent();
 
@@ -215,7 +215,7 @@ class BatchesTest {
   }
 
   @Test
-  void drainingReleasesTheRestAfterTheMessageInProgress() {
+  void drainReleasesUnstartedMessagesAfterCurrentHandlerFinishes() {
     receive(batch(4));
     Batches.Run run = start();
 

@@ -34,7 +34,7 @@ class CallbacksTest {
   }
 
   @Test
-  void blockedCallbacksDelayNoOtherFuture() throws Exception {
+  void blockedCallbacksDoNotDelayOtherFutures() throws Exception {
     Callbacks callbacks = new Callbacks();
     CompletableFuture<Long> response = new CompletableFuture<>();
     Semaphore running = new Semaphore(0);
@@ -58,7 +58,7 @@ class CallbacksTest {
   }
 
   @Test
-  void anObserverMayWaitForACall() throws Exception {
+  void observerCanBlockOnAClientCall() throws Exception {
     CompletableFuture<BrokerClient> built = new CompletableFuture<>();
     CompletableFuture<Long> fetched = new CompletableFuture<>();
     try (FailingNode node = FailingNode.serving();

@@ -7,10 +7,8 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class IdempotencyKeyGeneratorTest {
-  /**
-   * Nodes store keys that differ only in the last character together. Storing each key separately
-   * cost more than storing its message.
-   */
+  /**  Nodes store keys compactly only if the keys differ in just the last character.
+ */
   @Test
   void consecutiveKeysDifferInTheLastCharacterAcrossSubjects() {
     List<String> keys = Stream.generate(new IdempotencyKeyGenerator()::next).limit(35).toList();

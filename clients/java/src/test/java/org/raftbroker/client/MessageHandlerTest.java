@@ -9,7 +9,7 @@ import org.raftbroker.proto.LeasedMessage;
 
 class MessageHandlerTest {
   @Test
-  void awaitingPropagatesTheFuturesFailure() {
+  void asyncHandlerFailsWhenItsFutureFails() {
     IOException failure = new IOException("boom");
     MessageHandler handler = MessageHandler.awaiting(d -> CompletableFuture.failedStage(failure));
 

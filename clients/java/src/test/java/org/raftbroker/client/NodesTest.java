@@ -42,7 +42,7 @@ class NodesTest {
 
   /** Regression test: a failed leader was retried before the last node had been tried. */
   @Test
-  void aRoundTriesEveryNodeOnce() throws IOException, InterruptedException {
+  void triesEveryNodeOncePerRetryRound() throws IOException, InterruptedException {
     try (FailingNode leader = FailingNode.serving();
         Nodes nodes = nodes("n1:1", leader.address(), "n3:1")) {
       await(nodes, leader.address(), ConnectivityState.READY);

@@ -19,17 +19,13 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/**
- * Tests on which nodes and for how long the client retries; see {@link
- * BrokerClient.Builder#retryFor}.
+/**  Tests failover order and retry duration; see {@link BrokerClient.Builder#retryFor}.
  */
 class RetryTest {
   private static final ByteString BODY = ByteString.copyFromUtf8("hello");
 
-  /**
-   * Much longer than a test takes: if a call waits for this timeout, the test fails after {@link
-   * #WAIT_LIMIT}.
-   */
+  /**  A call timeout far above {@link #WAIT_LIMIT}, so that a test fails if a call waits for the timeout.
+ */
   private static final Duration TIMEOUT = Duration.ofMinutes(5);
 
   private static final Duration WAIT_LIMIT = Duration.ofSeconds(30);
@@ -98,7 +94,7 @@ class RetryTest {
 
   /** Regression test for a node that was killed between two calls. */
   @Test
-  void aConnectionThatWasJustClosedIsAnOutage() throws Exception {
+  void treatsAClosedConnectionAsAnOutage() throws Exception {
     com.google.rpc.Status closed =
         com.google.rpc.Status.newBuilder()
             .setCode(Code.UNKNOWN_VALUE)

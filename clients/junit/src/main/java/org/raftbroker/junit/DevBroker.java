@@ -34,10 +34,8 @@ public final class DevBroker implements BeforeAllCallback, TestInstancePreConstr
   private static final String READY = "RaftBroker is ready at ";
   private static final int START_SECONDS = 120;
 
-  /**
-   * Stops the server when stdin is closed, which happens after all of this JVM's shutdown hooks
-   * have run.
-   */
+  /**  A shell script that stops the server when stdin is closed, which happens after all of this JVM's shutdown hooks have run.
+ */
   private static final String UNTIL_END_OF_INPUT =
       "exec 3<&0; (read -r _ <&3; kill $$) >/dev/null 2>&1 & exec \"$@\"";
 
@@ -98,8 +96,8 @@ public final class DevBroker implements BeforeAllCallback, TestInstancePreConstr
         new ProcessBuilder(
                 "sh", "-c", UNTIL_END_OF_INPUT, "sh", program, "--dev", "--port=0", "--http-port=0")
             .redirectErrorStream(true);
-    // These variables are meant for the application under test; the node would reject them as
-    // settings.
+    // Remove the variables meant for the application under test, which the node would reject as
+    // invalid settings.
     builder.environment().keySet().removeIf(name -> name.startsWith("BROKER_"));
     Node started = new Node(builder.start(), new CompletableFuture<>());
     Thread reader = new Thread(() -> read(started), "raftbroker-dev-output");

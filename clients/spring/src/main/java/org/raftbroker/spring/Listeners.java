@@ -28,7 +28,7 @@ import org.springframework.core.log.LogAccessor;
  * before any bean is destroyed.
  */
 final class Listeners implements SmartLifecycle {
-  // Avoids the JDK logger, whose handlers are removed when JVM shutdown begins.
+  // Uses Spring's logger, because the JDK logger's handlers are removed when JVM shutdown begins.
   private static final LogAccessor log = new LogAccessor(Listeners.class);
 
   private final ConfigurableListableBeanFactory beans;
@@ -78,7 +78,8 @@ final class Listeners implements SmartLifecycle {
           method -> AnnotatedElementUtils.findMergedAnnotation(method, BrokerListener.class);
       return MethodIntrospector.selectMethods(type, annotation);
     } catch (IllegalStateException e) {
-      // A library bean may have methods that refer to classes missing from the class path.
+      // Skip this bean. Library beans may have methods that refer to classes missing from the class
+      // path.
       log.debug(e, "cannot scan " + type + " for listeners");
       return Map.of();
     }

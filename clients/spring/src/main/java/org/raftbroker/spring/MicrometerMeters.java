@@ -20,7 +20,7 @@ final class MicrometerMeters implements Meters, MeterBinder {
   @Override
   public void record(ClientEvent event) {
     BrokerClientException failure = event.failure();
-    // Stream frames have no duration.
+    // Skip events for successful stream frames, which have no duration to record.
     if (failure != null || !event.duration().isZero()) {
       String code = failure == null ? "OK" : failure.code().name();
       registry
