@@ -204,8 +204,7 @@ final class ArchitectureTest {
                   "is a clock, a hidden timer or the common pool",
                   ArchitectureTest::escapesTheScheduler));
 
-  /**  Bans periodic executor tasks, which are silently cancelled after their first exception.
- */
+  /** Bans periodic executor tasks, which are silently cancelled after their first exception. */
   @ArchTest
   static final ArchRule periodicTasksUseTheScheduler =
       noClasses()
@@ -226,8 +225,7 @@ final class ArchitectureTest {
         || (target.matches("java\\..*Async\\(.*") && !target.endsWith("Executor)"));
   }
 
-  /**  Code that applies entries must read through the store view, never through a reader.
- */
+  /** Code that applies entries must read through the store view, never through a reader. */
   @ArchTest
   static final ArchRule applyReadsThroughTheViewOnly =
       noClasses()
@@ -302,8 +300,7 @@ final class ArchitectureTest {
   static final ArchRule serfMembership =
       mayDependOn("server.membership.serf", ours("server.membership"), LOGGING, "org.msgpack..");
 
-  /**  The Kubernetes source supplements any provider, so it must not depend on a specific one.
- */
+  /** The Kubernetes source supplements any provider, so it must not depend on a specific one. */
   @ArchTest
   static final ArchRule kubernetesMembership =
       mayDependOn(
@@ -317,8 +314,7 @@ final class ArchitectureTest {
   static final ArchRule delivery =
       mayDependOn("engine.subscription", ours("raft"), ours("storage"), PROTOBUF, LOGGING);
 
-  /**  Delivery code may access the transport only through {@code Outbound}.
- */
+  /** Delivery code may access the transport only through {@code Outbound}. */
   @ArchTest
   static final ArchRule deliveryKnowsNoTransport =
       noClasses()
@@ -339,8 +335,7 @@ final class ArchitectureTest {
           PROTOBUF,
           LOGGING);
 
-  /**  Dispatch code may use the peer protocol's messages, but not a transport.
- */
+  /** Dispatch code may use the peer protocol's messages, but not a transport. */
   @ArchTest
   static final ArchRule dispatch =
       mayDependOn(
@@ -559,8 +554,7 @@ final class ArchitectureTest {
   @ArchTest
   static final ArchRule onlyOnePackageKnowsOpenTelemetry = onlyIn("server.tracing", OPEN_TELEMETRY);
 
-  /**  The metrics package depends on the packages whose observer interfaces it implements.
- */
+  /** The metrics package depends on the packages whose observer interfaces it implements. */
   @ArchTest
   static final ArchRule metrics =
       mayDependOn(
@@ -581,8 +575,7 @@ final class ArchitectureTest {
   @ArchTest
   static final ArchRule onlyOnePackageKnowsMicrometer = onlyIn("server.metrics", MICROMETER);
 
-  /**  The configuration loader depends on every package that defines a configuration record.
- */
+  /** The configuration loader depends on every package that defines a configuration record. */
   @ArchTest
   static final ArchRule serverConfig =
       mayDependOn(

@@ -158,8 +158,9 @@ final class TenantIsolationTest {
     assertThat(policies.set(forgetting("other.>"), OTHER)).succeedsWithin(TIMEOUT);
   }
 
-  /**  Regression test: deleting a subject raised the first ID of all new subjects under its policy.
- */
+  /**
+   * Regression test: deleting a subject raised the first ID of all new subjects under its policy.
+   */
   @Test
   void sharedPolicyKeepsOneIdFloorPerTenant() {
     Tenants tenants = new Tenants(Map.of("t.acme.", "acme"));

@@ -142,8 +142,7 @@ public final class TestShard
     return new TestShard(directory, JOURNAL_BYTES, number, InstantSource.system(), cluster);
   }
 
-  /**  This node's ID, its peers, and the members that host replicas.
- */
+  /** This node's ID, its peers, and the members that host replicas. */
   public record Cluster(String selfId, Peers peers, List<String> replicas, long timeoutMillis) {}
 
   private TestShard(

@@ -37,8 +37,10 @@ public record Address(String host, int port) {
     return new Address(host, port);
   }
 
-  /**  Reads an address from the configuration. Returns empty if the address is absent or invalid. An invalid address is recorded as a validation error, with {@code form} as the expected format.
- */
+  /**
+   * Reads an address from the configuration. Returns empty if the address is absent or invalid. An
+   * invalid address is recorded as a validation error, with {@code form} as the expected format.
+   */
   public static Optional<Address> read(
       ConfigSection yaml, String key, String ifAbsent, String form) {
     String text = yaml.text(key, ifAbsent);

@@ -6,7 +6,11 @@ import java.time.Duration;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/**  A configuration section, from which a config record reads its values. For an invalid value, every method records a validation error and returns the default, so that a failed startup reports all errors at once. Unknown keys are rejected with a suggestion of the closest known key. 
+/**
+ * A configuration section, from which a config record reads its values. For an invalid value, every
+ * method records a validation error and returns the default, so that a failed startup reports all
+ * errors at once. Unknown keys are rejected with a suggestion of the closest known key.
+ *
  * <p>Not thread-safe: the configuration is read on one thread at startup.
  */
 public interface ConfigSection {
@@ -17,14 +21,12 @@ public interface ConfigSection {
   /** Returns the subsection {@code key}, or an empty section if it is absent. */
   ConfigSection section(String key);
 
-  /**  Returns the list of sections under {@code key}, or an empty list if the key is absent.
- */
+  /** Returns the list of sections under {@code key}, or an empty list if the key is absent. */
   List<ConfigSection> sections(String key);
 
   String text(String key, String ifAbsent);
 
-  /**  Returns the file or directory path under {@code key}, or null if the key is absent.
- */
+  /** Returns the file or directory path under {@code key}, or null if the key is absent. */
   default @Nullable Path path(String key) {
     String text = text(key, "");
     try {

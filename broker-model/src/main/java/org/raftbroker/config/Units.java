@@ -15,8 +15,10 @@ public final class Units {
 
   private static final Pattern SIZE = Pattern.compile("([0-9]{1,18}) ?([A-Za-z]*)");
 
-  /**  The duration syntax. The number is limited to nine digits, so that adding a duration to a millisecond timestamp cannot overflow.
- */
+  /**
+   * The duration syntax. The number is limited to nine digits, so that adding a duration to a
+   * millisecond timestamp cannot overflow.
+   */
   private static final Pattern DURATION = Pattern.compile("([0-9]{1,9}) ?([a-z]+)");
 
   // The size units, from largest to smallest.
@@ -47,9 +49,12 @@ public final class Units {
     return parse(SIZE.matcher(text), BYTES);
   }
 
-  /**  Parses {@code 500ms}, {@code 30s}, {@code 5m}, {@code 12h} or {@code 7d}. The unit may be omitted only for 0.
- * @return empty if the text is not a duration
- */
+  /**
+   * Parses {@code 500ms}, {@code 30s}, {@code 5m}, {@code 12h} or {@code 7d}. The unit may be
+   * omitted only for 0.
+   *
+   * @return empty if the text is not a duration
+   */
   public static Optional<Duration> duration(String text) {
     return text.equals("0")
         ? Optional.of(Duration.ZERO)

@@ -24,8 +24,10 @@ import org.jspecify.annotations.Nullable;
  * steps to their own copies.
  */
 public final class Cursor {
-  /**  Maximum number of open (unsettled) IDs per cursor in an unordered group. Must be identical on all replicas, so that all replicas reject the same cursor updates.
- */
+  /**
+   * Maximum number of open (unsettled) IDs per cursor in an unordered group. Must be identical on
+   * all replicas, so that all replicas reject the same cursor updates.
+   */
   public static final int MAX_OPEN = 1024;
 
   private static final int MAX_NUMBER_BYTES = 10;
@@ -63,8 +65,10 @@ public final class Cursor {
   private long replayId;
   private boolean started;
 
-  /**  Returns whether the cursor has been positioned by a {@link Step}. An unstarted cursor takes its position from the group's start time.
- */
+  /**
+   * Returns whether the cursor has been positioned by a {@link Step}. An unstarted cursor takes its
+   * position from the group's start time.
+   */
   public boolean isStarted() {
     return started;
   }
@@ -90,14 +94,15 @@ public final class Cursor {
     return id <= resentId || id == replayId;
   }
 
-  /**  Returns whether a message has been removed: its ID is below the subject's first retained ID, and it is not being replayed from a dead letter.
- */
+  /**
+   * Returns whether a message has been removed: its ID is below the subject's first retained ID,
+   * and it is not being replayed from a dead letter.
+   */
   public boolean isRemoved(long id, long firstKeptId) {
     return id < firstKeptId && id != replayId;
   }
 
-  /**  Returns the highest ID that may be delivered to the group, including resent dead letters.
- */
+  /** Returns the highest ID that may be delivered to the group, including resent dead letters. */
   public long head(long lastMessageId) {
     return Math.max(lastMessageId, Math.max(resentId, replayId));
   }
@@ -108,8 +113,10 @@ public final class Cursor {
         + (replayId != 0 && replayId < firstKeptId ? 1 : 0);
   }
 
-  /**  Records that a dead letter was resent under the given ID. A dead letter that halted delivery on the subject must keep its original ID, and delivery resumes from that ID.
- */
+  /**
+   * Records that a dead letter was resent under the given ID. A dead letter that halted delivery on
+   * the subject must keep its original ID, and delivery resumes from that ID.
+   */
   public void resend(long id) {
     if (id == stoppedId) {
       stoppedId = 0;
@@ -180,8 +187,10 @@ public final class Cursor {
             + Math.max(0, toId - Math.max(passedId, fromId - 1));
   }
 
-  /**  Returns the highest ID that a cursor update may currently refer to. Only a seek lowers this limit.
- */
+  /**
+   * Returns the highest ID that a cursor update may currently refer to. Only a seek lowers this
+   * limit.
+   */
   public long reach(Group group) {
     return group.isOrdered() ? firstId() : passedId + MAX_OPEN - open.size();
   }
@@ -191,9 +200,11 @@ public final class Cursor {
     return apply(group, step, id -> {});
   }
 
-  /**  Applies a step. Returns false and leaves the cursor unchanged if the step is rejected.
- * @param forgiven called with each ID whose recorded failures are cleared by the step
- */
+  /**
+   * Applies a step. Returns false and leaves the cursor unchanged if the step is rejected.
+   *
+   * @param forgiven called with each ID whose recorded failures are cleared by the step
+   */
   public boolean apply(Group group, Step step, LongConsumer forgiven) {
     long id = step.id();
     Open before = unsettled(id);

@@ -8,12 +8,17 @@ import org.raftbroker.message.Tenants;
 import org.raftbroker.proto.log.LogGroup;
 import org.raftbroker.proto.log.LogGroupSettings;
 
-/**  One shard's view of a consumer group, which is a queue over a set of subjects. Shard 0 holds the authoritative definition, and the other shards hold copies. Identifiers are random, so that no counter needs to be kept after a group is deleted.
+/**
+ * One shard's view of a consumer group, which is a queue over a set of subjects. Shard 0 holds the
+ * authoritative definition, and the other shards hold copies. Identifiers are random, so that no
+ * counter needs to be kept after a group is deleted.
+ *
  * @param settings the settings, with all fields set
  * @param id generated when the group is created; scopes the dead letters
  * @param epoch generated on creation and on each seek of all subjects; scopes the cursors
  * @param revision generated on each change; never {@link #NO_REVISION}
- * @param startMillis the group's start time: a subject without a cursor starts with the messages published at or after this log time
+ * @param startMillis the group's start time: a subject without a cursor starts with the messages
+ *     published at or after this log time
  */
 public record Group(
     String name,
@@ -35,8 +40,10 @@ public record Group(
 
   private static final int FAIR_BUCKETS = 256;
 
-  /**  The number of quota slots charged for a group with fair scheduling, whose buckets use far more memory than a pattern.
- */
+  /**
+   * The number of quota slots charged for a group with fair scheduling, whose buckets use far more
+   * memory than a pattern.
+   */
   private static final int FAIR_GROUP_SLOTS = 16;
 
   public static long revisionOf(@Nullable Group group) {
@@ -66,8 +73,10 @@ public record Group(
     return false;
   }
 
-  /**  Returns the number of quota slots that the group uses. The count depends on the number of patterns, because patterns determine memory usage and matching time.
- */
+  /**
+   * Returns the number of quota slots that the group uses. The count depends on the number of
+   * patterns, because patterns determine memory usage and matching time.
+   */
   public int slots() {
     return buckets() == 1 ? subjects().size() : FAIR_GROUP_SLOTS;
   }
@@ -83,8 +92,10 @@ public record Group(
     return !settings.getUnordered();
   }
 
-  /**  Returns a subject's fairness key (its share): the leading tokens of its name up to the fairness depth, or the whole name if it has no further tokens.
- */
+  /**
+   * Returns a subject's fairness key (its share): the leading tokens of its name up to the fairness
+   * depth, or the whole name if it has no further tokens.
+   */
   public String share(Subject subject) {
     int end = 0;
     for (int tokens = settings.getFairnessDepth(); tokens > 0; tokens--) {
@@ -101,8 +112,11 @@ public record Group(
     return settings.getFairnessDepth() == 0 ? 1 : FAIR_BUCKETS;
   }
 
-  /**  Returns the index bucket of a subject. Fairness keys (shares) are hashed to buckets, so that the leader can serve a share with little work despite another share's large backlog, without tracking every share (McKenney, Stochastic Fairness Queueing, 1990).
- */
+  /**
+   * Returns the index bucket of a subject. Fairness keys (shares) are hashed to buckets, so that
+   * the leader can serve a share with little work despite another share's large backlog, without
+   * tracking every share (McKenney, Stochastic Fairness Queueing, 1990).
+   */
   public int bucket(Subject subject) {
     return Math.floorMod(share(subject).hashCode(), buckets());
   }

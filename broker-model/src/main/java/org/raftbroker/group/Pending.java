@@ -14,8 +14,7 @@ import org.raftbroker.message.Subject;
 public record Pending(long epoch, int bucket, long dueMillis, Subject subject)
     implements Comparable<Pending> {
 
-  /**  The due time of a subject on which a dead letter has halted delivery.
- */
+  /** The due time of a subject on which a dead letter has halted delivery. */
   public static final long NEVER = Long.MAX_VALUE;
 
   private static final Subject NO_NAME = Subject.accepted("");

@@ -5,14 +5,19 @@ import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogDeadLetter;
 
-/**  A single change to a group's state in one subject.
- * @param attempt the delivery attempt that this step completes; the step is rejected if this is not the message's current attempt
- * @param toId the last ID that a {@code SKIP} skips, a {@code SUSPECT} covers, or a {@code SCHEDULE} has taken into account
+/**
+ * A single change to a group's state in one subject.
+ *
+ * @param attempt the delivery attempt that this step completes; the step is rejected if this is not
+ *     the message's current attempt
+ * @param toId the last ID that a {@code SKIP} skips, a {@code SUSPECT} covers, or a {@code
+ *     SCHEDULE} has taken into account
  * @param dueMillis the time of the next attempt, since the Unix epoch
  * @param resentBytes for {@code RESEND}, the size of the dead letter
  * @param token for {@code HOLD}, the lease token
  * @param reason the failure reason
- * @param deadLetter for {@code DEAD_LETTER}, the dead letter. It includes the content, because the message may no longer be in the store
+ * @param deadLetter for {@code DEAD_LETTER}, the dead letter. It includes the content, because the
+ *     message may no longer be in the store
  */
 public record Step(
     Kind kind,
@@ -28,20 +33,24 @@ public record Step(
   /** The type of a step. */
   public enum Kind {
     ACK,
-    /**  Records a failed attempt and delays redelivery.
- */
+    /** Records a failed attempt and delays redelivery. */
     RETRY,
-    /**  Delays redelivery without recording a failed attempt.
- */
+    /** Delays redelivery without recording a failed attempt. */
     RELEASE,
-    /**  Delays redelivery until a durable lease expires. Only the lease holder may settle the message.
- */
+    /**
+     * Delays redelivery until a durable lease expires. Only the lease holder may settle the
+     * message.
+     */
     HOLD,
-    /**  Delays the first message of a batch whose lease has ended without a settlement. The attempt is not counted as failed, because any of the worker's messages could have caused the failure.
- */
+    /**
+     * Delays the first message of a batch whose lease has ended without a settlement. The attempt
+     * is not counted as failed, because any of the worker's messages could have caused the failure.
+     */
     SUSPECT,
-    /**  Like {@code SUSPECT}, but counts the attempt as failed, because the worker held no other message.
- */
+    /**
+     * Like {@code SUSPECT}, but counts the attempt as failed, because the worker held no other
+     * message.
+     */
     EXPIRE,
     /** Settles the message and stores its dead letter. */
     DEAD_LETTER,

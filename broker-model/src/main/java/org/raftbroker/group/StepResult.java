@@ -9,14 +9,12 @@ public record StepResult(boolean isApplied, long resentId) {
   public static final StepResult REJECTED = new StepResult(false, 0);
   public static final StepResult APPLIED = new StepResult(true, 0);
 
-  /**  Encodes this result as a number, because a log entry's outcome holds one number per step.
- */
+  /** Encodes this result as a number, because a log entry's outcome holds one number per step. */
   public long encode() {
     return isApplied ? Math.max(1, resentId) : 0;
   }
 
-  /**  Decodes the result of the given step; the inverse of {@link #encode}.
- */
+  /** Decodes the result of the given step; the inverse of {@link #encode}. */
   public static StepResult decode(Step step, long encoded) {
     if (encoded == 0) {
       return REJECTED;

@@ -75,8 +75,11 @@ public final class BrokerException extends RuntimeException {
         .build();
   }
 
-  /**  Wraps this error in a {@code CompletionException} without a stack trace. A future would otherwise create its own wrapper, and capturing the stack trace costs more than the rest of the call.
- */
+  /**
+   * Wraps this error in a {@code CompletionException} without a stack trace. A future would
+   * otherwise create its own wrapper, and capturing the stack trace costs more than the rest of the
+   * call.
+   */
   public CompletionException wrapped() {
     return new Wrapped(this);
   }

@@ -9,8 +9,7 @@ package org.raftbroker.message;
  * docs/reference/compatibility.md.
  */
 public final class FeatureLevel {
-  /**  The feature level of release 1.0, and the initial level of an empty log.
- */
+  /** The feature level of release 1.0, and the initial level of an empty log. */
   public static final int FIRST = 1;
 
   /** The level of release 1.1, which introduces shard splits. */

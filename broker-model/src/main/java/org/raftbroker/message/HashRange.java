@@ -7,8 +7,7 @@ package org.raftbroker.message;
  * @param number from 0 to {@code modulus - 1}
  */
 public record HashRange(int number, int modulus) {
-  /**  The range that contains every subject.
- */
+  /** The range that contains every subject. */
   public static final HashRange ALL = new HashRange(0, 1);
 
   public HashRange {
@@ -21,14 +20,12 @@ public record HashRange(int number, int modulus) {
     return modulus == 1 || remainder(subject, modulus) == number;
   }
 
-  /**  Returns the half of this range that stays in the parent shard after a split.
- */
+  /** Returns the half of this range that stays in the parent shard after a split. */
   public HashRange kept() {
     return new HashRange(number, 2 * modulus);
   }
 
-  /**  Returns the half of this range that moves to the child shard in a split.
- */
+  /** Returns the half of this range that moves to the child shard in a split. */
   public HashRange child() {
     return new HashRange(number + modulus, 2 * modulus);
   }

@@ -53,20 +53,26 @@ public record Layout(int first, int count) {
     return new HashRange(shard - base(shard), base(shard));
   }
 
-  /**  Returns the shard count once the current round of splits has doubled it. If no round is in progress, returns the count after the next round.
- */
+  /**
+   * Returns the shard count once the current round of splits has doubled it. If no round is in
+   * progress, returns the count after the next round.
+   */
   public int doubled() {
     return 2 * base(count);
   }
 
-  /**  Returns the shard count once the current round of splits is complete, or the current count if no round is in progress.
- */
+  /**
+   * Returns the shard count once the current round of splits is complete, or the current count if
+   * no round is in progress.
+   */
   public int target() {
     return count == base(count) ? count : doubled();
   }
 
-  /**  Returns the largest shard count up to {@code shards} that is the initial count times a power of two.
- */
+  /**
+   * Returns the largest shard count up to {@code shards} that is the initial count times a power of
+   * two.
+   */
   private int base(int shards) {
     return first * Integer.highestOneBit(shards / first);
   }

@@ -21,9 +21,12 @@ import org.raftbroker.proto.Rollback;
 public final class MessageFrame {
   private MessageFrame() {}
 
-  /**  Encodes a message as a frame. The encoding is deterministic across nodes.
- * @param previousId the ID of the previous message on its subject; 0 for the subject's first message
- */
+  /**
+   * Encodes a message as a frame. The encoding is deterministic across nodes.
+   *
+   * @param previousId the ID of the previous message on its subject; 0 for the subject's first
+   *     message
+   */
   public static byte[] encode(
       NewMessage message,
       long id,
@@ -115,8 +118,7 @@ public final class MessageFrame {
     return (int) crc.getValue();
   }
 
-  /**  Returns the message's ID, or 0 if the message is not stored in the log.
- */
+  /** Returns the message's ID, or 0 if the message is not stored in the log. */
   public static long id(byte[] frame) {
     return int64(frame, MessageResponse.ID_FIELD_NUMBER);
   }
@@ -162,8 +164,7 @@ public final class MessageFrame {
     }
   }
 
-  /**  Returns the ID of the preceding message on the same subject, or 0 if there is none.
- */
+  /** Returns the ID of the preceding message on the same subject, or 0 if there is none. */
   public static long previousId(byte[] frame) {
     return int64(frame, MessageResponse.PREVIOUS_ID_FIELD_NUMBER);
   }
@@ -214,8 +215,10 @@ public final class MessageFrame {
     }
   }
 
-  /**  Advances the stream to a field's value, assuming ascending field numbers. Returns false if the field is absent.
- */
+  /**
+   * Advances the stream to a field's value, assuming ascending field numbers. Returns false if the
+   * field is absent.
+   */
   private static boolean seek(CodedInputStream in, int field) throws IOException {
     for (int tag = in.readTag(); tag != 0; tag = in.readTag()) {
       int number = WireFormat.getTagFieldNumber(tag);

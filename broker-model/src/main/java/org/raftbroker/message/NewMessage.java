@@ -54,8 +54,7 @@ public record NewMessage(
     this(subject, body, expirationSeconds, headers, idempotency, ANY_HEAD, 0);
   }
 
-  /**  Maximum number of UTF-8 bytes per Java char.
- */
+  /** Maximum number of UTF-8 bytes per Java char. */
   public static final int UTF8_BYTES_PER_CHAR = 3;
 
   /**

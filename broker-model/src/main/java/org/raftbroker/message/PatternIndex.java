@@ -23,8 +23,10 @@ public final class PatternIndex<T> {
         .add(new Item<>(pattern, value));
   }
 
-  /**  Removes a value, if present. The pattern must be the same instance that the value was added with.
- */
+  /**
+   * Removes a value, if present. The pattern must be the same instance that the value was added
+   * with.
+   */
   public void remove(SubjectPattern pattern, T value) {
     itemsByPrefix.computeIfPresent(
         pattern.prefix(),

@@ -22,8 +22,10 @@ public record Share(List<SubjectPattern> patterns) {
     return patterns.stream().anyMatch(own -> own.covers(pattern));
   }
 
-  /**  Returns whether a caller that occupies {@code used} slots has reached its quota, given the number of free slots.
- */
+  /**
+   * Returns whether a caller that occupies {@code used} slots has reached its quota, given the
+   * number of free slots.
+   */
   public static boolean isExhausted(long used, long free) {
     return FREE_SLOTS_PER_USED_SLOT * used >= free;
   }

@@ -66,8 +66,7 @@ public final class Subject implements Comparable<Subject> {
     return name;
   }
 
-  /**  Returns whether the name is valid plain ASCII. This fast path covers most names.
- */
+  /** Returns whether the name is valid plain ASCII. This fast path covers most names. */
   private static boolean isPlain(String name) {
     int length = name.length();
     if (length > MAX_BYTES) {

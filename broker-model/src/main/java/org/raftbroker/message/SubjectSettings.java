@@ -1,6 +1,8 @@
 package org.raftbroker.message;
 
-/**  Per-subject settings, which apply in addition to the node-wide limits. A value of 0 means unset.
+/**
+ * Per-subject settings, which apply in addition to the node-wide limits. A value of 0 means unset.
+ *
  * @param defaultExpirationSeconds the lifetime of messages that specify no expiration
  * @param maxBodyBytes maximum body size; larger messages are rejected
  * @param maxMessages maximum number of retained messages; the oldest are removed first
@@ -25,14 +27,17 @@ public record SubjectSettings(
         maxBytes == 0 ? other.maxBytes : maxBytes);
   }
 
-  /**  Returns a message's effective lifetime in seconds, given the lifetime that the publisher requested. A result of 0 means unlimited.
- */
+  /**
+   * Returns a message's effective lifetime in seconds, given the lifetime that the publisher
+   * requested. A result of 0 means unlimited.
+   */
   public int expirationSeconds(int requested) {
     return requested == 0 ? defaultExpirationSeconds : requested;
   }
 
-  /**  Returns a message's lifetime capped at the subject's maximum age. Used below feature level 3.
- */
+  /**
+   * Returns a message's lifetime capped at the subject's maximum age. Used below feature level 3.
+   */
   public int cappedExpirationSeconds(int requested) {
     int seconds = expirationSeconds(requested);
     if (maxAgeSeconds == 0) {

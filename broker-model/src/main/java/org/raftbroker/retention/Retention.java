@@ -12,14 +12,20 @@ import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.proto.log.LogRetention;
 
-/**  One shard's view of the retention policies. Shard 0 holds the authoritative version, and the other shards hold copies.
+/**
+ * One shard's view of the retention policies. Shard 0 holds the authoritative version, and the
+ * other shards hold copies.
+ *
  * @param version incremented on each policy change
  * @param policies the policies; the first match applies to a subject
  * @param changedAtMillis the log time at which this shard received this version
- * @param floors the ID floors: for each pattern, the highest ID used by any subject whose state retention has deleted. Floors outlive their policies, because IDs must never repeat
- * @param restoreFloor an exclusive lower bound on new IDs in all subjects; 0 unless the shard was restored, {@link #UNDECIDED} between a restore by release 1.1 and the next entry
+ * @param floors the ID floors: for each pattern, the highest ID used by any subject whose state
+ *     retention has deleted. Floors outlive their policies, because IDs must never repeat
+ * @param restoreFloor an exclusive lower bound on new IDs in all subjects; 0 unless the shard was
+ *     restored, {@link #UNDECIDED} between a restore by release 1.1 and the next entry
  * @param recoveries the recoveries of this shard, oldest first
- * @param isPaused whether all removal rules are suspended, from a recovery until an operator resumes them
+ * @param isPaused whether all removal rules are suspended, from a recovery until an operator
+ *     resumes them
  */
 public record Retention(
     long version,
@@ -38,19 +44,21 @@ public record Retention(
   /** The version that marks a copy as stale, so that any authoritative version replaces it. */
   public static final long STALE_VERSION = -1;
 
-  /**  Maximum number of policies, limited because each publish is matched against every policy.
- */
+  /** Maximum number of policies, limited because each publish is matched against every policy. */
   public static final int MAX_POLICIES = 256;
 
-  /**  ID floors are merged once their count exceeds this threshold. Must be identical on all replicas.
- */
+  /**
+   * ID floors are merged once their count exceeds this threshold. Must be identical on all
+   * replicas.
+   */
   private static final int MERGE_THRESHOLD = 2 * MAX_POLICIES;
 
   /** The number of ID floors that a tenant keeps unmerged, regardless of other tenants' usage. */
   private static final int FLOORS_PER_TENANT = 16;
 
-  /**  Maximum number of ID floors, limited because each new subject is matched against every floor.
- */
+  /**
+   * Maximum number of ID floors, limited because each new subject is matched against every floor.
+   */
   private static final int MAX_FLOORS = 4096;
 
   public Retention {
@@ -75,8 +83,10 @@ public record Retention(
     return policy == null ? own : own.orElse(policy.limits());
   }
 
-  /**  Returns an upper bound on the IDs that a subject used before it was deleted by retention or lost in a restore.
- */
+  /**
+   * Returns an upper bound on the IDs that a subject used before it was deleted by retention or
+   * lost in a restore.
+   */
   public long floor(Subject subject) {
     long floor = Math.max(0, restoreFloor);
     for (Map.Entry<String, Long> each : floors.entrySet()) {
@@ -87,8 +97,10 @@ public record Retention(
     return floor;
   }
 
-  /**  Returns the next version with the given policy added. The policy takes precedence over broader policies.
- */
+  /**
+   * Returns the next version with the given policy added. The policy takes precedence over broader
+   * policies.
+   */
   public Retention with(RetentionPolicy policy) {
     List<RetentionPolicy> changed = new ArrayList<>(policies);
     int index = 0;
@@ -104,8 +116,7 @@ public record Retention(
         version + 1, changed, changedAtMillis, floors, restoreFloor, recoveries, isPaused);
   }
 
-  /**  Returns the next version with the given pattern's policy removed.
- */
+  /** Returns the next version with the given pattern's policy removed. */
   public Retention without(SubjectPattern subjects) {
     return new Retention(
         version + 1,
@@ -128,14 +139,15 @@ public record Retention(
         newVersion, newPolicies, nowMillis, floors, restoreFloor, recoveries, pauses);
   }
 
-  /**  Returns the next version with retention resumed.
- */
+  /** Returns the next version with retention resumed. */
   public Retention resumed() {
     return withPolicies(version + 1, policies, false, changedAtMillis);
   }
 
-  /**  Returns the state after a recovery. All ID floors are raised, because subjects created in the lost history may have used the IDs just above a floor.
- */
+  /**
+   * Returns the state after a recovery. All ID floors are raised, because subjects created in the
+   * lost history may have used the IDs just above a floor.
+   */
   public Retention after(Recovery recovery) {
     Map<String, Long> raised = new HashMap<>(floors);
     raised.replaceAll((pattern, floor) -> floor + recovery.skippedIds());
@@ -169,8 +181,7 @@ public record Retention(
     return Math.max(head + skipped, floor(subject));
   }
 
-  /**  Returns the total number of IDs skipped by all recoveries.
- */
+  /** Returns the total number of IDs skipped by all recoveries. */
   public long skippedIds() {
     return recoveries.stream().mapToLong(Recovery::skippedIds).sum();
   }
@@ -182,12 +193,15 @@ public record Retention(
     return recoveries.stream().anyMatch(Recovery::isDrill);
   }
 
-  /**  Returns a copy whose ID floor covers a subject that retention is deleting. Other tenants' floors are not raised.
- * @param subjects the pattern of the subject's policy
- * @param tenantPrefix empty if the subject has no tenant; floors then merge by first token
- * @param id the subject's highest ID
- * @return null if the floor table is full, in which case the subject must not be deleted
- */
+  /**
+   * Returns a copy whose ID floor covers a subject that retention is deleting. Other tenants'
+   * floors are not raised.
+   *
+   * @param subjects the pattern of the subject's policy
+   * @param tenantPrefix empty if the subject has no tenant; floors then merge by first token
+   * @param id the subject's highest ID
+   * @return null if the floor table is full, in which case the subject must not be deleted
+   */
   public @Nullable Retention withTenantFloor(
       SubjectPattern subjects, String tenantPrefix, long id) {
     String pattern = subjects.within(tenantPrefix).toString();
@@ -214,8 +228,10 @@ public record Retention(
             version, policies, changedAtMillis, raised, restoreFloor, recoveries, isPaused);
   }
 
-  /**  Returns whether adding a floor for this pattern could make {@link #withFloor} merge all floors into one global floor, assuming that every policy also adds a floor.
- */
+  /**
+   * Returns whether adding a floor for this pattern could make {@link #withFloor} merge all floors
+   * into one global floor, assuming that every policy also adds a floor.
+   */
   public boolean risksGlobalFloor(SubjectPattern subjects) {
     return floors.size() + policies.size() > MERGE_THRESHOLD
         && !floors.containsKey(subjects.toString());

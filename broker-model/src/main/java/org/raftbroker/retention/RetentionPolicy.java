@@ -5,7 +5,9 @@ import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.proto.log.LogRetentionPolicy;
 import org.raftbroker.proto.log.LogSettings;
 
-/**  The retention rules for the subjects that match a pattern.
+/**
+ * The retention rules for the subjects that match a pattern.
+ *
  * @param limits the default limits, which a subject's own settings override
  * @param removeSettled whether a message is removed once all groups have settled it
  * @param forgetAfterSeconds how long the state of an empty subject is kept; 0 for no limit

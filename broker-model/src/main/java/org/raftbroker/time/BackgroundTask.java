@@ -29,12 +29,15 @@ public final class BackgroundTask {
    */
   static final Duration GRACE_PERIOD = Duration.ofSeconds(10);
 
-  /**  The interval at which a persistent problem is logged, and also how long a task is reported as unhealthy after a programming error.
- */
+  /**
+   * The interval at which a persistent problem is logged, and also how long a task is reported as
+   * unhealthy after a programming error.
+   */
   static final Duration REPORT_PERIOD = Duration.ofMinutes(5);
 
-  /**  The default step timeout. It is several times the longest timeout for a call to another node.
- */
+  /**
+   * The default step timeout. It is several times the longest timeout for a call to another node.
+   */
   static final Duration DEFAULT_TIMEOUT = Duration.ofMinutes(2);
 
   private final String name;
@@ -65,8 +68,7 @@ public final class BackgroundTask {
     this.succeededNanos = finishedNanos;
   }
 
-  /**  Sets the maximum interval between step completions, and returns this task.
- */
+  /** Sets the maximum interval between step completions, and returns this task. */
   public synchronized BackgroundTask withTimeout(Duration maximum) {
     timeout = maximum;
     return this;
@@ -161,8 +163,7 @@ public final class BackgroundTask {
                 || thrown instanceof IllegalStateException));
   }
 
-  /**  Returns the task name. Instances of a per-shard task all have the same name.
- */
+  /** Returns the task name. Instances of a per-shard task all have the same name. */
   public String name() {
     return name;
   }

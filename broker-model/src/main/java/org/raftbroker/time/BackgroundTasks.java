@@ -20,14 +20,16 @@ public final class BackgroundTasks {
     this.nanoClock = nanoClock;
   }
 
-  /**  Registers a node-level task. The task is reported as stuck unless it completes steps regularly.
- */
+  /**
+   * Registers a node-level task. The task is reported as stuck unless it completes steps regularly.
+   */
   public BackgroundTask register(String name) {
     return add(new BackgroundTask(name, name, this));
   }
 
-  /**  Registers a per-shard task. The task is reported as stuck unless it completes steps regularly.
- */
+  /**
+   * Registers a per-shard task. The task is reported as stuck unless it completes steps regularly.
+   */
   public BackgroundTask register(String name, int shard) {
     return add(new BackgroundTask(name, name + " of shard " + shard, this));
   }

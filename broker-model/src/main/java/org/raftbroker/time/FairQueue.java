@@ -21,8 +21,10 @@ public final class FairQueue<T> {
     return queue == null ? 0 : queue.size();
   }
 
-  /**  Removes and returns the oldest item of the next key in round-robin order, or returns null if all queues are empty.
- */
+  /**
+   * Removes and returns the oldest item of the next key in round-robin order, or returns null if
+   * all queues are empty.
+   */
   public @Nullable T poll() {
     if (queues.isEmpty()) {
       return null;

@@ -4,7 +4,10 @@ import java.time.Duration;
 import java.util.concurrent.TimeoutException;
 import java.util.function.LongSupplier;
 
-/**  Fails a {@link BackgroundTask} whose steps return normally while its work does not advance. Only a new high-water mark counts as progress, so work that keeps starting over is detected as well. Not thread-safe.
+/**
+ * Fails a {@link BackgroundTask} whose steps return normally while its work does not advance. Only
+ * a new high-water mark counts as progress, so work that keeps starting over is detected as well.
+ * Not thread-safe.
  */
 public final class ProgressDeadline {
   private static final Duration LIMIT = Duration.ofMinutes(1);

@@ -81,8 +81,10 @@ public interface Scheduler extends Executor, AutoCloseable {
     return over;
   }
 
-  /**  Applies a timeout to a future and returns that future. On timeout, the future fails with a {@link TimeoutException}.
- */
+  /**
+   * Applies a timeout to a future and returns that future. On timeout, the future fails with a
+   * {@link TimeoutException}.
+   */
   default <T extends @Nullable Object> CompletableFuture<T> within(
       Duration timeout, CompletableFuture<T> future) {
     if (!future.isDone()) {

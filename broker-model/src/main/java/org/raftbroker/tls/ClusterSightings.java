@@ -19,8 +19,10 @@ public final class ClusterSightings {
    */
   private static final Duration LIFETIME = Duration.ofSeconds(30);
 
-  /**  Maximum number of tracked nodes. Bounds memory usage in a cluster without certificates, where callers can claim any name.
- */
+  /**
+   * Maximum number of tracked nodes. Bounds memory usage in a cluster without certificates, where
+   * callers can claim any name.
+   */
   private static final int MAX_NODES = 256;
 
   private final LongSupplier nanoClock;

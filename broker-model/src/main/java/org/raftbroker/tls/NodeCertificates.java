@@ -169,8 +169,10 @@ public final class NodeCertificates {
     return new CertificateCheck(chain -> requireNode(holder(chain), id));
   }
 
-  /**  Returns a new TLS context, so that earlier sessions with possibly outdated certificates are not resumed.
- */
+  /**
+   * Returns a new TLS context, so that earlier sessions with possibly outdated certificates are not
+   * resumed.
+   */
   public SSLContext context() {
     return Authorities.context(new KeyManager[] {own}, anyHolder());
   }

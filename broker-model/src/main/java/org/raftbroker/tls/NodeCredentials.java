@@ -42,8 +42,10 @@ public record NodeCredentials(
         otherNodeId, otherClusterId, id, clusterId.get());
   }
 
-  /**  Returns an error message for each node from a different cluster that recently contacted this node.
- */
+  /**
+   * Returns an error message for each node from a different cluster that recently contacted this
+   * node.
+   */
   public List<String> foreignNodes() {
     return sightings.recent().entrySet().stream()
         .filter(seen -> isForeign(seen.getValue()))

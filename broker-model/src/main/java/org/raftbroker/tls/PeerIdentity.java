@@ -14,8 +14,9 @@ public record PeerIdentity(Kind kind, String name, Instant expires) {
     CLIENT
   }
 
-  /**  The wildcard name used in a certificate that is shared by all nodes. It is not a valid node ID.
- */
+  /**
+   * The wildcard name used in a certificate that is shared by all nodes. It is not a valid node ID.
+   */
   private static final String ALL_NODES = "*";
 
   /** Returns whether the certificate's owner may act as the node with this ID. */

@@ -132,8 +132,7 @@ final class MessageFrameTest {
     return new NewMessage(ORDERS, ByteString.EMPTY, 0, headers, null);
   }
 
-  /**  Returns a random number, covering all varint lengths.
- */
+  /** Returns a random number, covering all varint lengths. */
   private static long number(Random random) {
     return random.nextLong() >>> (1 + random.nextInt(63));
   }

@@ -39,8 +39,7 @@ public final class RandomMessages {
     return new NewMessage(subject, body(), expirationSeconds, headers(), idempotency());
   }
 
-  /**  Returns a random body: empty, contiguous, or concatenated from two buffers.
- */
+  /** Returns a random body: empty, contiguous, or concatenated from two buffers. */
   private ByteString body() {
     byte[] first = new byte[random.nextInt(3) == 0 ? 0 : random.nextInt(400)];
     byte[] second = new byte[random.nextBoolean() ? 0 : random.nextInt(400)];

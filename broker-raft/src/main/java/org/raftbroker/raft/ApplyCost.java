@@ -14,7 +14,12 @@ import org.raftbroker.raft.command.Command.ApplyRetention;
 import org.raftbroker.raft.command.Command.CommandBatch;
 import org.raftbroker.raft.command.Command.SubjectCommand;
 
-/**  Estimates the heap and time that commands take to apply, which their encoded size does not reflect. The unit is one group's update for one subject: about 1 KiB and 10 microseconds. A subject's first group is free, because the entry size limits already bound its cost. Thread-safe; never blocks.
+/**
+ * Estimates the heap and time that commands take to apply, which their encoded size does not
+ * reflect. The unit is one group's update for one subject: about 1 KiB and 10 microseconds. A
+ * subject's first group is free, because the entry size limits already bound its cost. Thread-safe;
+ * never blocks.
+ *
  * @param fanOut see {@code ShardReader.fanOut}; 0 on a node without a replica
  * @param shards the number of shards that may apply entries on this node at the same time
  * @param isFinalized whether all nodes are able to split a submission that the leader rejects
@@ -35,8 +40,10 @@ record ApplyCost(ToIntFunction<Subject> fanOut, IntSupplier shards, BooleanSuppl
    */
   private static final int REPEATS_PER_UNIT = 8;
 
-  /**  A group update costs one extra unit per this many bytes of subject name, because each update copies the name several times.
- */
+  /**
+   * A group update costs one extra unit per this many bytes of subject name, because each update
+   * copies the name several times.
+   */
   private static final int NAME_BYTES_PER_UNIT = 128;
 
   /** Returns the cost at which a submission or an entry is full. */
@@ -44,8 +51,10 @@ record ApplyCost(ToIntFunction<Subject> fanOut, IntSupplier shards, BooleanSuppl
     return Math.max(MIN_BUDGET, NODE_BUDGET / shards.getAsInt());
   }
 
-  /**  Returns whether a submission is so costly that it must be split. The limit includes a margin for senders whose view of the groups is outdated.
- */
+  /**
+   * Returns whether a submission is so costly that it must be split. The limit includes a margin
+   * for senders whose view of the groups is outdated.
+   */
   boolean exceedsLimit(List<Subject> subjects) {
     int limit = isFinalized.getAsBoolean() ? 2 * budget() : MIXED_VERSION_LIMIT;
     return subjects.size() > 1 && meter().add(subjects, limit) < subjects.size();

@@ -63,8 +63,11 @@ final class ArchiveReads {
                     : confirm(new LostRange(subject, id, id)).thenApply(removed -> null));
   }
 
-  /**  Reads messages from the archive, starting at an evicted ID and stopping before the first lost message. The returned range may contain no messages, in which case the caller continues after the range.
- */
+  /**
+   * Reads messages from the archive, starting at an evicted ID and stopping before the first lost
+   * message. The returned range may contain no messages, in which case the caller continues after
+   * the range.
+   */
   CompletableFuture<MessageRange> read(Subject subject, long fromId, int maxBytes) {
     ArchiveQuery query = ArchiveQuery.from(reader, subject, fromId, now());
     if (query.expected().isEmpty()) {
@@ -77,8 +80,11 @@ final class ArchiveReads {
         .thenCompose(response -> check(query, response));
   }
 
-  /**  Retries a failed read, stopping before the corrupt message, which is then treated as lost. If the log does not record that the message must exist, propagates the failure instead, so that the message is not mistaken for an expired message.
- */
+  /**
+   * Retries a failed read, stopping before the corrupt message, which is then treated as lost. If
+   * the log does not record that the message must exist, propagates the failure instead, so that
+   * the message is not mistaken for an expired message.
+   */
   private CompletableFuture<MessageRange> withoutDamaged(
       ArchiveQuery query, int maxBytes, Throwable failure) {
     return failure.getCause() instanceof DamagedMessageException damaged
@@ -103,8 +109,10 @@ final class ArchiveReads {
         : completedFuture(before);
   }
 
-  /**  Rechecks a suspected message loss. Fails the read unless this replica was merely lagging, and the range's first message has since been removed or skipped.
- */
+  /**
+   * Rechecks a suspected message loss. Fails the read unless this replica was merely lagging, and
+   * the range's first message has since been removed or skipped.
+   */
   private CompletableFuture<Void> confirm(LostRange lost) {
     return replica
         .readBarrier()
@@ -129,8 +137,11 @@ final class ArchiveReads {
     return range != null && range.mustExistAt(now()) && id >= reader.firstId(subject);
   }
 
-  /**  Returns the first evicted ID whose message was published at or after the given time. A lost message also qualifies if it may have been published that late. Returns an ID above {@code evictedId} if there is none.
- */
+  /**
+   * Returns the first evicted ID whose message was published at or after the given time. A lost
+   * message also qualifies if it may have been published that late. Returns an ID above {@code
+   * evictedId} if there is none.
+   */
   CompletableFuture<Long> firstIdAtOrAfter(Subject subject, long evictedId, long timeMillis) {
     return SharedArchive.rejecting(
             archive(subject)

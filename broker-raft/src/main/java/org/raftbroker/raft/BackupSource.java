@@ -4,7 +4,10 @@ import com.google.protobuf.ByteString;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
-/**  Serves checkpoints of this node's replicas, and the subsequent log entries, to backup clients. The public API is defined in {@code admin.proto}. Thread-safe and non-blocking. Errors are {@link org.raftbroker.message.BrokerException}s, either thrown or returned in the future.
+/**
+ * Serves checkpoints of this node's replicas, and the subsequent log entries, to backup clients.
+ * The public API is defined in {@code admin.proto}. Thread-safe and non-blocking. Errors are {@link
+ * org.raftbroker.message.BrokerException}s, either thrown or returned in the future.
  */
 public interface BackupSource {
   /**
@@ -38,10 +41,13 @@ public interface BackupSource {
   /** A checkpoint file. Files with the same tag have the same content. */
   record File(String name, String tag, long bytes) {}
 
-  /**  A page of log entries ending at {@code lastIndex}. Contains only entries that change the store.
- * @param completeUntilMillis the time up to which all acknowledged changes are included; 0 if more entries are available
- * @param newShard the shard that the last entry has split off; 0 if none
- */
+  /**
+   * A page of log entries ending at {@code lastIndex}. Contains only entries that change the store.
+   *
+   * @param completeUntilMillis the time up to which all acknowledged changes are included; 0 if
+   *     more entries are available
+   * @param newShard the shard that the last entry has split off; 0 if none
+   */
   record LogPage(
       List<EncodedEntry> entries, long lastIndex, long completeUntilMillis, int newShard) {}
 

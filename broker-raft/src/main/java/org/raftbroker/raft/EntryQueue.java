@@ -40,8 +40,12 @@ final class EntryQueue {
    */
   private static final int MAX_FULL_IN_FLIGHT = 3;
 
-  /**  The per-message apply cost above which submissions are throttled. After a full entry exceeds this cost, similar submissions are delayed by that entry's duration. Commits do not wait for followers to apply entries, so followers would otherwise fall behind and delay reads for all tenants.
- */
+  /**
+   * The per-message apply cost above which submissions are throttled. After a full entry exceeds
+   * this cost, similar submissions are delayed by that entry's duration. Commits do not wait for
+   * followers to apply entries, so followers would otherwise fall behind and delay reads for all
+   * tenants.
+   */
   private static final long HIGH_FAN_OUT = 16;
 
   private static final long MAX_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(250);

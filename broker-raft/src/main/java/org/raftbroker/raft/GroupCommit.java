@@ -45,12 +45,13 @@ import org.raftbroker.time.Scheduler;
  * because completions run callbacks.
  */
 final class GroupCommit {
-  /**  Maximum number of full submissions in flight: half of the shard's deduplication window.
- */
+  /** Maximum number of full submissions in flight: half of the shard's deduplication window. */
   private static final int MAX_FULL_IN_FLIGHT = OriginState.WINDOW / 2;
 
-  /**  The idle time after which this node starts a new producer session (origin). It is well below the one hour after which the shard expires idle sessions.
- */
+  /**
+   * The idle time after which this node starts a new producer session (origin). It is well below
+   * the one hour after which the shard expires idle sessions.
+   */
   private static final long ORIGIN_IDLE_NANOS = TimeUnit.MINUTES.toNanos(10);
 
   private static final long FIRST_RETRY_MILLIS = 5;
@@ -236,8 +237,10 @@ final class GroupCommit {
     timer.execute(this::sendWaiting);
   }
 
-  /**  Unblocks any child shards that no longer need to wait for this shard, and returns whether this shard may send new batches.
- */
+  /**
+   * Unblocks any child shards that no longer need to wait for this shard, and returns whether this
+   * shard may send new batches.
+   */
   private boolean isPastSplits() {
     if (awaitsParent
         || awaitsChild
@@ -280,8 +283,11 @@ final class GroupCommit {
     timer.execute(this::sendWaiting);
   }
 
-  /**  Requeues a batch that was permanently rejected after a split, and all later batches, to preserve order. Returns the shard count that the rejection implies, or 0 if this node already knows about the split.
- */
+  /**
+   * Requeues a batch that was permanently rejected after a split, and all later batches, to
+   * preserve order. Returns the shard count that the rejection implies, or 0 if this node already
+   * knows about the split.
+   */
   private int requeueRejected(InFlightBatch denied) {
     requeue(denied);
     awaitsChild = releasedChildren == children.size();
@@ -325,8 +331,11 @@ final class GroupCommit {
     return attempts;
   }
 
-  /**  Returns whether a full submission may be sent while others are in flight. The limit is needed because a submission with large messages can far exceed the batch size, and the leader holds all nodes' submissions in memory.
- */
+  /**
+   * Returns whether a full submission may be sent while others are in flight. The limit is needed
+   * because a submission with large messages can far exceed the batch size, and the leader holds
+   * all nodes' submissions in memory.
+   */
   private boolean mayFillAnotherBatch() {
     return queue.bytes() >= config.maxBatchBytes()
         && !inFlightBatches.getLast().batch.selection.isCostly
@@ -569,8 +578,7 @@ final class GroupCommit {
         .handle((done, failure) -> null);
   }
 
-  /**  The requests that are sent together in one submission.
- */
+  /** The requests that are sent together in one submission. */
   private record Batch(Submission submission, RequestQueue.Selection selection) {
     void reply(@Nullable Outcome outcome, @Nullable BrokerException failure) {
       int from = 0;

@@ -26,8 +26,7 @@ public record GroupCommitConfig(
   public static final GroupCommitConfig DEFAULT =
       new GroupCommitConfig(512 * KIB, 4096, 16L * MIB, Duration.ofSeconds(10));
 
-  /**  Reads the configuration section. Validation errors are recorded in {@code yaml}.
- */
+  /** Reads the configuration section. Validation errors are recorded in {@code yaml}. */
   public static GroupCommitConfig read(ConfigSection yaml) {
     return new GroupCommitConfig(
         DEFAULT.maxBatchBytes,

@@ -57,8 +57,7 @@ final class LeaderContact {
     hasResponse = true;
   }
 
-  /**  Returns how long the leader has failed to respond to probes, in milliseconds.
- */
+  /** Returns how long the leader has failed to respond to probes, in milliseconds. */
   synchronized long silentMillis() {
     return hasResponse
         ? 0

@@ -15,13 +15,23 @@ import org.raftbroker.message.Reason;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.Outcome;
 
-/**  Locates a shard's leader. While the local replica is serving, it knows the leader. Otherwise the leader is learned from responses to forwarded submissions: a non-leader returns a leader hint, and without a hint the replicas are tried in turn. Group commit forwards submissions through this class, so this class sees every response. 
- * <p>The shard is considered leaderless once every replica has denied being the leader or was unreachable, until a replica accepts a submission. During that time publishes are rejected without reaching any replica, so all replicas are polled with empty submissions. 
+/**
+ * Locates a shard's leader. While the local replica is serving, it knows the leader. Otherwise the
+ * leader is learned from responses to forwarded submissions: a non-leader returns a leader hint,
+ * and without a hint the replicas are tried in turn. Group commit forwards submissions through this
+ * class, so this class sees every response.
+ *
+ * <p>The shard is considered leaderless once every replica has denied being the leader or was
+ * unreachable, until a replica accepts a submission. During that time publishes are rejected
+ * without reaching any replica, so all replicas are polled with empty submissions.
+ *
  * <p>Thread-safe. Never calls other classes while holding its lock.
  */
 final class LeaderSearch {
-  /**  The interval at which all replicas are polled while the leader is unknown. Publishes can be delayed by up to this interval.
- */
+  /**
+   * The interval at which all replicas are polled while the leader is unknown. Publishes can be
+   * delayed by up to this interval.
+   */
   private static final long ASK_ALL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
   private final int shard;
@@ -45,9 +55,9 @@ final class LeaderSearch {
   private long lastAskedAllNanos;
   private @Nullable String adopted;
 
-  /** 
- * @param own the local replica's log; this node does not necessarily have a replica
- */
+  /**
+   * @param own the local replica's log; this node does not necessarily have a replica
+   */
   LeaderSearch(
       int shard,
       ReplicatedLog own,
@@ -68,8 +78,10 @@ final class LeaderSearch {
     return serves.getAsBoolean() && own.leads();
   }
 
-  /**  Returns the member to contact next: the leader if known, otherwise a member that may know the leader.
- */
+  /**
+   * Returns the member to contact next: the leader if known, otherwise a member that may know the
+   * leader.
+   */
   @Nullable String leaderId() {
     return usesLocalReplicaOnly() ? own.leaderId() : nextCandidate(others());
   }
@@ -130,8 +142,7 @@ final class LeaderSearch {
         .whenComplete((outcomes, failure) -> learn(memberId, failure));
   }
 
-  /**  Probes whether the leader accepts publishes, at most once per {@code periodMillis}.
- */
+  /** Probes whether the leader accepts publishes, at most once per {@code periodMillis}. */
   void probe(long periodMillis) {
     if (!contact.beginProbe(periodMillis)) {
       return;
@@ -155,8 +166,10 @@ final class LeaderSearch {
                             : null));
   }
 
-  /**  Returns how long the leader has failed to respond to probes, or 0 if the leader was only just elected.
- */
+  /**
+   * Returns how long the leader has failed to respond to probes, or 0 if the leader was only just
+   * elected.
+   */
   long silentMillis() {
     boolean usesLocalReplicaOnly = usesLocalReplicaOnly();
     String ownLeader = own.leaderId();
@@ -239,8 +252,7 @@ final class LeaderSearch {
     }
   }
 
-  /**  Returns why the local replica is out of service, or null if it is in service.
- */
+  /** Returns why the local replica is out of service, or null if it is in service. */
   @Nullable String ownProblem() {
     return own.problem();
   }

@@ -17,20 +17,28 @@ import org.raftbroker.time.Scheduler;
  * <p>Guarded by its owner's lock.
  */
 final class Linger {
-  /**  The batch size at which lingering stops, because the per-entry overhead is already negligible.
- */
+  /**
+   * The batch size at which lingering stops, because the per-entry overhead is already negligible.
+   */
   private static final int ENOUGH_BYTES = 16 << 10;
 
-  /**  Minimum batch size that triggers lingering. Smaller batches can form by chance, so they do not indicate synchronous callers.
- */
+  /**
+   * Minimum batch size that triggers lingering. Smaller batches can form by chance, so they do not
+   * indicate synchronous callers.
+   */
   private static final int MIN_MESSAGES = 4;
 
-  /**  Callers are considered synchronous if a batch's message count exceeds, by more than this factor, the number of messages that arrived while the batch was in flight.
- */
+  /**
+   * Callers are considered synchronous if a batch's message count exceeds, by more than this
+   * factor, the number of messages that arrived while the batch was in flight.
+   */
   private static final int FEW_ARRIVALS_RATIO = 3;
 
-  /**  The number of rounds after which lingering is tried even though traffic looks asynchronous. Two alternating groups of synchronous callers look like steady traffic, and lingering once merges them.
- */
+  /**
+   * The number of rounds after which lingering is tried even though traffic looks asynchronous. Two
+   * alternating groups of synchronous callers look like steady traffic, and lingering once merges
+   * them.
+   */
   private static final int ROUNDS_BETWEEN_TRIALS = 16;
 
   private static final long MAX_NANOS = TimeUnit.MILLISECONDS.toNanos(5);

@@ -27,8 +27,7 @@ import org.raftbroker.time.FairLimiter;
  * evicted messages, and the leader's commit index for reads that need the latest state.
  */
 final class LocalReplica implements ShardQueries {
-  /**  Maximum number of concurrent disk reads, which is enough to keep the disk threads busy.
- */
+  /** Maximum number of concurrent disk reads, which is enough to keep the disk threads busy. */
   private static final int CONCURRENT_READS = 4;
 
   /**
@@ -137,8 +136,10 @@ final class LocalReplica implements ShardQueries {
     throw notFoundError(subject, id);
   }
 
-  /**  Returns the error for an unpublished ID as a failed future. It is not thrown, because polling clients trigger it routinely.
- */
+  /**
+   * Returns the error for an unpublished ID as a failed future. It is not thrown, because polling
+   * clients trigger it routinely.
+   */
   private static CompletableFuture<StoredMessage> notPublished(
       Subject subject, long id, long head) {
     String why = which(subject, id) + " is not published; the highest id so far is " + head;
@@ -200,8 +201,7 @@ final class LocalReplica implements ShardQueries {
     return fromDisk(subject, () -> CompletableFuture.completedFuture(read.get()));
   }
 
-  /**  Runs a disk read that may fall back to the archive.
- */
+  /** Runs a disk read that may fall back to the archive. */
   <T extends @Nullable Object> CompletableFuture<T> fromDisk(
       Subject subject, Supplier<CompletableFuture<T>> read) {
     return inLane(tenants.get().nameOf(subject), read);
@@ -302,8 +302,10 @@ final class LocalReplica implements ShardQueries {
         .thenCompose(done -> fromDisk(subject, () -> firstIdNow(subject, timeMillis)));
   }
 
-  /**  Finds the first ID at or after the given time in the replica's applied state. Runs on the calling thread.
- */
+  /**
+   * Finds the first ID at or after the given time in the replica's applied state. Runs on the
+   * calling thread.
+   */
   CompletableFuture<Long> firstIdNow(Subject subject, long timeMillis) {
     long inStore = reader.firstIdAtOrAfter(subject, timeMillis);
     long evictedId = reader.evictedId(subject);
@@ -370,8 +372,7 @@ final class LocalReplica implements ShardQueries {
     return now(log::raftState);
   }
 
-  /**  Performs a read barrier. Like a publish, the barrier is retried during a leader election.
- */
+  /** Performs a read barrier. Like a publish, the barrier is retried during a leader election. */
   @Override
   public CompletableFuture<Void> readBarrier() {
     long timeoutNanos = TimeUnit.MILLISECONDS.toNanos(shared.leaderlessTimeoutMillis());
@@ -403,8 +404,7 @@ final class LocalReplica implements ShardQueries {
         : new BrokerException(Reason.REPLICA_UNAVAILABLE, problem + "; retry on another node");
   }
 
-  /**  Indicates that this replica did not apply the confirmed commit index before the timeout.
- */
+  /** Indicates that this replica did not apply the confirmed commit index before the timeout. */
   private static final class ReplicaLagException extends RuntimeException {
     private static final long serialVersionUID = 1;
 

@@ -15,11 +15,15 @@ import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.SubjectState;
 import org.raftbroker.storage.SubjectState.Gap;
 
-/**  The part of a subject's history that was lost in one disaster recovery.
+/**
+ * The part of a subject's history that was lost in one disaster recovery.
+ *
  * @param pointMillis the recovery point
  * @param untilMillis the time of the recovery
  * @param ids the skipped IDs; empty if they can no longer be distinguished from removed messages
- * @param reservedFromId the start of the reserved range directly before {@code ids}, or the start of {@code ids} if there is no such range. A restore from the databases turns unarchived messages into reserved IDs
+ * @param reservedFromId the start of the reserved range directly before {@code ids}, or the start
+ *     of {@code ids} if there is no such range. A restore from the databases turns unarchived
+ *     messages into reserved IDs
  */
 public record LostHistory(long pointMillis, long untilMillis, Gap ids, long reservedFromId) {
   private static final Gap UNKNOWN = new Gap(1, 0);
@@ -32,8 +36,7 @@ public record LostHistory(long pointMillis, long untilMillis, Gap ids, long rese
         .findFirst();
   }
 
-  /**  Returns the subject's lost history for each recovery of its shard, oldest first.
- */
+  /** Returns the subject's lost history for each recovery of its shard, oldest first. */
   static List<LostHistory> of(Subject subject, @Nullable SubjectState state, ShardReader reader) {
     Retention retention = reader.retention();
     List<Recovery> recoveries = retention.recoveries();
@@ -83,8 +86,10 @@ public record LostHistory(long pointMillis, long untilMillis, Gap ids, long rese
     return gaps;
   }
 
-  /**  Attributes {@code count} skipped IDs to the last gap that is large enough, and returns that gap. Smaller gaps are ordinary ID reservations.
- */
+  /**
+   * Attributes {@code count} skipped IDs to the last gap that is large enough, and returns that
+   * gap. Smaller gaps are ordinary ID reservations.
+   */
   private static Gap takeLast(Deque<Gap> gaps, long count) {
     while (count > 0 && !gaps.isEmpty()) {
       Gap gap = gaps.removeLast();
@@ -98,14 +103,18 @@ public record LostHistory(long pointMillis, long untilMillis, Gap ids, long rese
     return UNKNOWN;
   }
 
-  /**  Returns whether an ID lies in the skipped range. The last skipped ID is excluded, because a subscriber that starts at the first new message has lost nothing.
- */
+  /**
+   * Returns whether an ID lies in the skipped range. The last skipped ID is excluded, because a
+   * subscriber that starts at the first new message has lost nothing.
+   */
   boolean containsId(long id) {
     return ids.fromId() <= id && id < ids.toId();
   }
 
-  /**  Returns whether the message with the given ID was lost. The caller must know that such a message existed.
- */
+  /**
+   * Returns whether the message with the given ID was lost. The caller must know that such a
+   * message existed.
+   */
   boolean containsMessageId(long id) {
     return reservedFromId <= id && id <= ids.toId();
   }

@@ -17,8 +17,7 @@ import org.raftbroker.message.Reason;
  * itself is returned to the caller. Thread-safe; never blocks.
  */
 final class OtherReplicas {
-  /**  The delay between retries. A leader election typically completes within a few retries.
- */
+  /** The delay between retries. A leader election typically completes within a few retries. */
   static final Duration PAUSE = Duration.ofMillis(50);
 
   private final int shard;

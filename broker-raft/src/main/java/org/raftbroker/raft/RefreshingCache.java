@@ -71,8 +71,10 @@ final class RefreshingCache<K, V> {
       return true;
     }
 
-    /**  Records the result of a refresh. The next refresh is delayed whether or not this refresh succeeded.
- */
+    /**
+     * Records the result of a refresh. The next refresh is delayed whether or not this refresh
+     * succeeded.
+     */
     synchronized void responded(@Nullable V response, @Nullable Throwable failure) {
       asking = false;
       responseNanos = time.nanoTime();

@@ -10,8 +10,11 @@ import org.raftbroker.message.BrokerException;
  * Thread-safe; never blocks.
  */
 public interface ReplicaDirectory {
-  /**  Returns the IDs of the members that have a replica of a shard, including this node if it has one. The list can change at any time and may be outdated; a member without a replica rejects requests for the shard.
- */
+  /**
+   * Returns the IDs of the members that have a replica of a shard, including this node if it has
+   * one. The list can change at any time and may be outdated; a member without a replica rejects
+   * requests for the shard.
+   */
   List<String> replicas(int shard);
 
   /**

@@ -3,7 +3,9 @@ package org.raftbroker.raft;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.storage.ArchiveState;
 
-/**  The status of the local replica of a shard, for operators and metrics.
+/**
+ * The status of the local replica of a shard, for operators and metrics.
+ *
  * @param leaderId the leader, or null if unknown
  * @param commitIndex the highest committed log index; like the other indexes, -1 if there is none
  * @param problem why the replica is out of service or cannot keep up, or null if it is healthy
@@ -34,8 +36,7 @@ public record ReplicaStatus(
     QUARANTINED
   }
 
-  /**  Returns the status for a shard that has no replica on this node.
- */
+  /** Returns the status for a shard that has no replica on this node. */
   public static ReplicaStatus absent(int shard, @Nullable String leaderId) {
     return new ReplicaStatus(
         shard, Role.ABSENT, leaderId, 0, -1, -1, -1, 0, 0, null, ArchiveState.NONE, false);

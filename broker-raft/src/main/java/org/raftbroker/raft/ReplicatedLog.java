@@ -29,8 +29,9 @@ public interface ReplicatedLog {
   /** Returns this replica's state in its Raft group; throws if it is not serving. */
   RaftState raftState();
 
-  /**  Returns a future that completes once this replica has applied the log up to the given index.
- */
+  /**
+   * Returns a future that completes once this replica has applied the log up to the given index.
+   */
   CompletableFuture<Void> applied(long index);
 
   /** Returns why this replica is out of service, or null if it is in service. */

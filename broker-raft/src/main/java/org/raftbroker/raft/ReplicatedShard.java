@@ -52,8 +52,10 @@ public final class ReplicatedShard implements Shard {
    */
   private static final int MAX_SETTINGS = 10_000;
 
-  /**  The probe interval while clients are publishing. It bounds how long a node takes to learn that the disks are full or have space again.
- */
+  /**
+   * The probe interval while clients are publishing. It bounds how long a node takes to learn that
+   * the disks are full or have space again.
+   */
   private static final long BUSY_PROBE_MILLIS = 100;
 
   private static final long IDLE_PROBE_MILLIS = 900;
@@ -84,8 +86,10 @@ public final class ReplicatedShard implements Shard {
 
   /** The replica operations that depend on the Raft implementation. */
   public interface Replica {
-    /**  Returns whether the replica can currently serve reads. Must not block, because it is called on the publish and read paths.
- */
+    /**
+     * Returns whether the replica can currently serve reads. Must not block, because it is called
+     * on the publish and read paths.
+     */
     boolean serves();
 
     ReplicaStatus status();
@@ -99,8 +103,7 @@ public final class ReplicatedShard implements Shard {
      */
     @Nullable BrokerException diskFull();
 
-    /**  Returns whether half of the local disk's reserved space has been consumed.
- */
+    /** Returns whether half of the local disk's reserved space has been consumed. */
     boolean isNearlyFull();
 
     CompletableFuture<String> transferLeadership(@Nullable String toMemberId);
@@ -111,11 +114,14 @@ public final class ReplicatedShard implements Shard {
     }
   }
 
-  /**  Dependencies shared by all shards of a node.
- * @param timer the scheduler for tasks that never block
- * @param leaderlessTimeoutMillis the time without a known leader after which publishes are rejected; longer than an election takes
- * @param archive the shared archive, or null if archiving is disabled
- */
+  /**
+   * Dependencies shared by all shards of a node.
+   *
+   * @param timer the scheduler for tasks that never block
+   * @param leaderlessTimeoutMillis the time without a known leader after which publishes are
+   *     rejected; longer than an election takes
+   * @param archive the shared archive, or null if archiving is disabled
+   */
   public record Context(
       String selfId,
       GroupCommitConfig groupCommit,
@@ -199,8 +205,9 @@ public final class ReplicatedShard implements Shard {
     return shared.directory.rejection(level) == null;
   }
 
-  /**  Returns how many leading subjects of a non-empty list fit into one command's apply cost budget.
- */
+  /**
+   * Returns how many leading subjects of a non-empty list fit into one command's apply cost budget.
+   */
   public int subjectsPerEntry(List<Subject> subjects) {
     return Math.max(1, cost.meter().add(subjects, cost.budget()));
   }
@@ -213,8 +220,10 @@ public final class ReplicatedShard implements Shard {
     }
   }
 
-  /**  Transfers half of the subjects to the child shard. The transfer takes effect after their in-flight requests have completed.
- */
+  /**
+   * Transfers half of the subjects to the child shard. The transfer takes effect after their
+   * in-flight requests have completed.
+   */
   void splitInto(ReplicatedShard child) {
     groupCommit.splitInto(child.groupCommit);
     children.add(new Child(range.child(), child));
@@ -266,14 +275,18 @@ public final class ReplicatedShard implements Shard {
     return rejection == null ? publishError() : rejection;
   }
 
-  /**  Fences the shard, so that this node rejects publishes with the given error while it is the leader. Passing null lifts the fence.
- */
+  /**
+   * Fences the shard, so that this node rejects publishes with the given error while it is the
+   * leader. Passing null lifts the fence.
+   */
   public void fence(@Nullable BrokerException error) {
     fence = error;
   }
 
-  /**  Returns the error with which the leader rejects publishes when disks are full or the shard is fenced, or null if it accepts publishes.
- */
+  /**
+   * Returns the error with which the leader rejects publishes when disks are full or the shard is
+   * fenced, or null if it accepts publishes.
+   */
   public @Nullable BrokerException publishError() {
     return leaders.leads() || leaders.leaderHint() == null
         ? ownPublishError()
@@ -285,8 +298,10 @@ public final class ReplicatedShard implements Shard {
     return fenced == null ? replica.diskFull() : fenced;
   }
 
-  /**  Returns whether the local disk is so full that its remaining reserved space must be saved for a purge.
- */
+  /**
+   * Returns whether the local disk is so full that its remaining reserved space must be saved for a
+   * purge.
+   */
   public boolean isNearlyFull() {
     return replica.isNearlyFull();
   }
@@ -298,8 +313,7 @@ public final class ReplicatedShard implements Shard {
     leaders.probe(IDLE_PROBE_MILLIS);
   }
 
-  /**  Returns whether requests should keep waiting for a leader to be elected, rather than fail.
- */
+  /** Returns whether requests should keep waiting for a leader to be elected, rather than fail. */
   public boolean toleratesElection() {
     return replica.serves() && log.leaderlessMillis() <= shared.leaderlessTimeoutMillis();
   }
@@ -346,8 +360,11 @@ public final class ReplicatedShard implements Shard {
         : archive.notOpen(number, appliedState());
   }
 
-  /**  Returns whether writes no longer have to wait for archive initialization. A shard initializes its archive before its feature level is raised. A shard at level 3 therefore either has an initialized archive, or was already running before archiving was enabled.
- */
+  /**
+   * Returns whether writes no longer have to wait for archive initialization. A shard initializes
+   * its archive before its feature level is raised. A shard at level 3 therefore either has an
+   * initialized archive, or was already running before archiving was enabled.
+   */
   private boolean isPastOpening() {
     try {
       return replica.serves()
@@ -428,8 +445,10 @@ public final class ReplicatedShard implements Shard {
     return submissions.stream().allMatch(s -> s.command() instanceof ReplaceClusterMap);
   }
 
-  /**  Proposes a command without deduplication, so the command may be applied twice. Fails if this node is not the leader.
- */
+  /**
+   * Proposes a command without deduplication, so the command may be applied twice. Fails if this
+   * node is not the leader.
+   */
   public CompletableFuture<Outcome> propose(Command command) {
     BrokerException tooNew = shared.directory.rejection(command.minLevel());
     return tooNew != null

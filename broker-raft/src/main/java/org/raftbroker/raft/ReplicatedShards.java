@@ -57,8 +57,7 @@ public final class ReplicatedShards implements Shards {
     splitListeners.add(listener);
   }
 
-  /**  Creates shards up to the given count, but does not route requests to them yet.
- */
+  /** Creates shards up to the given count, but does not route requests to them yet. */
   public synchronized void prepare(int count) {
     for (int number = prepared.size(); number < count; number++) {
       ReplicatedShard shard = create.apply(number);

@@ -21,8 +21,10 @@ import org.raftbroker.message.Tenants;
  * GroupCommit}.
  */
 final class RequestQueue {
-  /**  Maximum number of commands per batch. Bounds the work of applying one entry, because a command, unlike a message, may have to search the store.
- */
+  /**
+   * Maximum number of commands per batch. Bounds the work of applying one entry, because a command,
+   * unlike a message, may have to search the store.
+   */
   private static final int MAX_BATCH_COMMANDS = 256;
 
   private static final int UNLIMITED = Integer.MAX_VALUE;
@@ -119,9 +121,13 @@ final class RequestQueue {
     add(reassigned, false);
   }
 
-  /**  Returns whether a request's tenant may enqueue more bytes. The tenant's own backlog counts twice against the limit, so some capacity always remains for other tenants (Choudhury and Hahne, Dynamic Queue Length Thresholds, 1998).
- * @param inFlight the selections that have been sent but not applied
- */
+  /**
+   * Returns whether a request's tenant may enqueue more bytes. The tenant's own backlog counts
+   * twice against the limit, so some capacity always remains for other tenants (Choudhury and
+   * Hahne, Dynamic Queue Length Thresholds, 1998).
+   *
+   * @param inFlight the selections that have been sent but not applied
+   */
   boolean admits(Request request, long moreBytes, Collection<Selection> inFlight, long limit) {
     long inFlightBytes = inFlight.stream().mapToLong(sent -> sent.bytes).sum();
     if (tenants.isEmpty()) {
@@ -209,8 +215,7 @@ final class RequestQueue {
     return selection;
   }
 
-  /**  Removes and returns the leading requests of each tenant's queue that match the predicate.
- */
+  /** Removes and returns the leading requests of each tenant's queue that match the predicate. */
   List<Request> removeWhile(Predicate<Request> matches) {
     List<Request> removed = new ArrayList<>();
     for (Lane lane : lanes.values()) {

@@ -87,11 +87,16 @@ public interface Shard extends ShardQueries {
     return submit(new DeleteSubject(subject));
   }
 
-  /**  {@inheritDoc} 
- * <p>If this node's replica is serving, it is read on the calling thread before this method returns, which may access the disk.
- * @return as in {@link ShardQueries#read}, but may end below {@code knownHead} if no replica has later messages
- * @throws StoreException if this node's replica cannot be read and there is no other replica
- */
+  /**
+   * {@inheritDoc}
+   *
+   * <p>If this node's replica is serving, it is read on the calling thread before this method
+   * returns, which may access the disk.
+   *
+   * @return as in {@link ShardQueries#read}, but may end below {@code knownHead} if no replica has
+   *     later messages
+   * @throws StoreException if this node's replica cannot be read and there is no other replica
+   */
   @Override
   CompletableFuture<MessageRange> read(Subject subject, long fromId, int maxBytes, long knownHead);
 
@@ -103,15 +108,16 @@ public interface Shard extends ShardQueries {
    */
   int maxBodyBytes(Subject subject);
 
-  /**  Returns whether a local replica is serving reads.
- */
+  /** Returns whether a local replica is serving reads. */
   boolean servesLocally();
 
   /** Returns whether another node is known to have a replica. */
   boolean servesRemotely();
 
-  /**  Returns whether all messages from the given ID onwards are in the local store. May access the disk.
- */
+  /**
+   * Returns whether all messages from the given ID onwards are in the local store. May access the
+   * disk.
+   */
   boolean isStoredLocally(Subject subject, long fromId);
 
   /** Returns the shard leader known to this node, or null if there is none. */
@@ -132,8 +138,10 @@ public interface Shard extends ShardQueries {
    */
   long localHead(Subject subject);
 
-  /**  Returns the status of the local replica. The role is {@code ABSENT} if this node has no replica.
- */
+  /**
+   * Returns the status of the local replica. The role is {@code ABSENT} if this node has no
+   * replica.
+   */
   ReplicaStatus status();
 
   /**

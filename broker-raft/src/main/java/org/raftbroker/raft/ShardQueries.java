@@ -33,11 +33,15 @@ public interface ShardQueries {
    */
   CompletableFuture<StoredMessage> fetch(Subject subject, long id);
 
-  /**  Reads messages in ID order, from the store or the archive.
- * @param fromId the first ID to read, at least 1; it need not exist
- * @param maxBytes the total frame size at which reading stops; the first message is returned even if it is larger
- * @param knownHead an ID that the caller knows the subject has reached; a replica that is behind this ID and has nothing to return catches up first
- */
+  /**
+   * Reads messages in ID order, from the store or the archive.
+   *
+   * @param fromId the first ID to read, at least 1; it need not exist
+   * @param maxBytes the total frame size at which reading stops; the first message is returned even
+   *     if it is larger
+   * @param knownHead an ID that the caller knows the subject has reached; a replica that is behind
+   *     this ID and has nothing to return catches up first
+   */
   CompletableFuture<MessageRange> read(Subject subject, long fromId, int maxBytes, long knownHead);
 
   /**

@@ -13,8 +13,10 @@ import org.raftbroker.message.Subject;
 public interface Shards {
   Layout layout();
 
-  /**  Returns an immutable list of the shards, indexed by shard number. It includes all shards of any previously returned layout.
- */
+  /**
+   * Returns an immutable list of the shards, indexed by shard number. It includes all shards of any
+   * previously returned layout.
+   */
   List<? extends Shard> all();
 
   /** Records that splits have increased the shard count. Outdated counts are ignored. */

@@ -10,11 +10,13 @@ import org.raftbroker.raft.command.Command.PruneSubjects;
 import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.storage.SplitState;
 
-/**  Splits a shard that this node leads when the shard is next in the split order, and then deletes the moved subjects from it. Stateless, so any leader can resume the work. Thread-safe and non-blocking.
+/**
+ * Splits a shard that this node leads when the shard is next in the split order, and then deletes
+ * the moved subjects from it. Stateless, so any leader can resume the work. Thread-safe and
+ * non-blocking.
  */
 public record Splitter(ReplicatedShard shard, Shards shards) {
-  /**  Returns whether this shard must be split next in order to reach {@code targetShards}.
- */
+  /** Returns whether this shard must be split next in order to reach {@code targetShards}. */
   public boolean isNext(int targetShards) {
     Layout layout = shards.layout();
     return layout.count() < targetShards
@@ -41,8 +43,10 @@ public record Splitter(ReplicatedShard shard, Shards shards) {
         .thenCompose(works -> shard.propose(new SplitShard(range, voters)));
   }
 
-  /**  Proposes one log entry that deletes subjects moved by a split. Returns whether it made progress; pruning cannot proceed while archiving lags.
- */
+  /**
+   * Proposes one log entry that deletes subjects moved by a split. Returns whether it made
+   * progress; pruning cannot proceed while archiving lags.
+   */
   public CompletableFuture<Boolean> pruneSome() {
     SplitState before = shard.leads() ? shard.reader().split() : SplitState.NONE;
     if (!before.isPruning()) {

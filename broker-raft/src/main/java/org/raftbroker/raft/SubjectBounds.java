@@ -32,9 +32,12 @@ public record SubjectBounds(long firstId, long head, List<LostHistory> lost) {
         : new SubjectBounds(state.firstId(), state.lastId(), lost);
   }
 
-  /**  Returns the recovery point if the last message that a subscriber received was lost in a recovery.
- * @param receivedMillis see {@code SubscribeRequest.last_received_millis}; null if absent
- */
+  /**
+   * Returns the recovery point if the last message that a subscriber received was lost in a
+   * recovery.
+   *
+   * @param receivedMillis see {@code SubscribeRequest.last_received_millis}; null if absent
+   */
   public OptionalLong rollbackOf(long id, @Nullable Long receivedMillis) {
     if (receivedMillis == null) {
       return firstPoint(history -> history.containsId(id));

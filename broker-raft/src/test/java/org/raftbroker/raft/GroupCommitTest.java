@@ -154,8 +154,7 @@ class GroupCommitTest {
    */
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void interleavesOtherTenantsWithPartsOfCostlyBatch(boolean senderKnowsGroups)
-      throws Exception {
+  void interleavesOtherTenantsWithPartsOfCostlyBatch(boolean senderKnowsGroups) throws Exception {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
         UnreliableLog log = new UnreliableLog(stores.open(directory), 1)) {
       tenants = ACME;
@@ -431,8 +430,7 @@ class GroupCommitTest {
       return response;
     }
 
-    /**  Simulates a leader that has lost its quorum, so that no entry is committed.
- */
+    /** Simulates a leader that has lost its quorum, so that no entry is committed. */
     synchronized void dropResponses() {
       unacknowledged = true;
     }
@@ -441,8 +439,7 @@ class GroupCommitTest {
       return unheard.size();
     }
 
-    /**  Simulates a leader stepping down, which fails all pending proposals.
- */
+    /** Simulates a leader stepping down, which fails all pending proposals. */
     void restoreResponses() {
       List<CompletableFuture<List<Outcome>>> lost;
       synchronized (this) {

@@ -206,8 +206,7 @@ final class LeaderSearchTest {
     assertThat(search.silentMillis()).isZero();
   }
 
-  /**  Stale failures would make a stalled leader report the shard as leaderless since startup.
- */
+  /** Stale failures would make a stalled leader report the shard as leaderless since startup. */
   @Test
   void ignoresEarlierProbeFailuresOnceLocalReplicaStopsServing() {
     serves = true;

@@ -111,8 +111,7 @@ final class OtherReplicasTest {
     assertThat(replicas.exist()).isFalse();
   }
 
-  /**  Runs a query and returns the ID of the node that responded.
- */
+  /** Runs a query and returns the ID of the node that responded. */
   private String ask() {
     List<String> responded = new ArrayList<>();
     return replicas

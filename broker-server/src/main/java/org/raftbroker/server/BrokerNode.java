@@ -93,8 +93,9 @@ public final class BrokerNode {
   private static final Duration READINESS_PERIOD = Duration.ofMillis(500);
   private static final Duration HURRIED_PERIOD = Duration.ofMillis(20);
 
-  /**  How long a node waits for the remaining shards to elect leaders once it can serve one shard.
- */
+  /**
+   * How long a node waits for the remaining shards to elect leaders once it can serve one shard.
+   */
   private static final Duration LEADER_WAIT = Duration.ofSeconds(30);
 
   private static final Set<ReplicaStatus.Role> VOTING =
@@ -129,8 +130,10 @@ public final class BrokerNode {
   private final HttpFront http;
   private final Scheduler scheduler = SystemScheduler.create("timer", 1);
 
-  /**  Runs the periodic checks. Each check has its own thread, because it may block on disk or network I/O.
- */
+  /**
+   * Runs the periodic checks. Each check has its own thread, because it may block on disk or
+   * network I/O.
+   */
   private final Scheduler maintenance = scheduler.fork("maintenance", 11);
 
   private final Int32Limit int32Limit = new Int32Limit();
@@ -141,9 +144,11 @@ public final class BrokerNode {
   private volatile long servedNothingNanos = System.nanoTime();
   private volatile boolean stopping;
 
-  /**  Opens the data directory and the stores, without starting any component.
- * @throws IOException if the data directory cannot be used; the message says why
- */
+  /**
+   * Opens the data directory and the stores, without starting any component.
+   *
+   * @throws IOException if the data directory cannot be used; the message says why
+   */
   public BrokerNode(NodeConfig config, String version) throws IOException {
     this.config = config;
 
@@ -345,8 +350,7 @@ public final class BrokerNode {
     metrics.watchConnections(port, connections::connections, connections::rejected);
   }
 
-  /**  Returns the other members, excluding initial members that have been removed.
- */
+  /** Returns the other members, excluding initial members that have been removed. */
   private List<String> currentMembers() {
     return peers.peers().stream()
         .filter(id -> !map.isKnown() || map.map().member(id) != null)
@@ -430,8 +434,10 @@ public final class BrokerNode {
         .log("node started");
   }
 
-  /**  Returns a future that completes with an error message if this node must stop because its version is too old for the cluster.
- */
+  /**
+   * Returns a future that completes with an error message if this node must stop because its
+   * version is too old for the cluster.
+   */
   CompletableFuture<String> tooOld() {
     return controlPlane.join().tooOld();
   }
@@ -457,8 +463,11 @@ public final class BrokerNode {
             && !VOTING.contains(shard.status().role()));
   }
 
-  /**  Waits until the started node is ready or the timeout expires. While waiting, runs the startup steps without their usual delays, which add up to a second. For single-node clusters only, because running without delays would flood peers with calls.
- */
+  /**
+   * Waits until the started node is ready or the timeout expires. While waiting, runs the startup
+   * steps without their usual delays, which add up to a second. For single-node clusters only,
+   * because running without delays would flood peers with calls.
+   */
   Readiness expedite(Duration waitTime) throws InterruptedException {
     controlPlane.discovery().skipListening();
     clock.skipConfirmation();
@@ -481,8 +490,11 @@ public final class BrokerNode {
     return readiness();
   }
 
-  /**  Returns all problems that an operator should check. Unlike {@code /readyz}, this list is restricted to authorized callers, because a task's error may contain a subject name. Thread-safe and non-blocking.
- */
+  /**
+   * Returns all problems that an operator should check. Unlike {@code /readyz}, this list is
+   * restricted to authorized callers, because a task's error may contain a subject name.
+   * Thread-safe and non-blocking.
+   */
   private List<String> problems() {
     List<String> problems = new ArrayList<>(readiness().reasons());
     problems.addAll(own.foreignNodes());

@@ -145,8 +145,10 @@ final class ControlPlane {
                 diskCalls));
   }
 
-  /**  Returns whether any local shard is still reading the catalog. The shard's feature level cannot be raised until it has finished.
- */
+  /**
+   * Returns whether any local shard is still reading the catalog. The shard's feature level cannot
+   * be raised until it has finished.
+   */
   private boolean isOpening() {
     return ratis.shards().all().stream()
         .anyMatch(shard -> shard.servesLocally() && shard.awaitsArchiveInitialization());
@@ -208,8 +210,10 @@ final class ControlPlane {
         .build();
   }
 
-  /**  Discards the response if its map belongs to another cluster. A node with an empty disk may relay such a map.
- */
+  /**
+   * Discards the response if its map belongs to another cluster. A node with an empty disk may
+   * relay such a map.
+   */
   private MapVersion unlessForeign(MapVersion response) {
     String own = ratis.clusterId();
     String other = response.getMap().getClusterId();

@@ -150,8 +150,10 @@ record ForceNewCluster(NodeConfig config) {
         String.join(", ", waiting), Survivor.REQUEST_LIFE.toMinutes());
   }
 
-  /**  Finds a recovery plan that only some surviving nodes have applied. That plan must be reused, because a second plan would split the cluster.
- */
+  /**
+   * Finds a recovery plan that only some surviving nodes have applied. That plan must be reused,
+   * because a second plan would split the cluster.
+   */
   private static Optional<RecoveryPlan> unfinishedPlan(DiskReport own, List<DiskReport> reports)
       throws IOException {
     for (DiskReport report : reports) {

@@ -15,8 +15,10 @@ import org.slf4j.LoggerFactory;
 final class Int32Limit implements ApplyListener {
   private static final Logger log = LoggerFactory.getLogger(Int32Limit.class);
 
-  /**  The message ID at which warnings start. The remaining headroom covers the IDs that five disaster recoveries would skip.
- */
+  /**
+   * The message ID at which warnings start. The remaining headroom covers the IDs that five
+   * disaster recoveries would skip.
+   */
   private static final long WARNING_ID = 3L << 29;
 
   private static final long LOG_PAUSE_MILLIS = Duration.ofMinutes(10).toMillis();
@@ -47,8 +49,10 @@ final class Int32Limit implements ApplyListener {
     }
   }
 
-  /**  Returns how many times since startup a subject was updated while its IDs were close to the limit.
- */
+  /**
+   * Returns how many times since startup a subject was updated while its IDs were close to the
+   * limit.
+   */
   long approaches() {
     return approaches.sum();
   }

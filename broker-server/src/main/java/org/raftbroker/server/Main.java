@@ -60,8 +60,10 @@ public final class Main implements Callable<Integer> {
   private static final int EXIT_FAILED = 1;
   private static final int EXIT_USAGE = 2;
 
-  /**  Grace period after the shutdown timeouts, after which the process is killed. This is safe because acknowledged messages are already on disk.
- */
+  /**
+   * Grace period after the shutdown timeouts, after which the process is killed. This is safe
+   * because acknowledged messages are already on disk.
+   */
   private static final long STOP_GRACE_SECONDS = 10;
 
   /** How often a development node reports why it is not ready. */

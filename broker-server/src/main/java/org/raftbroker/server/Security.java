@@ -22,15 +22,16 @@ import org.raftbroker.tls.NodeCredentials;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Holds this node's authentication and quota state, and refreshes that state periodically.
- */
+/** Holds this node's authentication and quota state, and refreshes that state periodically. */
 final class Security {
   private static final Logger log = LoggerFactory.getLogger(Security.class);
 
   private static final Duration PERIOD = Duration.ofMillis(500);
 
-  /**  The delay before the subjects per tenant are recounted, as a multiple of the previous count's duration.
- */
+  /**
+   * The delay before the subjects per tenant are recounted, as a multiple of the previous count's
+   * duration.
+   */
   private static final int COUNT_PAUSE_FACTOR = 20;
 
   /** The timeout for counting the tenants' subjects once, including the delay that follows. */

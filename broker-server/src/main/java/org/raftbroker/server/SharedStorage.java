@@ -65,8 +65,7 @@ final class SharedStorage implements StorageAdmin.Databases {
     return new SharedArchive(archive, config.archive().maxBacklogBytes());
   }
 
-  /**  Starts archiving the shards that this node leads.
- */
+  /** Starts archiving the shards that this node leads. */
   void start(
       RatisNode ratis, MapEditor editor, LongSupplier clockMillis, ArchiveObserver observer) {
     ArchiveContext context =
@@ -91,8 +90,10 @@ final class SharedStorage implements StorageAdmin.Databases {
     return new ArchiveOwnership(editor, archive, catalog);
   }
 
-  /**  Migrates both databases to a feature level; fails if either database is down. Thread-safe; blocks.
- */
+  /**
+   * Migrates both databases to a feature level; fails if either database is down. Thread-safe;
+   * blocks.
+   */
   void raiseLevel(int level, MapEditor editor) {
     if (map.map().archiveId().isEmpty() && map.map().levels().level() >= FeatureLevel.ISOLATION) {
       return; // enabling the archive will migrate the databases
@@ -107,8 +108,7 @@ final class SharedStorage implements StorageAdmin.Databases {
     archive.raiseLevel(level);
   }
 
-  /**  Returns the storage problems that need an operator's attention. Thread-safe.
- */
+  /** Returns the storage problems that need an operator's attention. Thread-safe. */
   List<String> problems() {
     Archiver running = archiver;
     List<String> problems = new ArrayList<>(running == null ? List.of() : running.problems());

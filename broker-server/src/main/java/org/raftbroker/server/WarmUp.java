@@ -31,8 +31,10 @@ final class WarmUp {
   /** The reason reported for not being ready when there is no other problem. */
   static final String REASON = "the node is warming up";
 
-  /**  The number of warm-up rounds, chosen to exceed the JIT's compilation threshold of 200 calls. Each round produces at least one log entry.
- */
+  /**
+   * The number of warm-up rounds, chosen to exceed the JIT's compilation threshold of 200 calls.
+   * Each round produces at least one log entry.
+   */
   private static final int ROUNDS = 250;
 
   private final Duration limit;
@@ -97,8 +99,10 @@ final class WarmUp {
     }
   }
 
-  /**  Sends one round of warm-up requests. Each round uses a different subject to spread the requests across shards.
- */
+  /**
+   * Sends one round of warm-up requests. Each round uses a different subject to spread the requests
+   * across shards.
+   */
   private List<Future<?>> send(ManagedChannel channel, Subject subject) {
     long neverReached = Long.MAX_VALUE - 1;
     NewMessage rejected =

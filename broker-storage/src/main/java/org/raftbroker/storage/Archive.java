@@ -8,19 +8,33 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 
-/**  The permanent storage of messages, shared by all nodes. Thread-safe and non-blocking. Futures fail with {@link ArchiveException}, possibly wrapped, and complete on an archive thread that dependent actions must not block. 
- * <p>Writing is idempotent: the same subject and ID is always the same row with the same content, so any node may write a message again at any time.
+/**
+ * The permanent storage of messages, shared by all nodes. Thread-safe and non-blocking. Futures
+ * fail with {@link ArchiveException}, possibly wrapped, and complete on an archive thread that
+ * dependent actions must not block.
+ *
+ * <p>Writing is idempotent: the same subject and ID is always the same row with the same content,
+ * so any node may write a message again at any time.
  */
 public interface Archive extends AutoCloseable {
-  /**  Maximum number of IDs that {@link #readIntact} searches exhaustively, in case index rows were lost along with the messages.
- */
+  /**
+   * Maximum number of IDs that {@link #readIntact} searches exhaustively, in case index rows were
+   * lost along with the messages.
+   */
   int EXHAUSTIVE_IDS = 16_384;
 
-  /**  Writes messages, which may belong to different subjects. Completes when all of them can be read; after a failure, any subset may have been written. The archive limits how many writes are in progress at a time. 
- * <p>The archive keeps a message until {@link EvictedRange#keptUntilMillis}. A message that has expired at {@code nowMillis} is not written at all.
- * @param startIds for each subject, an ID below which no message is ever read or removed again
- * @return a receipt for {@link #durability}: until that returns {@link Durability#DURABLE}, the archive can lose the messages
- */
+  /**
+   * Writes messages, which may belong to different subjects. Completes when all of them can be
+   * read; after a failure, any subset may have been written. The archive limits how many writes are
+   * in progress at a time.
+   *
+   * <p>The archive keeps a message until {@link EvictedRange#keptUntilMillis}. A message that has
+   * expired at {@code nowMillis} is not written at all.
+   *
+   * @param startIds for each subject, an ID below which no message is ever read or removed again
+   * @return a receipt for {@link #durability}: until that returns {@link Durability#DURABLE}, the
+   *     archive can lose the messages
+   */
   CompletableFuture<Receipt> write(
       List<StoredMessage> messages, ToLongFunction<Subject> startIds, long nowMillis);
 
@@ -31,16 +45,22 @@ public interface Archive extends AutoCloseable {
   CompletableFuture<Receipt> rewrite(
       List<StoredMessage> messages, ToLongFunction<Subject> startIds, long nowMillis);
 
-  /**  Returns an explanation if the archive's replication factor is too low to allow evicting local copies, or null if it is sufficient.
- */
+  /**
+   * Returns an explanation if the archive's replication factor is too low to allow evicting local
+   * copies, or null if it is sufficient.
+   */
   @Nullable String replicationShortfall();
 
-  /**  Returns the log index up to which a shard is archived, as recorded in the archive itself, or empty if unknown.
- */
+  /**
+   * Returns the log index up to which a shard is archived, as recorded in the archive itself, or
+   * empty if unknown.
+   */
   CompletableFuture<OptionalLong> checkpoint(int shard, Incarnation incarnation);
 
-  /**  Records a shard's checkpoint. An empty value requests a resynchronization. Requires feature level 3.
- */
+  /**
+   * Records a shard's checkpoint. An empty value requests a resynchronization. Requires feature
+   * level 3.
+   */
   CompletableFuture<Void> setCheckpoint(int shard, Incarnation incarnation, OptionalLong logIndex);
 
   /** Returns whether a write would survive if the archive lost power now. Does not block. */
@@ -78,17 +98,22 @@ public interface Archive extends AutoCloseable {
    */
   CompletableFuture<MessageRange> readIntact(Subject subject, long fromId, long toId, int maxBytes);
 
-  /**  Searches an ID range for the last message published before {@code timeMillis}, and returns that message's ID plus one. Returns {@code fromId} if there is no such message.
- */
+  /**
+   * Searches an ID range for the last message published before {@code timeMillis}, and returns that
+   * message's ID plus one. Returns {@code fromId} if there is no such message.
+   */
   CompletableFuture<Long> firstIdAtOrAfter(
       Subject subject, long fromId, long toId, long timeMillis);
 
-  /**  Removes messages permanently. Idempotent.
- * @param toId the last ID to remove; no message up to it is ever read or written again
- * @param isLast whether the subject has no later ID
- * @param writtenByMillis an upper bound on the times at which the messages were published or rewritten
- * @return the last removed ID, which advances by at least one partition or reaches {@code toId}
- */
+  /**
+   * Removes messages permanently. Idempotent.
+   *
+   * @param toId the last ID to remove; no message up to it is ever read or written again
+   * @param isLast whether the subject has no later ID
+   * @param writtenByMillis an upper bound on the times at which the messages were published or
+   *     rewritten
+   * @return the last removed ID, which advances by at least one partition or reaches {@code toId}
+   */
   CompletableFuture<Long> remove(
       Subject subject, long fromId, long toId, boolean isLast, long writtenByMillis);
 

@@ -75,22 +75,24 @@ public record ArchiveQuery(Subject subject, long fromId, long toId, List<Evicted
         subject, fromId, Math.min(toId, lastId), fromId > lastId ? List.of() : expected);
   }
 
-  /**  Returns whether the ID is the start of a later evicted range, in which case a read may have to cross a gap to reach it.
- */
+  /**
+   * Returns whether the ID is the start of a later evicted range, in which case a read may have to
+   * cross a gap to reach it.
+   */
   public boolean followsGap(long id) {
     return id > fromId && expected.stream().anyMatch(range -> range.fromId() == id);
   }
 
-  /**  Returns whether the archive's response must contain the message with this ID.
- */
+  /** Returns whether the archive's response must contain the message with this ID. */
   public boolean requires(long id, long nowMillis) {
     return expected.stream()
         .anyMatch(
             range -> range.fromId() <= id && id <= range.toId() && range.mustExistAt(nowMillis));
   }
 
-  /**  Returns the ranges of expected messages that are missing from an archive response, in ID order.
- */
+  /**
+   * Returns the ranges of expected messages that are missing from an archive response, in ID order.
+   */
   public List<LostRange> lost(MessageRange response, long nowMillis) {
     List<LostRange> lost = new ArrayList<>();
     List<StoredMessage> found = response.messages();

@@ -3,8 +3,11 @@ package org.raftbroker.storage;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.retention.Retention;
 
-/**  A shard's archiving progress. Without an archive it stays {@link #NONE}.
- * @param open whether IDs may be assigned; until then, the catalog may contain IDs that are not in this log yet
+/**
+ * A shard's archiving progress. Without an archive it stays {@link #NONE}.
+ *
+ * @param open whether IDs may be assigned; until then, the catalog may contain IDs that are not in
+ *     this log yet
  * @param archivedIndex log index up to which everything is archived; -1 if nothing is
  * @param backlogMessages the number of messages in the store that are not archived yet
  * @param backlogIds the number of IDs that are not archived yet, including reserved ones
@@ -28,12 +31,14 @@ public record ArchiveState(
    */
   public static final long MAX_BACKLOG_IDS = 50_000_000;
 
-  /**  The number of IDs per subject that release 1.1 skipped in a recovery from the archive, to avoid reusing IDs. It is twice the backlog limit, because publishes that are in flight when the limit is reached still get IDs.
- */
+  /**
+   * The number of IDs per subject that release 1.1 skipped in a recovery from the archive, to avoid
+   * reusing IDs. It is twice the backlog limit, because publishes that are in flight when the limit
+   * is reached still get IDs.
+   */
   public static final long SKIPPED_IDS = 2 * MAX_BACKLOG_IDS;
 
-  /**  Creates the initial state of an incarnation, with an empty backlog.
- */
+  /** Creates the initial state of an incarnation, with an empty backlog. */
   public ArchiveState(Incarnation incarnation, boolean open) {
     this(incarnation, open, -1, 0, 0, 0, false);
   }

@@ -6,7 +6,11 @@ import java.util.List;
 import java.util.Map;
 import org.raftbroker.message.Subject;
 
-/**  A range of unarchived IDs that one log entry assigned in one subject. The IDs either all belong to messages or are all reserved. A range without IDs means that the entry changed the subject itself, or that retention deleted the subject.
+/**
+ * A range of unarchived IDs that one log entry assigned in one subject. The IDs either all belong
+ * to messages or are all reserved. A range without IDs means that the entry changed the subject
+ * itself, or that retention deleted the subject.
+ *
  * @param subjectNumber the subject's shard-local number
  * @param messages the number of messages, which is 0 for reserved IDs
  * @param bytes the total frame size
@@ -20,8 +24,9 @@ public record BacklogRange(
     long messages,
     long bytes) {
 
-  /**  Merges adjacent ranges, because a busy subject produces a separate range in every log entry.
- */
+  /**
+   * Merges adjacent ranges, because a busy subject produces a separate range in every log entry.
+   */
   public static List<BacklogRange> joined(List<BacklogRange> runs) {
     List<BacklogRange> joined = new ArrayList<>();
     Map<Long, Integer> lastPlaces = new HashMap<>();

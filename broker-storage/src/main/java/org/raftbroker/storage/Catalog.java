@@ -56,14 +56,19 @@ public interface Catalog extends AutoCloseable {
    */
   void record(ArchiveStep step);
 
-  /**  Updates the catalog to a shard's archived index if the catalog is empty or has lost updates, for example in a database failover. Uses one transaction, so that a second failover cannot keep only some of the pages. After a recovery, it also replaces the rows of the previous incarnation, whose archivers are rejected from then on.
- * @param range the subjects of the shard's store; all subjects if it was never split
- * @param recoveryPointMillis see {@link ArchiveStep}
- * @param pages the shard's whole state; read only if the catalog is behind
- * @param isForgotten whether a subject of the catalog belongs to this shard, and no longer exists
- * @return whether the catalog was behind
- * @throws ArchiveException if the database fails, or the shard's incarnation is not the latest
- */
+  /**
+   * Updates the catalog to a shard's archived index if the catalog is empty or has lost updates,
+   * for example in a database failover. Uses one transaction, so that a second failover cannot keep
+   * only some of the pages. After a recovery, it also replaces the rows of the previous
+   * incarnation, whose archivers are rejected from then on.
+   *
+   * @param range the subjects of the shard's store; all subjects if it was never split
+   * @param recoveryPointMillis see {@link ArchiveStep}
+   * @param pages the shard's whole state; read only if the catalog is behind
+   * @param isForgotten whether a subject of the catalog belongs to this shard, and no longer exists
+   * @return whether the catalog was behind
+   * @throws ArchiveException if the database fails, or the shard's incarnation is not the latest
+   */
   boolean resynchronize(
       int shard,
       HashRange range,
@@ -73,8 +78,7 @@ public interface Catalog extends AutoCloseable {
       Iterator<Page> pages,
       Predicate<Subject> isForgotten);
 
-  /**  One page of a shard's state for resynchronization. Values are absolute, not deltas.
- */
+  /** One page of a shard's state for resynchronization. Values are absolute, not deltas. */
   record Page(List<ArchivedSubject> subjects, List<Changes.ReservedRange> reserved) {}
 
   @Override
@@ -96,15 +100,20 @@ public interface Catalog extends AutoCloseable {
       long backlogMessages,
       long subjects) {}
 
-  /**  A subject's archiving state in the catalog.
- * @param lastId the highest ID in use when it was recorded: at least {@code archivedId}
- * @param archivedId every message up to this ID is in the archive, or expired before it was archived
- * @param archivedMessageId the highest ID up to {@code archivedId} that belongs to a message; 0 if none. In an archiver step, 0 also means that the step archives no message: the recorded value is then left unchanged
- * @param messages how many archived messages are kept
- * @param bytes the size of their frames; an estimate if older messages were removed
- * @param firstId the lowest readable ID
- * @param createdAtMillis when the subject was created; 0 if it was deleted
- */
+  /**
+   * A subject's archiving state in the catalog.
+   *
+   * @param lastId the highest ID in use when it was recorded: at least {@code archivedId}
+   * @param archivedId every message up to this ID is in the archive, or expired before it was
+   *     archived
+   * @param archivedMessageId the highest ID up to {@code archivedId} that belongs to a message; 0
+   *     if none. In an archiver step, 0 also means that the step archives no message: the recorded
+   *     value is then left unchanged
+   * @param messages how many archived messages are kept
+   * @param bytes the size of their frames; an estimate if older messages were removed
+   * @param firstId the lowest readable ID
+   * @param createdAtMillis when the subject was created; 0 if it was deleted
+   */
   record ArchivedSubject(
       Subject subject,
       long lastId,
@@ -117,14 +126,17 @@ public interface Catalog extends AutoCloseable {
       long createdAtMillis,
       SubjectSettings settings) {}
 
-  /**  One step of a shard's archiver: everything in the log after the previous step, up to {@code upToIndex}, is in the archive.
- * @param afterIndex the log index at which the previous step ended; -1 if there was none
- * @param forgotten subjects to delete, before the others are written
- * @param subjects the subjects that the step changed, with absolute values
- * @param reserved ranges of reserved IDs that are new or were extended
- * @param backlogMessages the number of messages that are not archived yet
- * @param recoveryPointMillis the log time up to which all messages are archived after this step
- */
+  /**
+   * One step of a shard's archiver: everything in the log after the previous step, up to {@code
+   * upToIndex}, is in the archive.
+   *
+   * @param afterIndex the log index at which the previous step ended; -1 if there was none
+   * @param forgotten subjects to delete, before the others are written
+   * @param subjects the subjects that the step changed, with absolute values
+   * @param reserved ranges of reserved IDs that are new or were extended
+   * @param backlogMessages the number of messages that are not archived yet
+   * @param recoveryPointMillis the log time up to which all messages are archived after this step
+   */
   record ArchiveStep(
       int shard,
       Incarnation incarnation,

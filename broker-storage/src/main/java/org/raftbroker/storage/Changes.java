@@ -65,13 +65,18 @@ public record Changes(
 
   public record ReservedRange(Subject subject, long fromId, long toId) {}
 
-  /**  Changes to subject settings and retention.
- * @param removals whether a subject still has unreadable messages that must be removed
- * @param removed the ranges removed from the store; for each subject, the range begins where the last removal ended
- * @param aging the ID up to which a subject may have messages that outlive its maximum age; 0 if no such messages remain
- * @param forgotten subjects whose rows are deleted; their last states are among the changed states
- * @param policies the retention policies, if the entry changed them or their floors
- */
+  /**
+   * Changes to subject settings and retention.
+   *
+   * @param removals whether a subject still has unreadable messages that must be removed
+   * @param removed the ranges removed from the store; for each subject, the range begins where the
+   *     last removal ended
+   * @param aging the ID up to which a subject may have messages that outlive its maximum age; 0 if
+   *     no such messages remain
+   * @param forgotten subjects whose rows are deleted; their last states are among the changed
+   *     states
+   * @param policies the retention policies, if the entry changed them or their floors
+   */
   public record Kept(
       Map<Subject, SubjectSettings> settings,
       List<SizeMark> marks,

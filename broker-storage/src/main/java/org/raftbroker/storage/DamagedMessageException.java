@@ -1,7 +1,6 @@
 package org.raftbroker.storage;
 
-/**  Indicates that a message's row exists in the archive, but its frame is missing or incomplete.
- */
+/** Indicates that a message's row exists in the archive, but its frame is missing or incomplete. */
 public final class DamagedMessageException extends ArchiveException {
   private static final long serialVersionUID = 1L;
 

@@ -18,8 +18,10 @@ public record EvictedRange(
     long fromId, long toId, long expiresFromMillis, long expiresByMillis, boolean isSkipped) {
   public static final long NEVER = Long.MAX_VALUE;
 
-  /**  The number of expiry windows per message lifetime. Messages share a range if they expire in the same window.
- */
+  /**
+   * The number of expiry windows per message lifetime. Messages share a range if they expire in the
+   * same window.
+   */
   private static final int WINDOWS_PER_LIFETIME = 16;
 
   /**
@@ -44,8 +46,10 @@ public record EvictedRange(
     return message.expiresAtMillis() == 0 ? 0 : withExactTtl(message).expiresByMillis;
   }
 
-  /**  Returns the evicted range for a message that release 1.1 may have archived with a TTL that ends exactly when the message expires.
- */
+  /**
+   * Returns the evicted range for a message that release 1.1 may have archived with a TTL that ends
+   * exactly when the message expires.
+   */
   public static EvictedRange withExactTtl(StoredMessage message) {
     long expiresAt = message.expiresAtMillis();
     if (expiresAt == 0) {
@@ -72,8 +76,7 @@ public record EvictedRange(
     }
   }
 
-  /**  Returns a copy of this range with different ID bounds.
- */
+  /** Returns a copy of this range with different ID bounds. */
   public EvictedRange between(long newFromId, long newToId) {
     return new EvictedRange(newFromId, newToId, expiresFromMillis, expiresByMillis, isSkipped);
   }

@@ -11,7 +11,9 @@ import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogDeadLetter;
 
-/**  One log entry's changes to groups. In the maps, empty values are rows to delete.
+/**
+ * One log entry's changes to groups. In the maps, empty values are rows to delete.
+ *
  * @param reasons why the last attempt of an unsettled message failed
  * @param deletedReasons the failure reasons to delete before {@code reasons} are written
  * @param resent changes to resent dead letters, in the order in which they must be written
@@ -54,9 +56,11 @@ public record GroupChanges(
    */
   public record Resent(CursorKey key, long fromId, long toId, @Nullable StoredMessage message) {}
 
-  /**  A notification that messages have changed in one of a group's subjects.
- * @param pending the subject's pending-work entry, or null if it has no work
- * @param state the subject's state, or null if the state was deleted
- */
+  /**
+   * A notification that messages have changed in one of a group's subjects.
+   *
+   * @param pending the subject's pending-work entry, or null if it has no work
+   * @param state the subject's state, or null if the state was deleted
+   */
   public record Wakeup(CursorKey key, @Nullable Pending pending, @Nullable SubjectState state) {}
 }

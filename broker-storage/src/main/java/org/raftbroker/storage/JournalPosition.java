@@ -2,7 +2,11 @@ package org.raftbroker.storage;
 
 import java.util.Comparator;
 
-/**  A position between two messages in a shard's publish order; the same on every replica. Positions are ordered by time first, so that a position remains meaningful after the journal has dropped its entry.
+/**
+ * A position between two messages in a shard's publish order; the same on every replica. Positions
+ * are ordered by time first, so that a position remains meaningful after the journal has dropped
+ * its entry.
+ *
  * @param timeMillis log time of the entry
  * @param offset the number of the entry's messages that precede this position
  */
@@ -13,8 +17,7 @@ public record JournalPosition(long timeMillis, long logIndex, int offset)
           .thenComparingLong(JournalPosition::logIndex)
           .thenComparingInt(JournalPosition::offset);
 
-  /**  Returns the position just before all messages with the given timestamp.
- */
+  /** Returns the position just before all messages with the given timestamp. */
   public static JournalPosition at(long timeMillis) {
     return new JournalPosition(timeMillis, 0, 0);
   }

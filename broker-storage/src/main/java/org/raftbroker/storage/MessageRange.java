@@ -24,8 +24,10 @@ public record MessageRange(List<StoredMessage> messages, long completeTo) {
         : Math.max(completeTo, messages.get(messages.size() - 1).id());
   }
 
-  /**  Returns whether the read returned no messages because the replica has not reached the given head.
- */
+  /**
+   * Returns whether the read returned no messages because the replica has not reached the given
+   * head.
+   */
   public boolean isShortOf(long head) {
     return messages.isEmpty() && completeTo < head;
   }

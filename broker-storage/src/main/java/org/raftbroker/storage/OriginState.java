@@ -18,8 +18,10 @@ public record OriginState(
 
   public static final OriginState NEW = new OriginState(0, 0, new TreeMap<>());
 
-  /**  The sequence number of a retired origin. It exceeds any real sequence number, so all further submissions are rejected.
- */
+  /**
+   * The sequence number of a retired origin. It exceeds any real sequence number, so all further
+   * submissions are rejected.
+   */
   private static final long RETIRED_SEQUENCE = Long.MAX_VALUE - 1;
 
   public OriginState {
@@ -40,8 +42,10 @@ public record OriginState(
     return outcomes.values().stream().mapToLong(Outcome::size).sum();
   }
 
-  /**  Returns a retired copy of this state, without outcomes. A retired origin accepts no further submissions, so a late retry fails instead of being applied twice.
- */
+  /**
+   * Returns a retired copy of this state, without outcomes. A retired origin accepts no further
+   * submissions, so a late retry fails instead of being applied twice.
+   */
   public OriginState retired() {
     return NEW.applied(RETIRED_SEQUENCE, lastTimeMillis, Outcome.NO_IDS);
   }

@@ -78,8 +78,10 @@ public final class Outcome {
     return ids[position] < 0 ? OptionalLong.of(-1 - ids[position]) : OptionalLong.empty();
   }
 
-  /**  Returns whether a message was rejected because its idempotency key was reused or its expected head did not match.
- */
+  /**
+   * Returns whether a message was rejected because its idempotency key was reused or its expected
+   * head did not match.
+   */
   public boolean isDenied(int position) {
     return ids[position] < 0 || isKeyReused(position);
   }

@@ -67,8 +67,11 @@ public record RetentionPlan(long upToId, boolean forgets) {
         false);
   }
 
-  /**  Returns whether a subject may contain messages that predate its retention policy, and therefore do not expire automatically. A subject whose messages all have the same publish time is removed as a whole.
- */
+  /**
+   * Returns whether a subject may contain messages that predate its retention policy, and therefore
+   * do not expire automatically. A subject whose messages all have the same publish time is removed
+   * as a whole.
+   */
   public static boolean mayOutliveMaxAge(
       SubjectState state, RetentionPolicy policy, Retention retention) {
     return policy.limits().maxAgeSeconds() > 0
@@ -81,8 +84,10 @@ public record RetentionPlan(long upToId, boolean forgets) {
     return limitSeconds > 0 && millis >= TimeUnit.SECONDS.toMillis(limitSeconds);
   }
 
-  /**  Returns whether a group still needs an empty subject, because the group's cursor is stopped there or a dead letter was resent there.
- */
+  /**
+   * Returns whether a group still needs an empty subject, because the group's cursor is stopped
+   * there or a dead letter was resent there.
+   */
   private static boolean isNeeded(Subject subject, SubjectState state, GroupView groups) {
     for (Group group : groups.groupsOf(subject)) {
       Cursor cursor = groups.cursor(group, subject);

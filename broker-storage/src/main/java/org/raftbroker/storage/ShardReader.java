@@ -26,8 +26,10 @@ import org.raftbroker.retention.Retention;
  * backlog and the journal. The results of point lookups for foreign subjects are undefined.
  */
 public interface ShardReader extends GroupView {
-  /**  Returns the subject's highest ID on this replica, or 0 if none. Never accesses the disk for a recently used subject.
- */
+  /**
+   * Returns the subject's highest ID on this replica, or 0 if none. Never accesses the disk for a
+   * recently used subject.
+   */
   default long head(Subject subject) {
     SubjectState state = subject(subject);
     return state == null ? 0 : state.lastId();
@@ -53,8 +55,10 @@ public interface ShardReader extends GroupView {
     return state == null ? 0 : state.evictedId();
   }
 
-  /**  Returns a subject's evicted ranges in ID order, starting with the first range that ends at or after {@code fromId}.
- */
+  /**
+   * Returns a subject's evicted ranges in ID order, starting with the first range that ends at or
+   * after {@code fromId}.
+   */
   List<EvictedRange> evictedRanges(Subject subject, long fromId, int limit);
 
   /** Returns the evicted range that contains an ID, or null if there is none. */
@@ -79,8 +83,7 @@ public interface ShardReader extends GroupView {
    */
   @Nullable SubjectState subject(Subject subject);
 
-  /**  Returns the subject's settings, without the limits of its retention policy.
- */
+  /** Returns the subject's settings, without the limits of its retention policy. */
   SubjectSettings settings(Subject subject);
 
   /** Returns the retention policies. Never accesses the disk. */
@@ -186,8 +189,10 @@ public interface ShardReader extends GroupView {
    */
   List<BacklogRange> backlog(long afterIndex, long maxMessages, long maxBytes);
 
-  /**  Returns whether the store contains data to remove, because the data has expired, was purged or exceeds a limit.
- */
+  /**
+   * Returns whether the store contains data to remove, because the data has expired, was purged or
+   * exceeds a limit.
+   */
   boolean hasRemovable(long nowMillis);
 
   /** Returns the groups whose scan for pre-existing work is incomplete, in name order. */
@@ -227,12 +232,16 @@ public interface ShardReader extends GroupView {
    */
   List<LogDeadLetter> deadLetters(Group group, String afterSubject, long afterId, int limit);
 
-  /**  Returns the total size of the dead letters, including unsettled resent ones, whose subjects start with a prefix. Beyond the first 16 MiB, the result is an estimate of the size on disk.
- */
+  /**
+   * Returns the total size of the dead letters, including unsettled resent ones, whose subjects
+   * start with a prefix. Beyond the first 16 MiB, the result is an estimate of the size on disk.
+   */
   long deadLetterBytes(String prefix);
 
-  /**  Returns the cost of updating groups for a subject: the number of matching group patterns, plus a fractional cost for each pattern comparison. Never accesses the disk.
- */
+  /**
+   * Returns the cost of updating groups for a subject: the number of matching group patterns, plus
+   * a fractional cost for each pattern comparison. Never accesses the disk.
+   */
   int fanOut(Subject subject);
 
   /** Returns the position after the last applied entry. Never accesses the disk. */

@@ -85,23 +85,33 @@ public interface ShardView extends GroupView {
   /** Returns how many of a subject's IDs in a range are reserved. */
   long reservedIds(Subject subject, long fromId, long toId);
 
-  /**  Returns the last size mark at or after {@code fromId} whose cumulative size does not exceed the given byte count, or null if there is none.
- */
+  /**
+   * Returns the last size mark at or after {@code fromId} whose cumulative size does not exceed the
+   * given byte count, or null if there is none.
+   */
   Changes.@Nullable SizeMark lastSizeMark(Subject subject, long fromId, long maxPublishedBytes);
 
-  /**  Returns unreadable or evicted messages that are still in the store, by subject, in order of first use. A subject that retains no messages is returned as a single range, and counts as one zero-byte message towards the limits.
- * @param maxMessages stop after this many messages; the last range then ends before its subject's first ID
- * @param maxBytes stop when the frames add up to this many bytes
- */
+  /**
+   * Returns unreadable or evicted messages that are still in the store, by subject, in order of
+   * first use. A subject that retains no messages is returned as a single range, and counts as one
+   * zero-byte message towards the limits.
+   *
+   * @param maxMessages stop after this many messages; the last range then ends before its subject's
+   *     first ID
+   * @param maxBytes stop when the frames add up to this many bytes
+   */
   List<Changes.RemovedRange> unreadable(int maxMessages, long maxBytes);
 
   /** Returns the ID up to which messages may outlive the subject's maximum age, or 0 if none do. */
   long agingId(Subject subject);
 
-  /**  A row of the expiry index.
- * @param subject the subject, or null if its state was deleted
- * @param frameBytes the frame size, or 0 if the row represents the {@link EvictedRange} that begins at the ID
- */
+  /**
+   * A row of the expiry index.
+   *
+   * @param subject the subject, or null if its state was deleted
+   * @param frameBytes the frame size, or 0 if the row represents the {@link EvictedRange} that
+   *     begins at the ID
+   */
   record ExpiringMessage(
       @Nullable Subject subject,
       long subjectNumber,
@@ -113,8 +123,10 @@ public interface ShardView extends GroupView {
     }
   }
 
-  /**  A row of idempotency keys that share a subject and a prefix.
- * @param dueMillis the log time at which some of the row's keys expire
- */
+  /**
+   * A row of idempotency keys that share a subject and a prefix.
+   *
+   * @param dueMillis the log time at which some of the row's keys expire
+   */
   record ExpiringKeys(long subjectNumber, String beginning, long dueMillis) {}
 }

@@ -2,7 +2,9 @@ package org.raftbroker.storage;
 
 import java.util.function.Supplier;
 
-/**  The result of one check of a database, for {@code brokerctl storage check}.
+/**
+ * The result of one check of a database, for {@code brokerctl storage check}.
+ *
  * @param name what was checked, such as {@code cassandra replication}
  * @param detail the findings, including the remedy if the check failed
  */

@@ -9,10 +9,14 @@ import org.raftbroker.group.Cursor;
 import org.raftbroker.message.Subject;
 import org.raftbroker.retention.Retention;
 
-/**  A shard's stored state for one subject.
+/**
+ * A shard's stored state for one subject.
+ *
  * @param number the subject's shard-local number, assigned from 1 in order of first use
- * @param createdAtMillis the log time at which the subject was created, or 0 for a deleted subject, of which only the IDs are retained
- * @param tier the tiering state; null without an archive, and below feature level 3, where a message leaves the store as soon as it is archived
+ * @param createdAtMillis the log time at which the subject was created, or 0 for a deleted subject,
+ *     of which only the IDs are retained
+ * @param tier the tiering state; null without an archive, and below feature level 3, where a
+ *     message leaves the store as soon as it is archived
  */
 public record SubjectState(
     long number,
@@ -23,8 +27,10 @@ public record SubjectState(
     Kept kept,
     @Nullable Tier tier) {
 
-  /**  The threshold for detecting a restore by release 1.1, which skipped more IDs than this without recording a {@link Gap}.
- */
+  /**
+   * The threshold for detecting a restore by release 1.1, which skipped more IDs than this without
+   * recording a {@link Gap}.
+   */
   private static final long RESTORE_GAP = 1_000_000_000;
 
   /**
@@ -63,13 +69,16 @@ public record SubjectState(
     static final Archived NOTHING = new Archived(0, 0, 0, 0);
   }
 
-  /**  The messages retained after purges and limits.
- * @param firstId the lowest readable ID; at least 1
- * @param messages how many IDs starting at the first ID were assigned to messages
- * @param removedId the ID up to which messages have been removed from the store and, without a {@link Tier}, also from the archive
- * @param publishedBytes the size of all frames that were ever published
- * @param gaps the gaps from {@code firstId} on, in ID order
- */
+  /**
+   * The messages retained after purges and limits.
+   *
+   * @param firstId the lowest readable ID; at least 1
+   * @param messages how many IDs starting at the first ID were assigned to messages
+   * @param removedId the ID up to which messages have been removed from the store and, without a
+   *     {@link Tier}, also from the archive
+   * @param publishedBytes the size of all frames that were ever published
+   * @param gaps the gaps from {@code firstId} on, in ID order
+   */
   public record Kept(
       long firstId, long messages, long removedId, long publishedBytes, List<Gap> gaps) {
     static final Kept ALL = new Kept(1, 0, 0, 0);
@@ -83,25 +92,33 @@ public record SubjectState(
     }
   }
 
-  /**  A range of IDs that a recovery skipped. The archive may still contain rolled-back messages with these IDs.
- */
+  /**
+   * A range of IDs that a recovery skipped. The archive may still contain rolled-back messages with
+   * these IDs.
+   */
   public record Gap(long fromId, long toId) {}
 
-  /**  A backup hold, which keeps unreadable messages in the archive because earlier backups still refer to them.
- * @param sinceMillis a log time by which all messages up to {@code toId} were unreadable
- */
+  /**
+   * A backup hold, which keeps unreadable messages in the archive because earlier backups still
+   * refer to them.
+   *
+   * @param sinceMillis a log time by which all messages up to {@code toId} were unreadable
+   */
   public record Hold(long toId, long sinceMillis) {
     public static final Hold NONE = new Hold(0, 0);
   }
 
-  /**  How a subject's messages are divided between the store and the archive.
- * @param evictedId messages up to this ID are read from the archive, later ones from the store
- * @param removedId the ID up to which messages have been removed from the archive
- * @param uncheckedFromId first ID that left the store without an {@link EvictedRange}, below feature level 3 or before a recovery
- * @param uncheckedToId the last such ID; less than the first if there is none
- * @param expiresByMillis the time by which all messages in the evicted ranges have expired
- * @param backlogBytes the size of the frames that are not archived yet
- */
+  /**
+   * How a subject's messages are divided between the store and the archive.
+   *
+   * @param evictedId messages up to this ID are read from the archive, later ones from the store
+   * @param removedId the ID up to which messages have been removed from the archive
+   * @param uncheckedFromId first ID that left the store without an {@link EvictedRange}, below
+   *     feature level 3 or before a recovery
+   * @param uncheckedToId the last such ID; less than the first if there is none
+   * @param expiresByMillis the time by which all messages in the evicted ranges have expired
+   * @param backlogBytes the size of the frames that are not archived yet
+   */
   public record Tier(
       long evictedId,
       long removedId,
@@ -133,8 +150,10 @@ public record SubjectState(
         number, createdAtMillis, Head.NONE, Stored.NOTHING, Archived.NOTHING, Kept.ALL);
   }
 
-  /**  Returns the state of a new subject whose IDs start above {@code idFloor}. Lower IDs are treated as assigned and already removed.
- */
+  /**
+   * Returns the state of a new subject whose IDs start above {@code idFloor}. Lower IDs are treated
+   * as assigned and already removed.
+   */
   public SubjectState above(long idFloor) {
     return idFloor == 0
         ? this
@@ -260,8 +279,11 @@ public record SubjectState(
     return head.id - kept.firstId >= RESTORE_GAP;
   }
 
-  /**  Returns how many IDs a cursor has left to settle. Reserved IDs are included, because excluding them would require reads. Recovery gaps are excluded. Across a restore by release 1.1, the result is an estimate.
- */
+  /**
+   * Returns how many IDs a cursor has left to settle. Reserved IDs are included, because excluding
+   * them would require reads. Recovery gaps are excluded. Across a restore by release 1.1, the
+   * result is an estimate.
+   */
   public long backlog(Cursor cursor) {
     long ids = cursor.backlog(kept.firstId, head.messageId);
     for (Gap gap : kept.gaps) {
@@ -276,8 +298,10 @@ public record SubjectState(
     return Math.max(1, cursor.unsettled(kept.firstId, head.messageId) - reserved);
   }
 
-  /**  Returns whether no ID has been assigned in this subject yet. IDs skipped because of an ID floor do not count.
- */
+  /**
+   * Returns whether no ID has been assigned in this subject yet. IDs skipped because of an ID floor
+   * do not count.
+   */
   public boolean isUnused() {
     return head.millis == 0;
   }
@@ -358,8 +382,7 @@ public record SubjectState(
             before.tier);
   }
 
-  /**  Returns the state after messages were permanently removed from the store.
- */
+  /** Returns the state after messages were permanently removed from the store. */
   public SubjectState without(long messages, long frameBytes) {
     return with(stored.with(-messages, -frameBytes), archived);
   }
@@ -411,8 +434,10 @@ public record SubjectState(
             before.hold));
   }
 
-  /**  Returns this state with the archived ID advanced to {@code id}. The archived ID never decreases.
- */
+  /**
+   * Returns this state with the archived ID advanced to {@code id}. The archived ID never
+   * decreases.
+   */
   public SubjectState withArchivedId(long id) {
     return with(
         stored,
@@ -425,8 +450,9 @@ public record SubjectState(
     return with(stored, new Archived(archived.id, archived.messages, archived.bytes, logIndex));
   }
 
-  /**  Returns whether all of the subject's changes have been applied to the archive and the catalog.
- */
+  /**
+   * Returns whether all of the subject's changes have been applied to the archive and the catalog.
+   */
   public boolean isArchivedBy(ArchiveState archive) {
     return archived.id >= head.id
         && archived.changedIndex <= Math.max(0, archive.archivedIndex())
@@ -434,8 +460,10 @@ public record SubjectState(
         && !isArchiveRemovalDue();
   }
 
-  /**  Returns the log time of the subject's creation or of its last ID assignment, whichever is later.
- */
+  /**
+   * Returns the log time of the subject's creation or of its last ID assignment, whichever is
+   * later.
+   */
   public long activeAtMillis() {
     return Math.max(createdAtMillis, head.millis);
   }
@@ -449,8 +477,7 @@ public record SubjectState(
     return with(new Kept(firstId, messages, kept.removedId, kept.publishedBytes, gaps));
   }
 
-  /**  Returns this state with the given recovery gap appended.
- */
+  /** Returns this state with the given recovery gap appended. */
   public SubjectState withGap(Gap gap) {
     List<Gap> gaps = Stream.concat(kept.gaps.stream(), Stream.of(gap)).toList();
     return with(new Kept(kept.firstId, kept.messages, kept.removedId, kept.publishedBytes, gaps));
@@ -461,8 +488,10 @@ public record SubjectState(
     return kept.gaps.stream().filter(gap -> gap.toId >= id).findFirst();
   }
 
-  /**  Returns the highest ID that the subject may have used, including IDs that were lost in a recovery.
- */
+  /**
+   * Returns the highest ID that the subject may have used, including IDs that were lost in a
+   * recovery.
+   */
   public long highestUsedId(Subject subject, Retention retention) {
     return retention.highestUsedId(subject, head.id, head.millis);
   }

@@ -1,4 +1,6 @@
-/**  Value types for the access policy: keys, permissions and tenants. This package performs no I/O and reads no clock.
+/**
+ * Value types for the access policy: keys, permissions and tenants. This package performs no I/O
+ * and reads no clock.
  */
 @NullMarked
 package org.raftbroker.engine.policy;

@@ -98,8 +98,10 @@ public final class GroupDefinition {
     return settings.setUnknownFields(UnknownFieldSet.getDefaultInstance()).build();
   }
 
-  /**  Converts a start position to a {@link Group#startMillis} value. The state machine later caps the value at the log time.
- */
+  /**
+   * Converts a start position to a {@link Group#startMillis} value. The state machine later caps
+   * the value at the log time.
+   */
   static long startMillis(GroupStart start, long nowMillis) {
     return switch (start.getStartCase()) {
       case EARLIEST, START_NOT_SET -> 0;

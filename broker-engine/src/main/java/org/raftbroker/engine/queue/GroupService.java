@@ -76,12 +76,16 @@ public record GroupService(
   private static final int REPAIR_PAGE = 1_000;
   private static final Duration REPAIR_PERIOD = Duration.ofSeconds(5);
 
-  /**  Maximum number of concurrent listings and dead-letter reads. Each can use megabytes of heap and transfer megabytes from the leader.
- */
+  /**
+   * Maximum number of concurrent listings and dead-letter reads. Each can use megabytes of heap and
+   * transfer megabytes from the leader.
+   */
   private static final int CONCURRENT_LISTINGS = 2;
 
-  /**  Maximum number of concurrent group changes. Leaders apply one change at a time, so further changes are queued on this node, where the peer RPC timeout does not apply.
- */
+  /**
+   * Maximum number of concurrent group changes. Leaders apply one change at a time, so further
+   * changes are queued on this node, where the peer RPC timeout does not apply.
+   */
   private static final int CONCURRENT_CHANGES = 4;
 
   private static final int MAX_WAITING_PER_TENANT = 2_048;
@@ -198,8 +202,10 @@ public record GroupService(
             .toArray(CompletableFuture[]::new));
   }
 
-  /**  Copies a group definition from shard 0 to another shard. Reads the target shard before shard 0, so that a newer copy is never overwritten.
- */
+  /**
+   * Copies a group definition from shard 0 to another shard. Reads the target shard before shard 0,
+   * so that a newer copy is never overwritten.
+   */
   private CompletableFuture<Void> copy(int shard, String name, int attempts) {
     return find(shard, name)
         .thenCompose(
@@ -275,8 +281,9 @@ public record GroupService(
                     repairLater(task, shard, failure == null ? lastName : afterName));
   }
 
-  /**  Repairs one page of group copies, and returns the group name after which the next page starts.
- */
+  /**
+   * Repairs one page of group copies, and returns the group name after which the next page starts.
+   */
   private CompletableFuture<String> repair(int shard, String afterName) {
     return page(shard, afterName, REPAIR_PAGE)
         .thenCombine(
@@ -550,8 +557,10 @@ public record GroupService(
         .build();
   }
 
-  /**  Returns each selected group's position in the given subject, ordered by group. Groups that do not match the subject are omitted.
- */
+  /**
+   * Returns each selected group's position in the given subject, ordered by group. Groups that do
+   * not match the subject are omitted.
+   */
   public CompletableFuture<List<Position>> positions(Subject subject, Predicate<Group> wanted) {
     return listings
         .compose(

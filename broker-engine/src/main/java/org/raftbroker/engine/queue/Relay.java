@@ -49,8 +49,7 @@ public final class Relay {
 
   private static final Duration TICK = Duration.ofMillis(250);
 
-  /**  The number of ticks between status frames. The public API guarantees a status every 2 s.
- */
+  /** The number of ticks between status frames. The public API guarantees a status every 2 s. */
   private static final int TICKS_PER_STATUS = 4;
 
   /**
@@ -76,10 +75,12 @@ public final class Relay {
   private boolean leaving;
   private boolean closed;
 
-  /**  Creates the relay without starting it.
- * @param worker a validated worker with a name, a session and its concurrency
- * @param isDurable whether the worker's leases outlive the call, as with {@code Receive}
- */
+  /**
+   * Creates the relay without starting it.
+   *
+   * @param worker a validated worker with a name, a session and its concurrency
+   * @param isDurable whether the worker's leases outlive the call, as with {@code Receive}
+   */
   public Relay(
       LeaderRouter leaders,
       Scheduler loop,
@@ -151,8 +152,7 @@ public final class Relay {
     links.forEach(link -> link.send(state()));
   }
 
-  /**  Records how many of the worker's handlers are stuck and cannot accept a batch.
- */
+  /** Records how many of the worker's handlers are stuck and cannot accept a batch. */
   public void setStuckHandlers(int count) {
     stuckHandlers = count;
     links.forEach(link -> link.send(state()));
@@ -223,9 +223,13 @@ public final class Relay {
     }
   }
 
-  /**  Lends all free slots to the next shard that has work, so that the shard can send several batches per frame.
- * @param asking the link that requested slots; it receives a response even if no slot is free, so that its leader can try another worker
- */
+  /**
+   * Lends all free slots to the next shard that has work, so that the shard can send several
+   * batches per frame.
+   *
+   * @param asking the link that requested slots; it receives a response even if no slot is free, so
+   *     that its leader can try another worker
+   */
   void lend(@Nullable ShardLink asking) {
     boolean isIsolated = isolate();
     if (!lends()) {

@@ -36,12 +36,16 @@ final class ShardLink {
   /** The time that a worker needs to fail over to another node while its leases are still valid. */
   private static final long MOVE_NANOS = TimeUnit.SECONDS.toNanos(3);
 
-  /**  The link is considered broken if no frame arrives for this long, because a healthy leader responds to every ping.
- */
+  /**
+   * The link is considered broken if no frame arrives for this long, because a healthy leader
+   * responds to every ping.
+   */
   private static final long SILENCE_NANOS = TimeUnit.SECONDS.toNanos(3);
 
-  /**  Maximum number of settlements per frame, chosen so that a frame stays within its size limit even with maximum-length subjects and reasons.
- */
+  /**
+   * Maximum number of settlements per frame, chosen so that a frame stays within its size limit
+   * even with maximum-length subjects and reasons.
+   */
   private static final int MAX_FRAME_SETTLEMENTS = 2_000;
 
   /** Heap usage of a settlement and its lease, excluding their strings. */
@@ -172,8 +176,10 @@ final class ShardLink {
     send(DispatchRequest.newBuilder().setPingNanos(pingedNanos).build());
   }
 
-  /**  Resends each lease extension with its remaining time, because extensions exist only in the leader's memory.
- */
+  /**
+   * Resends each lease extension with its remaining time, because extensions exist only in the
+   * leader's memory.
+   */
   private void repeatExtensions() {
     for (Extension extension : extensions.values()) {
       long usedMillis = TimeUnit.NANOSECONDS.toMillis(connectedNanos - extension.acceptedNanos);
@@ -398,8 +404,10 @@ final class ShardLink {
     return hasLeft;
   }
 
-  /**  Returns whether the time since a majority last confirmed the shard's leader exceeds the duration of an election.
- */
+  /**
+   * Returns whether the time since a majority last confirmed the shard's leader exceeds the
+   * duration of an election.
+   */
   boolean isCutOff() {
     return !hasLeft && heldNanos() < MOVE_NANOS;
   }

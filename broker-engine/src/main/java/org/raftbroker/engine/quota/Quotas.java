@@ -101,9 +101,12 @@ public final class Quotas {
     return usageByTenant.computeIfAbsent(tenant.getName(), name -> new Usage(nanos));
   }
 
-  /**  Counts the subjects and bytes of the tenants that have a subject or storage quota; fails if a shard does not respond.
- * @param deadLetterBytes the total dead-letter size for each prefix in {@link #limitedPrefixes}
- */
+  /**
+   * Counts the subjects and bytes of the tenants that have a subject or storage quota; fails if a
+   * shard does not respond.
+   *
+   * @param deadLetterBytes the total dead-letter size for each prefix in {@link #limitedPrefixes}
+   */
   public void count(Shards shards, Map<String, Long> deadLetterBytes)
       throws InterruptedException, ExecutionException {
     List<Tenant> tenants = policy.get().stored().getTenantsList();

@@ -79,8 +79,10 @@ final class Usage {
     storedBytes += size;
   }
 
-  /**  Charges a dead letter to the storage quota. The check ignores stored messages, so that a tenant at its quota can still dead-letter a poison message and drain its backlog.
- */
+  /**
+   * Charges a dead letter to the storage quota. The check ignores stored messages, so that a tenant
+   * at its quota can still dead-letter a poison message and drain its backlog.
+   */
   synchronized boolean storeDeadLetter(Tenant tenant, int size) {
     if (tenant.getMaxStoredBytes() > 0 && deadLetterBytes >= tenant.getMaxStoredBytes()) {
       return false;

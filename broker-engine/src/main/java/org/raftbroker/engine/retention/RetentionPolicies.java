@@ -135,8 +135,7 @@ public record RetentionPolicies(
         .thenApply(done -> done != 0);
   }
 
-  /**  Estimates how much data a policy would remove if it were applied now.
- */
+  /** Estimates how much data a policy would remove if it were applied now. */
   public CompletableFuture<SetRetentionResponse> preview(RetentionPolicy policy) {
     return shards.withLayout(layout -> preview(policy, layout));
   }

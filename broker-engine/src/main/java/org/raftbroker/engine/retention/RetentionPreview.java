@@ -12,13 +12,14 @@ import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.SubjectState;
 import org.raftbroker.time.Scheduler;
 
-/**  Estimates how much data a retention policy would remove from one shard. Reads from disk.
- */
+/** Estimates how much data a retention policy would remove from one shard. Reads from disk. */
 public record RetentionPreview(ShardReader reader, RetentionPolicy policy, long nowMillis) {
   private static final long MAX_NANOS = TimeUnit.SECONDS.toNanos(2);
 
-  /**  Computes the estimate. Blocks for up to about two seconds, as measured by the clock of {@code threads}.
- */
+  /**
+   * Computes the estimate. Blocks for up to about two seconds, as measured by the clock of {@code
+   * threads}.
+   */
   public SetRetentionResponse run(Scheduler threads) {
     long beginNanos = threads.nanoTime();
     Retention retention = reader.retention().with(policy);

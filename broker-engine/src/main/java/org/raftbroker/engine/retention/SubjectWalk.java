@@ -13,8 +13,7 @@ import org.raftbroker.storage.ShardReader.KnownSubject;
  * same prefixes.
  */
 final class SubjectWalk {
-  /**  The number of subjects per page, chosen so that a read takes a few milliseconds.
- */
+  /** The number of subjects per page, chosen so that a read takes a few milliseconds. */
   static final int PAGE = 1_000;
 
   private final ShardReader reader;

@@ -33,7 +33,12 @@ import org.raftbroker.storage.SubjectState;
 import org.raftbroker.time.BackgroundTask;
 import org.raftbroker.time.Scheduler;
 
-/**  Proposes retention sweeps for the subjects of a shard that this node leads. Subjects with settlements are collected for a few seconds, so that one removal covers many messages of a busy subject. A scan of all subjects covered by policies finds the remaining subjects. The scan runs after an election, after a change, and periodically if a policy is time-based. 
+/**
+ * Proposes retention sweeps for the subjects of a shard that this node leads. Subjects with
+ * settlements are collected for a few seconds, so that one removal covers many messages of a busy
+ * subject. A scan of all subjects covered by policies finds the remaining subjects. The scan runs
+ * after an election, after a change, and periodically if a policy is time-based.
+ *
  * <p>The sweeper's tasks run sequentially. {@link #onChanged} is called on the apply thread.
  */
 final class Sweeper {

@@ -20,7 +20,12 @@ import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.time.Scheduler;
 
-/**  Delivers messages with cursors. A subscription is a position in a subject, not a queue, so a slow reader uses no more memory than a fast one. Subscriptions near the head share a cache of encoded messages (the tail). Subscriptions further behind read the store, with the same code that resumes from an ID. 
+/**
+ * Delivers messages with cursors. A subscription is a position in a subject, not a queue, so a slow
+ * reader uses no more memory than a fast one. Subscriptions near the head share a cache of encoded
+ * messages (the tail). Subscriptions further behind read the store, with the same code that resumes
+ * from an ID.
+ *
  * <p>Call {@link #start()} to send progress frames, and {@link #endAll} before {@link #close()}.
  */
 public final class CursorDelivery implements Delivery, AutoCloseable {
@@ -120,8 +125,7 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
     return inPlace;
   }
 
-  /**  Creates and starts the subscription. Runs on the outbound stream's executor.
- */
+  /** Creates and starts the subscription. Runs on the outbound stream's executor. */
   private void begin(
       SubscribedSubject subscribed,
       Start start,
@@ -306,8 +310,11 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
     ofShard(shard.number()).forEach(subscribed -> subscribed.endAll(reason));
   }
 
-  /**  Verifies that each subject receives its messages from the right replica, and that peers following the subject through this node have its current head. This is a fallback for {@link #onReplicaChanged}, which can race with a starting subscription.
- */
+  /**
+   * Verifies that each subject receives its messages from the right replica, and that peers
+   * following the subject through this node have its current head. This is a fallback for {@link
+   * #onReplicaChanged}, which can race with a starting subscription.
+   */
   private void checkSources() {
     for (SubscribedSubject subscribed : subjects.all()) {
       feed(subscribed);

@@ -6,8 +6,7 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ApplyListener;
 
-/**  Manages all subscriptions on this node. Thread-safe and non-blocking.
- */
+/** Manages all subscriptions on this node. Thread-safe and non-blocking. */
 public interface Delivery extends ApplyListener {
   /**
    * Starts a subscription. The future completes on the outbound's executor when the subscription is
@@ -29,18 +28,24 @@ public interface Delivery extends ApplyListener {
    */
   CompletableFuture<Subscription> follow(Subject subject, long fromId, Outbound outbound);
 
-  /**  Hands an encoded {@code MessageResponse} with ID 0 to this node's current subscriptions of a subject, and returns how many received it. Subscriptions that are not ready are skipped.
- */
+  /**
+   * Hands an encoded {@code MessageResponse} with ID 0 to this node's current subscriptions of a
+   * subject, and returns how many received it. Subscriptions that are not ready are skipped.
+   */
   int broadcast(Subject subject, byte[] frame);
 
   int subscriptions();
 
-  /**  Returns the subscription lag on this node. Iterates over all subscriptions, so it is suitable for metrics but too slow to call per message.
- */
+  /**
+   * Returns the subscription lag on this node. Iterates over all subscriptions, so it is suitable
+   * for metrics but too slow to call per message.
+   */
   Lag lag();
 
-  /**  Returns client subscriptions in descending order of lag. Iterates over all subscriptions, like {@link #lag}.
- */
+  /**
+   * Returns client subscriptions in descending order of lag. Iterates over all subscriptions, like
+   * {@link #lag}.
+   */
   List<SubscriptionStatus> furthestBehind(int limit);
 
   /**

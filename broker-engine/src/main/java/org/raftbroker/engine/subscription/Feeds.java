@@ -9,8 +9,11 @@ import org.raftbroker.message.Subject;
  * of the shard. Thread-safe and non-blocking.
  */
 public interface Feeds {
-  /**  Delivers every message of a subject from {@code fromId} on to {@code follower}, once and in ID order, until it is stopped. The feed retries indefinitely: if a replica fails, it resumes on another replica from the next ID.
- */
+  /**
+   * Delivers every message of a subject from {@code fromId} on to {@code follower}, once and in ID
+   * order, until it is stopped. The feed retries indefinitely: if a replica fails, it resumes on
+   * another replica from the next ID.
+   */
   Feed follow(int shard, Subject subject, long fromId, Receiver follower);
 
   /** A subject that is being followed. */

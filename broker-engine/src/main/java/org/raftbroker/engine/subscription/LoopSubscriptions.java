@@ -31,8 +31,7 @@ final class LoopSubscriptions {
     this.loop = loop;
   }
 
-  /**  Returns the mutable set of subscriptions, not a copy.
- */
+  /** Returns the mutable set of subscriptions, not a copy. */
   Set<Subscription> all() {
     return subscriptions;
   }
@@ -52,8 +51,7 @@ final class LoopSubscriptions {
     }
   }
 
-  /**  Sends a progress frame to each client that requested progress frames.
- */
+  /** Sends a progress frame to each client that requested progress frames. */
   void progress() {
     onLoop(() -> progress(false));
   }
@@ -74,8 +72,10 @@ final class LoopSubscriptions {
     }
   }
 
-  /**  Queues a broadcast frame for the subscriptions that were ready when last checked, and returns the number of those subscriptions.
- */
+  /**
+   * Queues a broadcast frame for the subscriptions that were ready when last checked, and returns
+   * the number of those subscriptions.
+   */
   int broadcast(byte[] frame) {
     int ready = 0;
     for (Subscription subscription : subscriptions) {

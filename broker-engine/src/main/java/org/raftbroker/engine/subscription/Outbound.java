@@ -15,12 +15,14 @@ public interface Outbound {
   /** Returns the client's address in human-readable form. Thread-safe. */
   String client();
 
-  /**  Returns whether the transport can accept more data without exceeding its small send buffer.
- */
+  /** Returns whether the transport can accept more data without exceeding its small send buffer. */
   boolean isReady();
 
-  /**  Returns whether the node has enough memory to send this message now. If true, the caller must send this message next. If false, the transport stays not ready until enough memory is available.
- */
+  /**
+   * Returns whether the node has enough memory to send this message now. If true, the caller must
+   * send this message next. If false, the transport stays not ready until enough memory is
+   * available.
+   */
   boolean hasRoomFor(StoredMessage message);
 
   /** Sends one stored message. Its frame is shared and must not be changed. */

@@ -4,16 +4,23 @@ import java.util.concurrent.RejectedExecutionException;
 import org.raftbroker.time.FairQueue;
 import org.raftbroker.time.Scheduler;
 
-/**  The threads that read stores for subscriptions, so that event loops and apply threads never block on the disk. Thread-safe and non-blocking. 
- * <p>This class also limits the number of message batches that have been read but not sent, across all subscriptions: a read starts when one of the {@link Permits} is free. Reads that wait for the archive or for another node have their own permits, so they cannot delay reads of the local store.
+/**
+ * The threads that read stores for subscriptions, so that event loops and apply threads never block
+ * on the disk. Thread-safe and non-blocking.
+ *
+ * <p>This class also limits the number of message batches that have been read but not sent, across
+ * all subscriptions: a read starts when one of the {@link Permits} is free. Reads that wait for the
+ * archive or for another node have their own permits, so they cannot delay reads of the local
+ * store.
  */
 final class ReadThreads implements AutoCloseable {
-  /**  The number of read permits per thread. Having several lets a thread read the next batch while an event loop sends the previous batch.
- */
+  /**
+   * The number of read permits per thread. Having several lets a thread read the next batch while
+   * an event loop sends the previous batch.
+   */
   static final int RUNS_PER_THREAD = 4;
 
-  /**  Runs tasks that need no permit because they do not read messages.
- */
+  /** Runs tasks that need no permit because they do not read messages. */
   final Scheduler threads;
 
   /** Permits for reads of the local store. */

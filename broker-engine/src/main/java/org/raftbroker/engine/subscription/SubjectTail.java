@@ -6,8 +6,14 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 
-/**  A cache of the newest messages of one subject, shared by all its subscriptions. It has no gaps, which is verified through each message's previous ID. The shard's apply thread adds messages. Any apply thread may remove the oldest ones when the node's memory for tails is full. Reads are lock-free. 
- * <p>A message that is larger than the limit is not cached, and evicts all earlier messages. Subscriptions then read the store.
+/**
+ * A cache of the newest messages of one subject, shared by all its subscriptions. It has no gaps,
+ * which is verified through each message's previous ID. The shard's apply thread adds messages. Any
+ * apply thread may remove the oldest ones when the node's memory for tails is full. Reads are
+ * lock-free.
+ *
+ * <p>A message that is larger than the limit is not cached, and evicts all earlier messages.
+ * Subscriptions then read the store.
  */
 final class SubjectTail {
   private static final TailChunk[] EMPTY = {};
@@ -100,9 +106,12 @@ final class SubjectTail {
     }
   }
 
-  /**  Returns the first message whose ID is at least {@code id}.
- * @return null if {@code id} is outside the cached range. The message must then be read from the store, unless {@code id} is above the head
- */
+  /**
+   * Returns the first message whose ID is at least {@code id}.
+   *
+   * @return null if {@code id} is outside the cached range. The message must then be read from the
+   *     store, unless {@code id} is above the head
+   */
   @Nullable StoredMessage firstAtOrAfter(long id) {
     TailChunk[] now = chunks;
     if (now.length == 0 || id < now[0].firstId) {

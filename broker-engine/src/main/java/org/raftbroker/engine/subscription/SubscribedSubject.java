@@ -68,8 +68,10 @@ final class SubscribedSubject implements Feeds.Receiver {
     return shards.of(subject);
   }
 
-  /**  Returns the highest known ID, which is at least the ID of every message cached or read so far. Every message up to this ID is in the tail cache or in the store.
- */
+  /**
+   * Returns the highest known ID, which is at least the ID of every message cached or read so far.
+   * Every message up to this ID is in the tail cache or in the store.
+   */
   long head() {
     return head.get();
   }
@@ -117,8 +119,10 @@ final class SubscribedSubject implements Feeds.Receiver {
     loops.values().forEach(LoopSubscriptions::wake);
   }
 
-  /**  Follows the subject on another node while this node has no serving replica. The feed starts after the head, because older messages are in the tail or can be read on demand. Never blocks.
- */
+  /**
+   * Follows the subject on another node while this node has no serving replica. The feed starts
+   * after the head, because older messages are in the tail or can be read on demand. Never blocks.
+   */
   void followRemoteReplica() {
     synchronized (this) {
       Shard shard = shard();
@@ -197,9 +201,14 @@ final class SubscribedSubject implements Feeds.Receiver {
     raiseHead(shard().localHead(subject));
   }
 
-  /**  Reads messages for a subscription. May read from disk before it returns.
- * @return a future that fails with a {@link BrokerException} if no replica has reached this subject's head, because the shard has lost its store and is being rebuilt; waiting would mean retrying the read indefinitely. Also fails if the archive has the messages and does not respond
- */
+  /**
+   * Reads messages for a subscription. May read from disk before it returns.
+   *
+   * @return a future that fails with a {@link BrokerException} if no replica has reached this
+   *     subject's head, because the shard has lost its store and is being rebuilt; waiting would
+   *     mean retrying the read indefinitely. Also fails if the archive has the messages and does
+   *     not respond
+   */
   CompletableFuture<MessageRange> read(long fromId, int maxBytes) {
     long known = head();
     return shard()
@@ -214,8 +223,7 @@ final class SubscribedSubject implements Feeds.Receiver {
             });
   }
 
-  /**  Resolves a start position to the subscription's first message ID.
- */
+  /** Resolves a start position to the subscription's first message ID. */
   CompletableFuture<ResolvedStart> resolve(Start start) {
     // An up-to-date replica is required to start at the next new message or at a timestamp.
     boolean upToDate = start instanceof Start.New || start instanceof Start.FromTime;

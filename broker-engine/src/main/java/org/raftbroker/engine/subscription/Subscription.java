@@ -11,9 +11,21 @@ import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.storage.MessageRange;
 
-/**  One client's subscription, implemented as a cursor (a subject and the next ID) without a queue. While the transport is ready, the subscription sends the next message, from the subject's tail or, if the cursor is further behind, from the store. While the transport is not ready, the subscription holds no messages. 
- * <p>After a store read, the subscription sends as many messages as the transport accepts, drops the rest and reads them again when the transport is ready. The next read is limited to the accepted size. The read size grows again while the transport keeps up. 
- * <p>A progress frame is sent only after everything up to the head: when it first catches up, and after each call of {@link #progress}. A subscription that is behind sends none: its messages already show that the stream is alive. A progress frame thus always means what the public API says: no more messages will come up to the reported head. 
+/**
+ * One client's subscription, implemented as a cursor (a subject and the next ID) without a queue.
+ * While the transport is ready, the subscription sends the next message, from the subject's tail
+ * or, if the cursor is further behind, from the store. While the transport is not ready, the
+ * subscription holds no messages.
+ *
+ * <p>After a store read, the subscription sends as many messages as the transport accepts, drops
+ * the rest and reads them again when the transport is ready. The next read is limited to the
+ * accepted size. The read size grows again while the transport keeps up.
+ *
+ * <p>A progress frame is sent only after everything up to the head: when it first catches up, and
+ * after each call of {@link #progress}. A subscription that is behind sends none: its messages
+ * already show that the stream is alive. A progress frame thus always means what the public API
+ * says: no more messages will come up to the reported head.
+ *
  * <p>All methods run on the transport's executor, unless stated otherwise.
  */
 public final class Subscription {
@@ -22,8 +34,10 @@ public final class Subscription {
 
   private static final long RUN_BYTES = 256 * 1024;
 
-  /**  The initial store read size: half of what gRPC's transport buffers before it applies backpressure.
- */
+  /**
+   * The initial store read size: half of what gRPC's transport buffers before it applies
+   * backpressure.
+   */
   private static final int FIRST_READ_BYTES = 16 * 1024;
 
   private static final int MIN_READ_BYTES = 4 * 1024;
@@ -139,8 +153,10 @@ public final class Subscription {
     }
   }
 
-  /**  Sends a progress frame once all messages up to the head have been sent, if the receiver requested progress frames.
- */
+  /**
+   * Sends a progress frame once all messages up to the head have been sent, if the receiver
+   * requested progress frames.
+   */
   void progress() {
     if (whom != For.CLIENT) {
       progressDue = true;
@@ -178,8 +194,9 @@ public final class Subscription {
     return whom == For.CLIENT_WITH_PROGRESS;
   }
 
-  /**  Returns whether the receiver is a peer node that forwards the messages to its own subscribers.
- */
+  /**
+   * Returns whether the receiver is a peer node that forwards the messages to its own subscribers.
+   */
   boolean isPeerSubscription() {
     return whom == For.NODE;
   }
@@ -338,8 +355,10 @@ public final class Subscription {
       return seen >= RUN_MESSAGES || bytes >= RUN_BYTES;
     }
 
-    /**  Sends a message, or skips it if it precedes the start time or has expired; returns false if there is not enough memory to send it.
- */
+    /**
+     * Sends a message, or skips it if it precedes the start time or has expired; returns false if
+     * there is not enough memory to send it.
+     */
     boolean take(StoredMessage message) {
       if (fromMillis != 0 && MessageFrame.publishedAtMillis(message.frame()) >= fromMillis) {
         fromMillis = 0; // log time never decreases

@@ -3,14 +3,20 @@ package org.raftbroker.engine.subscription;
 import java.util.LinkedHashSet;
 import java.util.Set;
 
-/**  Limits the total memory of a node's tail caches. At the limit, the oldest chunk is dropped, whichever subject it belongs to, so busy subjects get the memory of idle ones. 
- * <p>This object's monitor guards all changes to all tails. A thread holds it for one batch of messages of one subject, only as long as it takes to store references. Readers never take it.
+/**
+ * Limits the total memory of a node's tail caches. At the limit, the oldest chunk is dropped,
+ * whichever subject it belongs to, so busy subjects get the memory of idle ones.
+ *
+ * <p>This object's monitor guards all changes to all tails. A thread holds it for one batch of
+ * messages of one subject, only as long as it takes to store references. Readers never take it.
  */
 final class TailMemory {
   private static final int MAX_CHUNK_BYTES = 64 * 1024;
 
-  /**  The number of chunks in a full tail cache, chosen so that dropping one chunk removes only a small part of the cache.
- */
+  /**
+   * The number of chunks in a full tail cache, chosen so that dropping one chunk removes only a
+   * small part of the cache.
+   */
   private static final int CHUNKS_PER_TAIL = 16;
 
   private final long maxBytes;
@@ -40,8 +46,10 @@ final class TailMemory {
     oldestFirst.add(chunk);
   }
 
-  /**  Adds {@code by} bytes to the memory usage, and drops the oldest chunks if the limit is exceeded.
- */
+  /**
+   * Adds {@code by} bytes to the memory usage, and drops the oldest chunks if the limit is
+   * exceeded.
+   */
   synchronized void grow(long by) {
     bytes += by;
     while (bytes > maxBytes) {

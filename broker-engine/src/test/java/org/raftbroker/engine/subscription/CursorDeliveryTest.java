@@ -86,8 +86,10 @@ final class CursorDeliveryTest {
     assertThat(client.ids()).isEqualTo(ids(1, 1010));
   }
 
-  /**  Regression test: archive reads occupied all read threads, which blocked reads from the local store.
- */
+  /**
+   * Regression test: archive reads occupied all read threads, which blocked reads from the local
+   * store.
+   */
   @Test
   void subscriptionsWaitingForTheArchiveDoNotBlockOthers() {
     publish(ORDERS, 5);

@@ -103,8 +103,7 @@ final class DeliveryUnderLoadTest {
     }
   }
 
-  /**  Submits entries sequentially, so that message IDs are predictable.
- */
+  /** Submits entries sequentially, so that message IDs are predictable. */
   private static final class Publisher extends Thread {
     private final TestShard replica;
     private final Random random;
@@ -183,8 +182,7 @@ final class DeliveryUnderLoadTest {
     }
   }
 
-  /**  Reads one subject through successive subscriptions, each resuming from the last ID.
- */
+  /** Reads one subject through successive subscriptions, each resuming from the last ID. */
   private static final class Reader {
     private final Delivery delivery;
     private final EventLoop loop;

@@ -165,8 +165,7 @@ final class SubjectTailTest {
     return Stream.concat(LongStream.rangeClosed(1, 5).boxed(), Stream.of(System.nanoTime()));
   }
 
-  /**  Tails evict each other's messages. Each tail has one writer and lock-free readers.
- */
+  /** Tails evict each other's messages. Each tail has one writer and lock-free readers. */
   @ParameterizedTest(name = "seed {0}")
   @MethodSource("seeds")
   void readersNeverMissAMessageWhileWritersEvict(long seed) {

@@ -89,12 +89,17 @@ public final class Applier {
    */
   static final long ORIGIN_MEMORY_MILLIS = Duration.ofHours(1).toMillis();
 
-  /**  Maximum total size of the logically deleted messages that one entry removes from the store. The limit is needed because each message must be read to determine its size. Every replica must stop at the same message, so this limit must be identical on all replicas.
- */
+  /**
+   * Maximum total size of the logically deleted messages that one entry removes from the store. The
+   * limit is needed because each message must be read to determine its size. Every replica must
+   * stop at the same message, so this limit must be identical on all replicas.
+   */
   private static final long MAX_REMOVED_BYTES = 8 * 1024 * 1024;
 
-  /**  Maximum number of IDs in the outcomes retained for deduplication: enough for the full deduplication windows of 16 nodes (4 MiB).
- */
+  /**
+   * Maximum number of IDs in the outcomes retained for deduplication: enough for the full
+   * deduplication windows of 16 nodes (4 MiB).
+   */
   private static final long MAX_ORIGIN_IDS = 512 * 1024;
 
   /**
@@ -104,8 +109,10 @@ public final class Applier {
 
   private static final long MICROS_PER_MILLI = 1_000;
 
-  /**  The multiplier for Fibonacci hashing, which distributes log indexes evenly regardless of their stride.
- */
+  /**
+   * The multiplier for Fibonacci hashing, which distributes log indexes evenly regardless of their
+   * stride.
+   */
   private static final long GOLDEN_RATIO = 0x9E3779B97F4A7C15L;
 
   /** The outcome of a command that had no effect. */
@@ -253,8 +260,10 @@ public final class Applier {
         SplitState.Pruned.NOTHING);
   }
 
-  /**  Deletes a subject that a split moved to another shard, and returns its last state. Affects only the local store.
- */
+  /**
+   * Deletes a subject that a split moved to another shard, and returns its last state. Affects only
+   * the local store.
+   */
   private SubjectState prune(Subject subject) {
     SubjectState state = subject(subject);
     if (state.kept().removedId() < state.lastId()) {
@@ -326,8 +335,10 @@ public final class Applier {
     return outcome;
   }
 
-  /**  Retires old producer sessions (origins) to bound the deduplication state. Sessions accumulate, because a sender abandons its session whenever a submission is rejected.
- */
+  /**
+   * Retires old producer sessions (origins) to bound the deduplication state. Sessions accumulate,
+   * because a sender abandons its session whenever a submission is rejected.
+   */
   private void retireOldOrigins() {
     List<Map.Entry<Long, OriginState>> newestFirst =
         new ArrayList<>(new TreeMap<>(view.origins()).entrySet());
@@ -532,8 +543,10 @@ public final class Applier {
     return id;
   }
 
-  /**  Returns whether the maximum age is enforced by purges rather than by per-message expiration times, so that raising it also affects existing messages.
- */
+  /**
+   * Returns whether the maximum age is enforced by purges rather than by per-message expiration
+   * times, so that raising it also affects existing messages.
+   */
   private boolean sweepsMaxAge() {
     return view.level() >= FeatureLevel.ISOLATION;
   }
@@ -542,8 +555,10 @@ public final class Applier {
     return retention.isPaused() ? SubjectSettings.DEFAULT : settings;
   }
 
-  /**  Stores a subject's new state, and accounts for any messages that a purge or a limit has removed.
- */
+  /**
+   * Stores a subject's new state, and accounts for any messages that a purge or a limit has
+   * removed.
+   */
   private void keep(Subject subject, SubjectState before, SubjectState after) {
     subjects.put(subject, after);
     if (after.firstId() > before.firstId()) {
@@ -559,8 +574,7 @@ public final class Applier {
         : response(reserve(reserve.subject(), reserve.count()));
   }
 
-  /**  Reserves {@code count} IDs and returns the last reserved ID.
- */
+  /** Reserves {@code count} IDs and returns the last reserved ID. */
   private long reserve(Subject subject, int count) {
     SubjectState state = beforeNextId(subject);
     long lastId = reserveUpTo(subject, state, Math.addExact(state.lastId(), count)).lastId();
@@ -639,8 +653,9 @@ public final class Applier {
     return Outcome.NO_IDS;
   }
 
-  /**  Returns whether the store removes logically deleted messages without waiting for the archiver.
- */
+  /**
+   * Returns whether the store removes logically deleted messages without waiting for the archiver.
+   */
   private boolean removesLocally() {
     return isTiered || !backlog.isOpen();
   }
@@ -787,8 +802,10 @@ public final class Applier {
         getsOwnFloor ? SubjectPattern.only(subject) : policy.subjects(), prefix, id);
   }
 
-  /**  Removes all of a subject's messages from the store, taking their count and size from the subject state.
- */
+  /**
+   * Removes all of a subject's messages from the store, taking their count and size from the
+   * subject state.
+   */
   private void removeAll(Subject subject, SubjectState state) {
     SubjectState.Stored stored = state.stored();
     removed.add(
@@ -915,8 +932,10 @@ public final class Applier {
     return Outcome.NO_IDS;
   }
 
-  /**  Returns whether the shard has been running without an archive. A shard that is created with an archive initializes the archive while still at feature level 1.
- */
+  /**
+   * Returns whether the shard has been running without an archive. A shard that is created with an
+   * archive initializes the archive while still at feature level 1.
+   */
   private boolean isEmbedded() {
     return !backlog.isOpen() && view.level() >= FeatureLevel.ISOLATION;
   }

@@ -31,8 +31,9 @@ final class Backlog {
     return state.open();
   }
 
-  /**  Returns the IDs that this entry added to the backlog, merged into as few ranges as possible.
- */
+  /**
+   * Returns the IDs that this entry added to the backlog, merged into as few ranges as possible.
+   */
   List<BacklogRange> added() {
     return BacklogRange.joined(added);
   }
@@ -50,8 +51,10 @@ final class Backlog {
     }
   }
 
-  /**  Adds a metadata-only backlog record, so that the subject's changed state is written to the catalog. Returns the state, updated to record the pending catalog write.
- */
+  /**
+   * Adds a metadata-only backlog record, so that the subject's changed state is written to the
+   * catalog. Returns the state, updated to record the pending catalog write.
+   */
   SubjectState addSubject(Subject subject, SubjectState after) {
     if (!isOpen()) {
       return after;
@@ -60,16 +63,17 @@ final class Backlog {
     return after.changedAt(logIndex);
   }
 
-  /**  Records a range of skipped IDs. Only the last ID is added, because the whole range would fill the backlog.
- */
+  /**
+   * Records a range of skipped IDs. Only the last ID is added, because the whole range would fill
+   * the backlog.
+   */
   void addGap(Subject subject, SubjectState before, long toId) {
     if (isOpen()) {
       add(new BacklogRange(logIndex, subject, before.number(), toId, toId, 0, 0));
     }
   }
 
-  /**  Adds a backlog record that deletes the subject from the catalog.
- */
+  /** Adds a backlog record that deletes the subject from the catalog. */
   void addForgotten(Subject subject, SubjectState last) {
     add(BacklogRange.forgotten(logIndex, subject, last.number()));
   }
@@ -92,8 +96,11 @@ final class Backlog {
             hasIncarnation() ? state.incarnation() : new Incarnation(newIncarnation, 0), true);
   }
 
-  /**  Enables archiving for a shard that has run without an archive. All existing entries are marked as archived. The archiver then detects that both databases are behind the log, and resynchronizes them.
- */
+  /**
+   * Enables archiving for a shard that has run without an archive. All existing entries are marked
+   * as archived. The archiver then detects that both databases are behind the log, and
+   * resynchronizes them.
+   */
   void enable() {
     state = new ArchiveState(state.incarnation(), true, logIndex, 0, 0, 0, true);
   }

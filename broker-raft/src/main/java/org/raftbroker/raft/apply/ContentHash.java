@@ -9,11 +9,16 @@ import java.util.zip.CRC32C;
 import org.raftbroker.message.ChecksumOutput;
 import org.raftbroker.message.NewMessage;
 
-/**  Detects whether two messages with the same idempotency key have the same content. Every replica computes this hash for every message, so it must be cheap. Two checksums with different polynomials are enough, because a client that constructs a collision harms only itself.
+/**
+ * Detects whether two messages with the same idempotency key have the same content. Every replica
+ * computes this hash for every message, so it must be cheap. Two checksums with different
+ * polynomials are enough, because a client that constructs a collision harms only itself.
  */
 final class ContentHash {
-  /**  Headers excluded from the hash, because the W3C trace context changes when a publish is retried.
- */
+  /**
+   * Headers excluded from the hash, because the W3C trace context changes when a publish is
+   * retried.
+   */
   private static final Set<String> TRACE_HEADERS = Set.of("traceparent", "tracestate", "baggage");
 
   private final CRC32 high = new CRC32();

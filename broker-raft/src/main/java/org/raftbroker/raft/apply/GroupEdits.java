@@ -27,8 +27,10 @@ import org.raftbroker.storage.GroupView;
  * their progress from before the entry; {@link #counts} has the current progress.
  */
 final class GroupEdits implements GroupView {
-  /**  Minimum number of failure reasons to delete with one range delete instead of individual deletes.
- */
+  /**
+   * Minimum number of failure reasons to delete with one range delete instead of individual
+   * deletes.
+   */
   private static final int MIN_RANGE_REASONS = 8;
 
   final Map<ReasonKey, Optional<String>> reasons = new LinkedHashMap<>();
@@ -153,9 +155,13 @@ final class GroupEdits implements GroupView {
     reasons.put(new ReasonKey(group.epoch(), subject, id), Optional.ofNullable(reason));
   }
 
-  /**  Deletes failure reasons in constant memory, because a purge can affect a thousand reasons per group.
- * @param ids the IDs in ascending order; must include every failed ID between the first and the last
- */
+  /**
+   * Deletes failure reasons in constant memory, because a purge can affect a thousand reasons per
+   * group.
+   *
+   * @param ids the IDs in ascending order; must include every failed ID between the first and the
+   *     last
+   */
   void deleteReasons(Group group, Subject subject, List<Long> ids) {
     if (ids.size() < MIN_RANGE_REASONS) {
       ids.forEach(id -> setReason(group, subject, id, null));

@@ -30,8 +30,7 @@ import org.raftbroker.storage.SubjectState;
 record GroupRules(
     GroupEdits edits, PendingWork work, Subjects subjects, HashRange range, long nowMillis) {
 
-  /**  A view of the subjects that includes the current entry's changes.
- */
+  /** A view of the subjects that includes the current entry's changes. */
   interface Subjects {
     /**
      * Returns a subject's state, or an initial state with number 0 for a new subject. Has no side
@@ -143,8 +142,10 @@ record GroupRules(
     return result;
   }
 
-  /**  Sets the subject's due time to the value that the leader computed, unless a later purge or publish has invalidated that value.
- */
+  /**
+   * Sets the subject's due time to the value that the leader computed, unless a later purge or
+   * publish has invalidated that value.
+   */
   private StepResult schedule(Group group, Step step, Cursor cursor, SubjectState state) {
     boolean isCurrent =
         !cursor.isRemoved(cursor.firstId(), state.firstId())

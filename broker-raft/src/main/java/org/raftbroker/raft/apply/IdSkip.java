@@ -10,10 +10,15 @@ import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.SubjectState;
 
-/**  Determines how many IDs a recovery skips. It assumes that, since the recovery point, no subject has used more than {@code minIds}, or twice as many IDs as its earlier rate suggests.
+/**
+ * Determines how many IDs a recovery skips. It assumes that, since the recovery point, no subject
+ * has used more than {@code minIds}, or twice as many IDs as its earlier rate suggests.
+ *
  * @param minIds the number of IDs that every subject skips
- * @param followsRates whether to skip more IDs for busy subjects; false if the operator specified the count
- * @param earlierTotal the highest {@code Retention.skippedIds} that another recovery has reached since the recovery point; this recovery skips past that total
+ * @param followsRates whether to skip more IDs for busy subjects; false if the operator specified
+ *     the count
+ * @param earlierTotal the highest {@code Retention.skippedIds} that another recovery has reached
+ *     since the recovery point; this recovery skips past that total
  */
 public record IdSkip(long minIds, boolean followsRates, long earlierTotal) {
   private static final int RATE_FACTOR = 2;
@@ -62,8 +67,10 @@ public record IdSkip(long minIds, boolean followsRates, long earlierTotal) {
         isDrill);
   }
 
-  /**  Returns a subject's ID allocation rate: the higher of its lifetime average and its average over the last hour.
- */
+  /**
+   * Returns a subject's ID allocation rate: the higher of its lifetime average and its average over
+   * the last hour.
+   */
   private static double idsPerMilli(ShardView view, KnownSubject known) {
     SubjectState state = known.state();
     Retention retention = view.retention();

@@ -27,8 +27,10 @@ import org.raftbroker.storage.SubjectState;
  * publish, or when the group's scan reaches them.
  */
 final class PendingWork {
-  /**  The number of subjects scanned per entry, chosen so that a scan takes a few milliseconds. Must be identical on all replicas.
- */
+  /**
+   * The number of subjects scanned per entry, chosen so that a scan takes a few milliseconds. Must
+   * be identical on all replicas.
+   */
   static final int SEARCHED_SUBJECTS = 2_000;
 
   private final ShardView view;
@@ -43,8 +45,10 @@ final class PendingWork {
     this.nowMillis = nowMillis;
   }
 
-  /**  Records a new message as pending work for the matching groups, due no later than {@code dueMillis}.
- */
+  /**
+   * Records a new message as pending work for the matching groups, due no later than {@code
+   * dueMillis}.
+   */
   void published(Subject subject, SubjectState before, SubjectState after, long dueMillis) {
     for (Group group : edits.groupsOf(subject)) {
       Pending pending = edits.pending(group, subject);
@@ -65,9 +69,11 @@ final class PendingWork {
     }
   }
 
-  /**  Adds a subject to a group's pending-work index if the subject has unsettled messages.
- * @param lastDueMillis a lower bound on the due time of the subject's last message
- */
+  /**
+   * Adds a subject to a group's pending-work index if the subject has unsettled messages.
+   *
+   * @param lastDueMillis a lower bound on the due time of the subject's last message
+   */
   private void enter(
       Group group, Subject subject, SubjectState before, SubjectState after, long lastDueMillis) {
     Cursor cursor = edits.cursor(group, subject);
@@ -179,8 +185,7 @@ final class PendingWork {
     return state.lastId() - state.firstId() + 1 > state.kept().messages();
   }
 
-  /**  Returns the number of published messages in an ID range that the cursor has not settled.
- */
+  /** Returns the number of published messages in an ID range that the cursor has not settled. */
   long unsettledMessages(
       Subject subject, SubjectState state, Cursor cursor, long fromId, long toId) {
     long firstId = Math.max(fromId, Math.max(state.firstId(), cursor.firstId()));
@@ -198,8 +203,7 @@ final class PendingWork {
     }
   }
 
-  /**  Deletes the group cursors of a deleted subject, which has no unsettled messages.
- */
+  /** Deletes the group cursors of a deleted subject, which has no unsettled messages. */
   void forgotten(Subject subject) {
     for (Group group : edits.groupsOf(subject)) {
       edits.put(group, subject, Cursor.decode(null));
@@ -245,8 +249,10 @@ final class PendingWork {
     woken.putIfAbsent(new CursorKey(group.epoch(), subject), group);
   }
 
-  /**  Returns the notifications that wake the leader's dispatcher, based on the subject states after this entry.
- */
+  /**
+   * Returns the notifications that wake the leader's dispatcher, based on the subject states after
+   * this entry.
+   */
   List<Wakeup> wakeups(
       Function<Subject, @Nullable SubjectState> states, Collection<Subject> forgotten) {
     List<Wakeup> wakeups = new ArrayList<>(woken.size());

@@ -12,16 +12,24 @@ import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.SplitState;
 import org.raftbroker.storage.SubjectState;
 
-/**  Deletes foreign subjects, which a split has moved to another shard, one batch per log entry. Neither the archive nor the groups' totals are affected, because these subjects still exist in another shard.
+/**
+ * Deletes foreign subjects, which a split has moved to another shard, one batch per log entry.
+ * Neither the archive nor the groups' totals are affected, because these subjects still exist in
+ * another shard.
+ *
  * @param delete deletes a foreign subject's rows, except for its consumer group rows
  */
 record Pruning(ShardView view, GroupEdits edits, Function<Subject, SubjectState> delete) {
-  /**  The number of subjects examined per entry, chosen so that the work takes a few milliseconds. Must be identical on all replicas.
- */
+  /**
+   * The number of subjects examined per entry, chosen so that the work takes a few milliseconds.
+   * Must be identical on all replicas.
+   */
   private static final int SUBJECTS = 1_000;
 
-  /**  The number of dead letters examined per entry. It is small because each read includes the message body.
- */
+  /**
+   * The number of dead letters examined per entry. It is small because each read includes the
+   * message body.
+   */
   private static final int DEAD_LETTERS = 256;
 
   /**
@@ -42,8 +50,10 @@ record Pruning(ShardView view, GroupEdits edits, Function<Subject, SubjectState>
     return split.prunedUpTo(from.group().isEmpty() ? subjects(from) : deadLetters(from));
   }
 
-  /**  Returns whether the archive backlog may still refer to subjects that the split moved to another shard.
- */
+  /**
+   * Returns whether the archive backlog may still refer to subjects that the split moved to another
+   * shard.
+   */
   private boolean hasBacklogOf(SplitState split) {
     return !view.backlog(-1, 1, 1).stream().allMatch(run -> run.logIndex() > split.logIndex());
   }

@@ -37,8 +37,10 @@ import org.raftbroker.storage.VersionedMap;
  * changes never pass through a log. Free of side effects; each instance computes one write.
  */
 public final class RecoveryRules {
-  /**  Minimum length of an ID range that is treated as a recovery gap. The catalog does not distinguish gaps from reservations, so shorter ranges are treated as reservations.
- */
+  /**
+   * Minimum length of an ID range that is treated as a recovery gap. The catalog does not
+   * distinguish gaps from reservations, so shorter ranges are treated as reservations.
+   */
   private static final long MIN_GAP_IDS = 1_000;
 
   private static final int MAX_GAPS = 64;
@@ -132,8 +134,11 @@ public final class RecoveryRules {
     return changes();
   }
 
-  /**  Returns the subjects in a metadata page that are halted by a dead letter and missing from the catalog. These subjects must be imported without messages, or new messages would overtake the dead letter.
- */
+  /**
+   * Returns the subjects in a metadata page that are halted by a dead letter and missing from the
+   * catalog. These subjects must be imported without messages, or new messages would overtake the
+   * dead letter.
+   */
   public static List<AdoptedSubject> missingStoppedSubjects(
       ShardView view, LogMetadataPage page, HashRange range) {
     Map<Subject, AdoptedSubject> missing = new LinkedHashMap<>();

@@ -60,8 +60,7 @@ final class SubjectLimits {
     return withinBytes(subject, limits, withoutExcess(subject, limits, state));
   }
 
-  /**  Returns the subject's state after purging the messages up to the given ID.
- */
+  /** Returns the subject's state after purging the messages up to the given ID. */
   SubjectState purged(Subject subject, SubjectState state, long upToId) {
     long toId = Math.min(upToId, state.lastId());
     if (toId < state.firstId()) {
@@ -90,8 +89,7 @@ final class SubjectLimits {
         limits.maxMessages());
   }
 
-  /**  Skips the given number of messages, starting at {@code fromId}, and returns the next ID.
- */
+  /** Skips the given number of messages, starting at {@code fromId}, and returns the next ID. */
   private long afterMessages(Subject subject, long fromId, long messages) {
     long id = fromId;
     long left = messages;
@@ -106,8 +104,10 @@ final class SubjectLimits {
     }
   }
 
-  /**  Enforces the byte limit by removing the oldest messages. Truncates at the latest size mark that leaves at least the configured number of bytes.
- */
+  /**
+   * Enforces the byte limit by removing the oldest messages. Truncates at the latest size mark that
+   * leaves at least the configured number of bytes.
+   */
   private SubjectState withinBytes(Subject subject, SubjectSettings limits, SubjectState state) {
     if (limits.maxBytes() == 0) {
       return state;

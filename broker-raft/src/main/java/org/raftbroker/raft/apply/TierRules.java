@@ -29,9 +29,10 @@ final class TierRules {
   private final Map<Subject, List<EvictedRange>> evicted = new LinkedHashMap<>();
   private final List<RemovedRange> removed = new ArrayList<>();
 
-  /** 
- * @param subjects the subject states changed by this entry; this class adds its own changes to the map
- */
+  /**
+   * @param subjects the subject states changed by this entry; this class adds its own changes to
+   *     the map
+   */
   TierRules(ShardView view, Map<Subject, SubjectState> subjects, long nowMillis) {
     this.view = view;
     this.subjects = subjects;
@@ -67,8 +68,7 @@ final class TierRules {
     subjects.put(subject, state.evictedUpTo(evict.toId(), expiresBy));
   }
 
-  /**  Skips messages that the archive has lost, and returns their count.
- */
+  /** Skips messages that the archive has lost, and returns their count. */
   long skip(SkipLost skip, SubjectState state) {
     Subject subject = skip.subject();
     long fromId = Math.max(skip.fromId(), state.firstId());
@@ -93,8 +93,10 @@ final class TierRules {
     return skipped;
   }
 
-  /**  Records that the messages up to the given ID have been removed from the archive, or now belong to another shard.
- */
+  /**
+   * Records that the messages up to the given ID have been removed from the archive, or now belong
+   * to another shard.
+   */
   void remove(Subject subject, SubjectState state, long toId) {
     long fromId = state.archiveRemovedId() + 1;
     if (toId >= fromId) {
@@ -103,9 +105,10 @@ final class TierRules {
     }
   }
 
-  /** 
- * @param removals for each changed subject, whether it has deleted messages that must still be removed from the archive
- */
+  /**
+   * @param removals for each changed subject, whether it has deleted messages that must still be
+   *     removed from the archive
+   */
   Changes.Tier changes(Map<Subject, Boolean> removals) {
     return new Changes.Tier(evicted, removals, removed);
   }

@@ -27,8 +27,10 @@ import org.raftbroker.storage.SubjectState;
 final class Evictor {
   private static final int SUBJECTS_PER_STEP = 1_000;
 
-  /**  The delay between eviction passes, as a multiple of the time that the previous pass spent scanning for messages to evict.
- */
+  /**
+   * The delay between eviction passes, as a multiple of the time that the previous pass spent
+   * scanning for messages to evict.
+   */
   private static final int PAUSE_FACTOR = 30;
 
   private final ReplicatedShard shard;
@@ -105,8 +107,10 @@ final class Evictor {
     return batch;
   }
 
-  /**  Estimates the total size of the messages from the given ID onwards, excluding earlier messages that are still in the store.
- */
+  /**
+   * Estimates the total size of the messages from the given ID onwards, excluding earlier messages
+   * that are still in the store.
+   */
   private static long remainingBytes(SubjectState state, long fromId) {
     SubjectState.Stored stored = state.stored();
     long messages = Math.min(stored.messages(), state.lastId() - fromId + 1);

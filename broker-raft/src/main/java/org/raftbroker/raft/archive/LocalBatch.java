@@ -50,9 +50,11 @@ final class LocalBatch {
     return bytes;
   }
 
-  /**  Adds messages from a non-empty ID range until the batch is full.
- * @return the last ID that was added; less than {@code toId} only if the batch is full
- */
+  /**
+   * Adds messages from a non-empty ID range until the batch is full.
+   *
+   * @return the last ID that was added; less than {@code toId} only if the batch is full
+   */
   long add(Subject subject, long fromId, long toId) {
     List<StoredMessage> messages = new ArrayList<>();
     long nextId = fromId;
@@ -87,8 +89,10 @@ final class LocalBatch {
         .toList();
   }
 
-  /**  Returns the unexpired messages of an ID range, split at ID gaps, because the archive may hold any number of unrelated messages within a gap.
- */
+  /**
+   * Returns the unexpired messages of an ID range, split at ID gaps, because the archive may hold
+   * any number of unrelated messages within a gap.
+   */
   private Collection<List<StoredMessage>> unexpiredBetweenGaps(Run run, long nowMillis) {
     Optional<SubjectState> state = Optional.ofNullable(reader.subject(run.subject));
     return run.messages.stream()

@@ -9,8 +9,7 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.command.Command;
 
-/**  Proposes an archiver's commands to a shard's Raft log. All methods block.
- */
+/** Proposes an archiver's commands to a shard's Raft log. All methods block. */
 record Proposals(ReplicatedShard shard, Waiter waiter) {
   /**
    * The commit timeout, far longer than a normal commit. When it expires, another leader may have

@@ -11,7 +11,10 @@ import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.SubjectState;
 
-/**  Makes one pass over a shard's subjects, and deletes archived messages that the log already records as removed. Such messages reappear when the archive is restored from its own backup. Its methods block.
+/**
+ * Makes one pass over a shard's subjects, and deletes archived messages that the log already
+ * records as removed. Such messages reappear when the archive is restored from its own backup. Its
+ * methods block.
  */
 final class RemovalRepair {
   private static final int SUBJECTS_PER_STEP = 1_000;
@@ -56,8 +59,10 @@ final class RemovalRepair {
     return !ranges.isEmpty() || subjects.current() != null;
   }
 
-  /**  Queues the ID ranges to check for a subject. The oldest rows have no index entry, so a separate range starts at each ID where such rows are likely to exist.
- */
+  /**
+   * Queues the ID ranges to check for a subject. The oldest rows have no index entry, so a separate
+   * range starts at each ID where such rows are likely to exist.
+   */
   private void addRanges(Subject subject, SubjectState state) {
     long toId = state.archiveRemovedId();
     long firstUsedId = state.archivedId() - state.archived().messages() + 1;
@@ -78,8 +83,10 @@ final class RemovalRepair {
         .anyMatch(recovery -> recovery.timeMillis() > windowStartMillis);
   }
 
-  /**  Deletes leftover rows in a range, and returns the part that remains to be checked. Reads before deleting, to avoid writing tombstones for the many ranges that are already empty.
- */
+  /**
+   * Deletes leftover rows in a range, and returns the part that remains to be checked. Reads before
+   * deleting, to avoid writing tombstones for the many ranges that are already empty.
+   */
   private CompletableFuture<Range> repair(Range range) {
     Archive archive = context.archive();
     long nowMillis = Math.max(reader.lastTimeMillis(), context.nowMillis());

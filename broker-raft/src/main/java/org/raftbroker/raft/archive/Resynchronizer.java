@@ -136,8 +136,10 @@ final class Resynchronizer {
         && isLive(reader.message(expected.subject, expected.id));
   }
 
-  /**  Chooses the sample message with which an idle shard checks the archive. Uses the next subject that still has a local copy of an archived message.
- */
+  /**
+   * Chooses the sample message with which an idle shard checks the archive. Uses the next subject
+   * that still has a local copy of an archived message.
+   */
   private void chooseSample() {
     if (subjects.current() == null) {
       subjects = new SubjectCursor(reader);
@@ -197,9 +199,11 @@ final class Resynchronizer {
     }
   }
 
-  /**  Compares local copies with the archive, and rewrites the missing messages.
- * @return whether the archive already contained all messages in the batch
- */
+  /**
+   * Compares local copies with the archive, and rewrites the missing messages.
+   *
+   * @return whether the archive already contained all messages in the batch
+   */
   boolean verify(LocalBatch batch) {
     // Take the timestamp before reading the first IDs, so that a later purge's delete overrides the
     // repair.
@@ -234,9 +238,12 @@ final class Resynchronizer {
     return archive.durability(lastRepair) == Durability.DURABLE;
   }
 
-  /**  Runs one resynchronization step.
- * @param mayRemove whether messages may be deleted from the archive; true only if no restored cluster can still need them
- */
+  /**
+   * Runs one resynchronization step.
+   *
+   * @param mayRemove whether messages may be deleted from the archive; true only if no restored
+   *     cluster can still need them
+   */
   StepResult step(boolean mayRemove) throws InterruptedException {
     return switch (phase) {
       case IN_SYNC -> {
@@ -338,8 +345,11 @@ final class Resynchronizer {
         : archive.readIntact(query.subject(), query.fromId(), query.toId(), READ_BYTES);
   }
 
-  /**  Returns the command that records which of the unchecked IDs exist in the archive. Missing messages may be either expired or lost, so their IDs stay readable in case a repair restores them.
- */
+  /**
+   * Returns the command that records which of the unchecked IDs exist in the archive. Missing
+   * messages may be either expired or lost, so their IDs stay readable in case a repair restores
+   * them.
+   */
   private static Evict record(ArchiveQuery query, MessageRange response) {
     List<EvictedRange> ranges = new ArrayList<>();
     long id = query.fromId();
@@ -403,8 +413,10 @@ final class Resynchronizer {
     return StepResult.IDLE;
   }
 
-  /**  Removes the lost ranges that have since been repaired, purged or skipped. Returns true if no lost ranges remain.
- */
+  /**
+   * Removes the lost ranges that have since been repaired, purged or skipped. Returns true if no
+   * lost ranges remain.
+   */
   private boolean isNothingLost() {
     if (!lost.isEmpty() && context.nanoTime() - nextCheckNanos >= 0) {
       List<LostRange> left = lost.stream().map(this::stillLost).flatMap(Optional::stream).toList();
@@ -415,8 +427,10 @@ final class Resynchronizer {
     return lost.isEmpty();
   }
 
-  /**  Trims a lost range so that it starts at the first message that is still missing. Returns empty if no message is missing.
- */
+  /**
+   * Trims a lost range so that it starts at the first message that is still missing. Returns empty
+   * if no message is missing.
+   */
   private Optional<LostRange> stillLost(LostRange range) {
     Subject subject = range.subject();
     long id = Math.max(range.fromId(), reader.firstId(subject));

@@ -38,8 +38,16 @@ import org.raftbroker.storage.TakeoverException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Copies one shard's backlog to the archive, oldest first. It writes messages to the archive and, once they are durable, writes the subject metadata to the catalog. It then records its progress in the log; below feature level 3, this entry also deletes the local copies. It also removes messages from the archive that a purge or a limit made unreadable. An instance is used for one leadership term, on one thread. Its methods block. 
- * <p>Its in-memory state is disposable. The starting point is part of the shard's state, and what a step writes depends only on the log, so any node can repeat it, any number of times. A step may therefore stop anywhere, and two leaders may briefly run concurrently.
+/**
+ * Copies one shard's backlog to the archive, oldest first. It writes messages to the archive and,
+ * once they are durable, writes the subject metadata to the catalog. It then records its progress
+ * in the log; below feature level 3, this entry also deletes the local copies. It also removes
+ * messages from the archive that a purge or a limit made unreadable. An instance is used for one
+ * leadership term, on one thread. Its methods block.
+ *
+ * <p>Its in-memory state is disposable. The starting point is part of the shard's state, and what a
+ * step writes depends only on the log, so any node can repeat it, any number of times. A step may
+ * therefore stop anywhere, and two leaders may briefly run concurrently.
  */
 final class ShardArchiver {
   /**
@@ -60,18 +68,18 @@ final class ShardArchiver {
    */
   private static final long REMOVAL_STEP_NANOS = TimeUnit.SECONDS.toNanos(3);
 
-  /**  Maximum number of concurrent removals. Each removal scans a partition, so higher concurrency would delay reads.
- */
+  /**
+   * Maximum number of concurrent removals. Each removal scans a partition, so higher concurrency
+   * would delay reads.
+   */
   private static final int CONCURRENT_REMOVALS = 16;
 
-  /**  The interval at which an idle shard checks whether the catalog has lost transactions.
- */
+  /** The interval at which an idle shard checks whether the catalog has lost transactions. */
   private static final long CATALOG_CHECK_NANOS = TimeUnit.SECONDS.toNanos(10);
 
   private static final Logger log = LoggerFactory.getLogger(ShardArchiver.class);
 
-  /**  Maximum size of one store read, which is held in memory in addition to the current batch.
- */
+  /** Maximum size of one store read, which is held in memory in addition to the current batch. */
   private static final long MAX_READ_BYTES = 1024 * 1024;
 
   private final ReplicatedShard shard;
@@ -304,8 +312,10 @@ final class ShardArchiver {
     return true;
   }
 
-  /**  Returns a function that maps each subject in the given messages to the lowest ID at which archive reads and removals can start.
- */
+  /**
+   * Returns a function that maps each subject in the given messages to the lowest ID at which
+   * archive reads and removals can start.
+   */
   static ToLongFunction<Subject> startIds(ShardReader reader, List<StoredMessage> messages) {
     Map<Subject, Long> startIds = new HashMap<>();
     for (StoredMessage message : messages) {
@@ -323,8 +333,10 @@ final class ShardArchiver {
     return message.id() >= reader.firstId(message.subject());
   }
 
-  /**  Removes a batch of logically deleted messages from the archive. Returns whether more removals are pending.
- */
+  /**
+   * Removes a batch of logically deleted messages from the archive. Returns whether more removals
+   * are pending.
+   */
   private boolean remove() throws InterruptedException {
     if (context.nanoTime() - nextRemovalNanos < 0) {
       return false;
@@ -386,8 +398,10 @@ final class ShardArchiver {
         : lastId;
   }
 
-  /**  Reads the messages in a backlog range. Returns false if another leader has archived and evicted them in the meantime.
- */
+  /**
+   * Reads the messages in a backlog range. Returns false if another leader has archived and evicted
+   * them in the meantime.
+   */
   private boolean read(BacklogRange run, List<StoredMessage> messages) {
     long nextId = run.fromId();
     long bytesLeft = run.bytes();
@@ -449,8 +463,10 @@ final class ShardArchiver {
         recoveryPointMillis(step.upToIndex));
   }
 
-  /**  Returns the archive's recovery point: the log time just before the first message after the given log index.
- */
+  /**
+   * Returns the archive's recovery point: the log time just before the first message after the
+   * given log index.
+   */
   private long recoveryPointMillis(long archivedIndex) {
     // Read the log time before the backlog, because the backlog keeps growing.
     long lastTimeMillis = reader.lastTimeMillis();

@@ -33,8 +33,10 @@ public final class ShardTier {
    */
   private static final Duration STEP_TIMEOUT = Duration.ofMinutes(30);
 
-  /**  How long a message loss stays reported after a read detects it. A group that is blocked on the lost message keeps retrying, which renews the report.
- */
+  /**
+   * How long a message loss stays reported after a read detects it. A group that is blocked on the
+   * lost message keeps retrying, which renews the report.
+   */
   private static final long READ_LOSS_NANOS = TimeUnit.SECONDS.toNanos(10);
 
   private final ReplicatedShard shard;
@@ -47,8 +49,7 @@ public final class ShardTier {
   private long nextRequestNanos;
   private volatile ArchiveStatus status;
 
-  /**  The leader's in-memory state for one term. It is discarded after an election or a split.
- */
+  /** The leader's in-memory state for one term. It is discarded after an election or a split. */
   private record Term(
       long number,
       HashRange range,

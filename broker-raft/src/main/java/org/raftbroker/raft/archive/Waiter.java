@@ -6,7 +6,9 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
-/**  Provides the archiver thread with a clock and with blocking waits for log operations. The simulator supplies its own implementation.
+/**
+ * Provides the archiver thread with a clock and with blocking waits for log operations. The
+ * simulator supplies its own implementation.
  */
 public interface Waiter {
   Waiter SYSTEM =

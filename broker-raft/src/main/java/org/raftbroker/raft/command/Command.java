@@ -44,8 +44,10 @@ public sealed interface Command {
     return FeatureLevel.FIRST;
   }
 
-  /**  Returns whether a shard with the given hash range may apply the command. Returns false for a command whose subjects a split has moved to another shard.
- */
+  /**
+   * Returns whether a shard with the given hash range may apply the command. Returns false for a
+   * command whose subjects a split has moved to another shard.
+   */
   default boolean isWithin(HashRange range) {
     return true;
   }
@@ -142,8 +144,10 @@ public sealed interface Command {
     }
   }
 
-  /**  Confirms that the child shard of the last split is running, and deletes a batch of the subjects that now belong to another shard.
- */
+  /**
+   * Confirms that the child shard of the last split is running, and deletes a batch of the subjects
+   * that now belong to another shard.
+   */
   record PruneSubjects() implements Command {
     @Override
     public int minLevel() {
@@ -151,8 +155,7 @@ public sealed interface Command {
     }
   }
 
-  /**  A command that changes one subject and returns a message ID.
- */
+  /** A command that changes one subject and returns a message ID. */
   sealed interface SubjectCommand extends SingleCommand {
     Subject subject();
 
@@ -185,8 +188,10 @@ public sealed interface Command {
   /** Updates a subject's settings. Returns its next ID, or 0 if the subject is unknown. */
   record UpdateSubject(Subject subject, SettingsChange settings) implements SubjectCommand {}
 
-  /**  Logically deletes the messages up to the given ID, or all existing messages if the ID is above the head. Returns the first ID that can still be read, or 0 if the subject does not exist.
- */
+  /**
+   * Logically deletes the messages up to the given ID, or all existing messages if the ID is above
+   * the head. Returns the first ID that can still be read, or 0 if the subject does not exist.
+   */
   record PurgeSubject(Subject subject, long upToId) implements SubjectCommand {}
 
   /**
@@ -222,9 +227,13 @@ public sealed interface Command {
     }
   }
 
-  /**  Records that a worker may hold leases in a group, so that the next leader waits for the worker to reconnect. Has no effect if the group's epoch has changed.
- * @param generation increases each time the worker connects; {@link #LEFT} if the worker no longer holds leases
- */
+  /**
+   * Records that a worker may hold leases in a group, so that the next leader waits for the worker
+   * to reconnect. Has no effect if the group's epoch has changed.
+   *
+   * @param generation increases each time the worker connects; {@link #LEFT} if the worker no
+   *     longer holds leases
+   */
   record RegisterWorker(String name, long epoch, long session, long generation) implements Command {
     public static final long LEFT = -1;
 
@@ -284,8 +293,10 @@ public sealed interface Command {
     }
   }
 
-  /**  Removes expired messages, expired idempotency keys and logically deleted messages, up to {@code maxRows} of each kind. Also continues the groups' scans for pre-existing work.
- */
+  /**
+   * Removes expired messages, expired idempotency keys and logically deleted messages, up to {@code
+   * maxRows} of each kind. Also continues the groups' scans for pre-existing work.
+   */
   record Expire(int maxRows) implements Command {}
 
   /**
@@ -340,8 +351,10 @@ public sealed interface Command {
    */
   record OpenArchive(long incarnation) implements Command {}
 
-  /**  Records that the logically deleted messages up to the given ID have also been removed from the archive.
- */
+  /**
+   * Records that the logically deleted messages up to the given ID have also been removed from the
+   * archive.
+   */
   record MarkRemoved(Subject subject, long upToId) implements Command {
     @Override
     public int estimatedBytes() {
@@ -349,13 +362,20 @@ public sealed interface Command {
     }
   }
 
-  /**  Marks all entries up to the given log index as archived, which removes them from the archive backlog.
- */
+  /**
+   * Marks all entries up to the given log index as archived, which removes them from the archive
+   * backlog.
+   */
   record MarkArchived(long upToIndex) implements Command {}
 
-  /**  Lets replicas delete their copies of a subject's oldest local messages, which the leader has verified in the archive. Also records the ranges of messages that were deleted from the store without a recorded range. Has no effect unless it continues where the subject's previous eviction ended.
- * @param ranges the subranges that contain messages, in ID order
- */
+  /**
+   * Lets replicas delete their copies of a subject's oldest local messages, which the leader has
+   * verified in the archive. Also records the ranges of messages that were deleted from the store
+   * without a recorded range. Has no effect unless it continues where the subject's previous
+   * eviction ended.
+   *
+   * @param ranges the subranges that contain messages, in ID order
+   */
   record Evict(Subject subject, long fromId, long toId, List<EvictedRange> ranges)
       implements Command {
     public Evict {

@@ -78,8 +78,10 @@ import org.raftbroker.storage.Outcome;
 public final class CommandCodec {
   private CommandCodec() {}
 
-  /**  Encodes a log entry. The term and index are omitted, because the Raft log stores them separately.
- */
+  /**
+   * Encodes a log entry. The term and index are omitted, because the Raft log stores them
+   * separately.
+   */
   public static byte[] encodeEntry(long leaderTimeMillis, List<Submission> submissions) {
     return LogEntry.newBuilder()
         .setLeaderTimeMillis(leaderTimeMillis)
@@ -541,8 +543,10 @@ public final class CommandCodec {
     return subjects.computeIfAbsent(name, Subject::accepted);
   }
 
-  /**  Checks that a protobuf message has no unknown fields, and returns the message. Throws otherwise.
- */
+  /**
+   * Checks that a protobuf message has no unknown fields, and returns the message. Throws
+   * otherwise.
+   */
   private static <T extends Message> T known(T proto) {
     if (!proto.getUnknownFields().isEmpty()) {
       throw ofNewerVersion();

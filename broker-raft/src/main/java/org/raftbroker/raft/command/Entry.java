@@ -4,9 +4,12 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.HashRange;
 
-/**  A Raft log entry, which contains a list of submissions.
+/**
+ * A Raft log entry, which contains a list of submissions.
+ *
  * @param logIndex the entry's position in the log; counts entries, not messages
- * @param leaderTimeMillis the leader's clock when it proposed the entry, in milliseconds since the Unix epoch
+ * @param leaderTimeMillis the leader's clock when it proposed the entry, in milliseconds since the
+ *     Unix epoch
  */
 public record Entry(long term, long logIndex, long leaderTimeMillis, List<Submission> submissions) {
   public Entry {

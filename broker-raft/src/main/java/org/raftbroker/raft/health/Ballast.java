@@ -17,16 +17,22 @@ import org.slf4j.LoggerFactory;
 final class Ballast {
   private static final Logger log = LoggerFactory.getLogger(Ballast.class);
 
-  /**  The amount by which the ballast file grows at a time. Small writes avoid delaying the log's fsyncs.
- */
+  /**
+   * The amount by which the ballast file grows at a time. Small writes avoid delaying the log's
+   * fsyncs.
+   */
   private static final int STEP_BYTES = 1 << 20;
 
-  /**  How long the disk must stay full before the ballast is deleted. The delay lets a program that is filling the disk fail first, instead of consuming the freed space.
- */
+  /**
+   * How long the disk must stay full before the ballast is deleted. The delay lets a program that
+   * is filling the disk fail first, instead of consuming the freed space.
+   */
   static final long TIMEOUT_MILLIS = 2_000;
 
-  /**  The delay before creating the ballast on a disk with plenty of space. Short-lived nodes therefore never write the file.
- */
+  /**
+   * The delay before creating the ballast on a disk with plenty of space. Short-lived nodes
+   * therefore never write the file.
+   */
   private static final long DELAY_MILLIS = 5 * 60_000;
 
   private static final long MUCH_ROOM_RESERVES = 10;
@@ -41,8 +47,10 @@ final class Ballast {
     this.budget = budget;
   }
 
-  /**  Deletes the ballast file if the disk stays full, and grows the file while there is enough free space.
- */
+  /**
+   * Deletes the ballast file if the disk stays full, and grows the file while there is enough free
+   * space.
+   */
   void adjust(long freeBytes, long millisSinceLast) throws IOException {
     fullMillis = freeBytes < budget.ballastBytes() / 2 ? fullMillis + millisSinceLast : 0;
     if (fullMillis >= TIMEOUT_MILLIS && Files.deleteIfExists(file.toPath())) {

@@ -27,15 +27,16 @@ public final class Disk implements AutoCloseable {
 
   private static final long PERIOD_MILLIS = 1_000;
 
-  /**  The interval between free space checks when the disk is close to its reserve.
- */
+  /** The interval between free space checks when the disk is close to its reserve. */
   private static final long MIN_PERIOD_MILLIS = 50;
 
   /** An upper bound on the rate at which a node fills its disk: 2 GB per second. */
   private static final long MAX_BYTES_PER_MILLI = 2_000_000;
 
-  /**  The number of recent probe latencies to keep, chosen so that a single disk or process pause affects only some of the samples.
- */
+  /**
+   * The number of recent probe latencies to keep, chosen so that a single disk or process pause
+   * affects only some of the samples.
+   */
   private static final int PROBES = 5;
 
   private final Path probeFile;
@@ -53,8 +54,10 @@ public final class Disk implements AutoCloseable {
   private volatile long fastestMillis;
   private volatile long probeSteps; // the count is odd while a probe is running
 
-  /**  Creates a monitor for the disk that holds an existing directory. Deletes the ballast immediately if the disk is full.
- */
+  /**
+   * Creates a monitor for the disk that holds an existing directory. Deletes the ballast
+   * immediately if the disk is full.
+   */
   public Disk(Path directory, DiskConfig config) throws IOException {
     this.probeFile = directory.resolve("probe");
     this.store = Files.getFileStore(directory);
@@ -122,8 +125,7 @@ public final class Disk implements AutoCloseable {
     return budget;
   }
 
-  /**  Returns the free disk space available to this node, in bytes.
- */
+  /** Returns the free disk space available to this node, in bytes. */
   public long freeBytes() {
     return freeBytes;
   }
@@ -143,8 +145,7 @@ public final class Disk implements AutoCloseable {
     return fastestMillis;
   }
 
-  /**  Reports the disk probe's progress to a stall detector, so that a hung probe is detected.
- */
+  /** Reports the disk probe's progress to a stall detector, so that a hung probe is detected. */
   public void report(StallTimer stall) {
     long step = probeSteps;
     stall.observe(step % 2 == 1, step);

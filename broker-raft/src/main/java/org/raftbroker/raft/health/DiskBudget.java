@@ -15,12 +15,16 @@ public record DiskBudget(long totalBytes, long reserveBytes) {
   private static final long MIN_RESERVE_BYTES = 96L * MIB;
   private static final long MAX_RESERVE_BYTES = 2 * GIB;
 
-  /**  Maximum ballast size. It frees enough space to flush the stores' write buffers, after which a purge can free more.
- */
+  /**
+   * Maximum ballast size. It frees enough space to flush the stores' write buffers, after which a
+   * purge can free more.
+   */
   private static final long MAX_BALLAST_BYTES = 64L * MIB;
 
-  /**  Returns the space budget for a disk. The default reserve is 10% of the disk size, clamped between 96 MiB and 2 GiB, and at most 25% of the disk size.
- */
+  /**
+   * Returns the space budget for a disk. The default reserve is 10% of the disk size, clamped
+   * between 96 MiB and 2 GiB, and at most 25% of the disk size.
+   */
   public static DiskBudget of(long totalBytes, DiskConfig config) {
     long tenth = Math.max(MIN_RESERVE_BYTES, Math.min(totalBytes / 10, MAX_RESERVE_BYTES));
     return new DiskBudget(
@@ -28,8 +32,10 @@ public record DiskBudget(long totalBytes, long reserveBytes) {
         config.reserveBytes() > 0 ? config.reserveBytes() : Math.min(tenth, totalBytes / 4));
   }
 
-  /**  Returns the free space at which a disk is no longer considered low. This threshold is above the reserve, to prevent flapping.
- */
+  /**
+   * Returns the free space at which a disk is no longer considered low. This threshold is above the
+   * reserve, to prevent flapping.
+   */
   static long resumeBytes(long reserveBytes) {
     return reserveBytes + reserveBytes / 8;
   }
@@ -44,8 +50,11 @@ public record DiskBudget(long totalBytes, long reserveBytes) {
     return Math.max(MIB, reserveBytes / 16 / shards);
   }
 
-  /**  Returns the disk budget for local copies of archived messages. The budget is half of the disk, which leaves space for the backlog during an archive outage, or 0 if the disk is close to its reserve.
- */
+  /**
+   * Returns the disk budget for local copies of archived messages. The budget is half of the disk,
+   * which leaves space for the backlog during an archive outage, or 0 if the disk is close to its
+   * reserve.
+   */
   public long localCopyBytes(long freeBytes) {
     return freeBytes < 2 * reserveBytes ? 0 : totalBytes / 2;
   }

@@ -17,8 +17,10 @@ public record Health(
     long delayMillis,
     boolean reachesLeader,
     boolean wantsToLead) {
-  /**  The latency ratio at which one disk counts as much slower than another. Identical disks stay below this ratio, even under load.
- */
+  /**
+   * The latency ratio at which one disk counts as much slower than another. Identical disks stay
+   * below this ratio, even under load.
+   */
   private static final long MUCH_SLOWER = 5;
 
   /** Returns whether this replica's write latency is much lower than {@code millis}. */
@@ -26,14 +28,15 @@ public record Health(
     return MUCH_SLOWER * delayMillis < millis;
   }
 
-  /**  Returns whether the free space is well above the reserve. A margin is required because identical disks fill up at about the same time.
- */
+  /**
+   * Returns whether the free space is well above the reserve. A margin is required because
+   * identical disks fill up at about the same time.
+   */
   boolean hasRoom() {
     return freeBytes > reserveBytes + reserveBytes / 2;
   }
 
-  /**  Returns whether half of the disk's reserved space has been consumed.
- */
+  /** Returns whether half of the disk's reserved space has been consumed. */
   public boolean isNearlyFull() {
     return freeBytes < reserveBytes / 2;
   }

@@ -32,8 +32,7 @@ public record ShardHealth(
   public enum Cause {
     /** The leader is stalled, or its disk is much slower than its followers' disks. */
     SLOW,
-    /**  The leader's free disk space has dropped to the reserve.
- */
+    /** The leader's free disk space has dropped to the reserve. */
     LOW_ON_SPACE,
     /** Other nodes cannot forward publishes to the leader. */
     UNREACHABLE,

@@ -21,8 +21,7 @@ public final class ClusterChange {
     return decommission(map, memberId, State.DRAINING, "drained");
   }
 
-  /**  Makes a drained or leaving member eligible to host replicas again.
- */
+  /** Makes a drained or leaving member eligible to host replicas again. */
   public static ClusterMap activate(ClusterMap map, String memberId) {
     return map.withMember(known(map, memberId).withState(State.ACTIVE));
   }

@@ -11,15 +11,21 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.Layout;
 
-/**  The cluster's members and replica placement. The map describes the desired state; the Raft groups converge on it step by step, and report their own progress.
+/**
+ * The cluster's members and replica placement. The map describes the desired state; the Raft groups
+ * converge on it step by step, and report their own progress.
+ *
  * @param replicas the replication factor, if there are enough members; at least 1
  * @param members the members, by ID
- * @param placements for each shard, the members that should have a replica, without duplicates; the first is the preferred leader
- * @param accessPolicy the keys, permissions and tenants that are distributed to every node; opaque to this class
+ * @param placements for each shard, the members that should have a replica, without duplicates; the
+ *     first is the preferred leader
+ * @param accessPolicy the keys, permissions and tenants that are distributed to every node; opaque
+ *     to this class
  * @param id the cluster's ID; empty until the first node has registered
  * @param backupMillis the latest time that a backup can restore; 0 if none was made
  * @param targetShards the shard count to reach by splitting; 0 if no shard was ever split
- * @param archiveId the archive ID, which is also recorded in both databases; empty until the cluster has claimed them
+ * @param archiveId the archive ID, which is also recorded in both databases; empty until the
+ *     cluster has claimed them
  * @param originId the ID of the cluster before its first recovery; empty if it was never recovered
  */
 public record ClusterMap(
@@ -87,8 +93,7 @@ public record ClusterMap(
     return placements.stream().anyMatch(placement -> placement.contains(memberId));
   }
 
-  /**  Returns the IDs of the members that are eligible to host replicas, in ascending order.
- */
+  /** Returns the IDs of the members that are eligible to host replicas, in ascending order. */
   public List<String> activeMembers() {
     return members.values().stream()
         .filter(member -> member.state() == ClusterMember.State.ACTIVE)
@@ -116,8 +121,10 @@ public record ClusterMap(
     return withMembers(changed);
   }
 
-  /**  Replaces the members. The upgrade timer is reset if the highest feature level that all members support changes, so that each level gets the full rollback window.
- */
+  /**
+   * Replaces the members. The upgrade timer is reset if the highest feature level that all members
+   * support changes, so that each level gets the full rollback window.
+   */
   private ClusterMap withMembers(SortedMap<String, ClusterMember> changed) {
     ClusterMap map =
         new ClusterMap(
@@ -174,8 +181,11 @@ public record ClusterMap(
         unknown);
   }
 
-  /**  Returns the map extended to every shard of a layout. New shards are placed on the members where they were created. A round of splits that has started is always completed, even if the cluster was restored to a point partway through that round.
- */
+  /**
+   * Returns the map extended to every shard of a layout. New shards are placed on the members where
+   * they were created. A round of splits that has started is always completed, even if the cluster
+   * was restored to a point partway through that round.
+   */
   public ClusterMap withShards(Layout layout) {
     return layout.count() <= placements.size()
         ? this

@@ -7,8 +7,10 @@ public final class EmptyMember {
 
   private EmptyMember() {}
 
-  /**  Returns why a member has no replica, and how to fix that if action is needed. Must be called only for a member without replicas.
- */
+  /**
+   * Returns why a member has no replica, and how to fix that if action is needed. Must be called
+   * only for a member without replicas.
+   */
   public static String reason(ClusterMap map, String memberId) {
     ClusterMember member = map.member(memberId);
     if (member == null) {

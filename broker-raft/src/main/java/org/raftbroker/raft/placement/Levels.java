@@ -23,8 +23,7 @@ public record Levels(int level, int target, long supportedSinceMillis, long fina
     return new Levels(FeatureLevel.FIRST, FeatureLevel.supported(), 0, 0);
   }
 
-  /**  Returns whether this binary supports the feature level that the cluster requires.
- */
+  /** Returns whether this binary supports the feature level that the cluster requires. */
   public boolean isSupported() {
     return target <= FeatureLevel.supported();
   }
@@ -45,8 +44,10 @@ public record Levels(int level, int target, long supportedSinceMillis, long fina
                 .formatted(needed));
   }
 
-  /**  Returns the feature levels after a recovery. A recovery requires level 3, which some shards may not have reached yet.
- */
+  /**
+   * Returns the feature levels after a recovery. A recovery requires level 3, which some shards may
+   * not have reached yet.
+   */
   Levels recovered() {
     return new Levels(FeatureLevel.FIRST, Math.max(target, FeatureLevel.ISOLATION), 0, 0);
   }

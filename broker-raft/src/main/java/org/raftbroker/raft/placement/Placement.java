@@ -12,8 +12,13 @@ import java.util.NavigableSet;
 import java.util.Objects;
 import java.util.TreeSet;
 
-/**  Computes the replica placement of all shards. Deterministic: the same map gives the same result on every node. 
- * <p>Any two active members differ by at most one in their number of replicas, and also in the number of shards that they should lead, as far as the replica locations allow. Existing replicas move only as much as this balance requires. Each instance computes one placement.
+/**
+ * Computes the replica placement of all shards. Deterministic: the same map gives the same result
+ * on every node.
+ *
+ * <p>Any two active members differ by at most one in their number of replicas, and also in the
+ * number of shards that they should lead, as far as the replica locations allow. Existing replicas
+ * move only as much as this balance requires. Each instance computes one placement.
  */
 public final class Placement {
   private final Map<String, NavigableSet<Integer>> shardsByMember = new HashMap<>();
@@ -44,8 +49,10 @@ public final class Placement {
     }
   }
 
-  /**  Returns the desired placements for a cluster map. If there are no active members to host replicas, returns the current placements.
- */
+  /**
+   * Returns the desired placements for a cluster map. If there are no active members to host
+   * replicas, returns the current placements.
+   */
   public static List<List<String>> of(ClusterMap map) {
     List<String> active = map.activeMembers();
     if (active.isEmpty()) {
@@ -155,8 +162,10 @@ public final class Placement {
     }
   }
 
-  /**  Balances the preferred leaders across members. If no direct transfer is possible, shifts leadership through a chain of intermediate members.
- */
+  /**
+   * Balances the preferred leaders across members. If no direct transfer is possible, shifts
+   * leadership through a chain of intermediate members.
+   */
   private void balanceLeaders() {
     boolean shifted = true;
     while (shifted) {
@@ -180,8 +189,10 @@ public final class Placement {
     }
   }
 
-  /**  Tries to move one leadership away from a member through a chain of transfers. Uses breadth-first search to minimize the number of leader changes.
- */
+  /**
+   * Tries to move one leadership away from a member through a chain of transfers. Uses
+   * breadth-first search to minimize the number of leader changes.
+   */
   private boolean shiftFrom(String from, Map<String, List<Integer>> shardsByLeader) {
     Map<String, Shift> shiftByTarget = new HashMap<>();
     Deque<String> reached = new ArrayDeque<>(List.of(from));
@@ -208,8 +219,7 @@ public final class Placement {
     return false;
   }
 
-  /**  One transfer in a chain of leadership transfers.
- */
+  /** One transfer in a chain of leadership transfers. */
   private record Shift(int shard, String from, String to) {}
 
   private Map<String, List<Integer>> shardsByLeader() {

@@ -102,8 +102,7 @@ final class BackupReader implements BackupSource, AutoCloseable {
     return caughtUp(shard).thenCompose(replica -> on(fileThread, () -> take(replica, count)));
   }
 
-  /**  Returns the hash range that a replica must have in a backup with the given shard count.
- */
+  /** Returns the hash range that a replica must have in a backup with the given shard count. */
   private HashRange expected(RatisReplica replica, int count) {
     Layout layout = shards.layout();
     if (count == 0 && layout.count() > layout.first()) {

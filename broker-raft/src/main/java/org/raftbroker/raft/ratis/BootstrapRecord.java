@@ -111,8 +111,10 @@ final class BootstrapRecord {
     return clusterId;
   }
 
-  /**  Returns the disk names of the cluster's initial members, or an empty map if this disk joined later.
- */
+  /**
+   * Returns the disk names of the cluster's initial members, or an empty map if this disk joined
+   * later.
+   */
   SortedMap<String, String> firstDisks() {
     return firstDisks;
   }
@@ -129,14 +131,15 @@ final class BootstrapRecord {
     return new TreeMap<>(raftAddressById);
   }
 
-  /**  Returns a layout that includes every shard that has ever had a replica on this disk.
- */
+  /** Returns a layout that includes every shard that has ever had a replica on this disk. */
   synchronized Layout layout(int firstShards) {
     return Layout.of(firstShards).atLeast(firstVoters.isEmpty() ? 0 : firstVoters.lastKey() + 1);
   }
 
-  /**  Returns whether a replica of the child shard has ever been created on, or assigned to, this disk.
- */
+  /**
+   * Returns whether a replica of the child shard has ever been created on, or assigned to, this
+   * disk.
+   */
   synchronized boolean hasChildReplica(int child) {
     return firstVoters.containsKey(child);
   }
@@ -173,9 +176,11 @@ final class BootstrapRecord {
     return List.copyOf(pending);
   }
 
-  /**  Records that the cluster is new, and that this disk is one of its initial disks.
- * @param firstVotersByShard the initial voters of each shard that has a replica on this disk
- */
+  /**
+   * Records that the cluster is new, and that this disk is one of its initial disks.
+   *
+   * @param firstVotersByShard the initial voters of each shard that has a replica on this disk
+   */
   synchronized void bootstrap(
       SortedMap<String, String> disks,
       SortedMap<Integer, List<String>> firstVotersByShard,
@@ -199,10 +204,12 @@ final class BootstrapRecord {
     return restorePoint;
   }
 
-  /**  Records that this disk now belongs to a recovered cluster with a new ID.
- * @param staged the shards that restart with this node as their only voter
- * @param shards the number of shards in the cluster
- */
+  /**
+   * Records that this disk now belongs to a recovered cluster with a new ID.
+   *
+   * @param staged the shards that restart with this node as their only voter
+   * @param shards the number of shards in the cluster
+   */
   synchronized void recover(
       String newId, String plan, String selfId, Set<Integer> staged, int shards)
       throws IOException {
@@ -216,8 +223,7 @@ final class BootstrapRecord {
     write(State.BOOTSTRAPPED, newId, Math.max(level, FeatureLevel.ISOLATION));
   }
 
-  /**  Records that this empty disk is joining an existing cluster.
- */
+  /** Records that this empty disk is joining an existing cluster. */
   synchronized void join() throws IOException {
     write(State.JOINED, clusterId, level);
   }

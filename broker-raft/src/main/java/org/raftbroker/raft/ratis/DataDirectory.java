@@ -79,10 +79,13 @@ public final class DataDirectory implements AutoCloseable {
     this.disk = disk;
   }
 
-  /**  Opens the directory; creates it if necessary.
- * @param archive whether archiving is enabled
- * @throws IOException if the directory cannot be used, is in use, belongs to another node, or needs a newer version; the message says what to do
- */
+  /**
+   * Opens the directory; creates it if necessary.
+   *
+   * @param archive whether archiving is enabled
+   * @throws IOException if the directory cannot be used, is in use, belongs to another node, or
+   *     needs a newer version; the message says what to do
+   */
   public static DataDirectory open(
       Path root, String cluster, String nodeId, int shards, boolean archive, DiskConfig disk)
       throws IOException {
@@ -126,8 +129,12 @@ public final class DataDirectory implements AutoCloseable {
     }
   }
 
-  /**  Makes the directory inaccessible to other users. The group of a setgid directory keeps its access, because Kubernetes grants a pod's {@code fsGroup} access that way. A shared directory such as /tmp is not changed; in such a directory, and in a directory owned by another user, the launcher's umask protects the files.
- */
+  /**
+   * Makes the directory inaccessible to other users. The group of a setgid directory keeps its
+   * access, because Kubernetes grants a pod's {@code fsGroup} access that way. A shared directory
+   * such as /tmp is not changed; in such a directory, and in a directory owned by another user, the
+   * launcher's umask protects the files.
+   */
   private static void makePrivate(Path root) throws IOException {
     int mode = (Integer) Files.getAttribute(root, "unix:mode");
     int denied = (mode & SETGID) == 0 ? GROUP_ACCESS | OTHER_ACCESS : OTHER_ACCESS;

@@ -6,8 +6,14 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.concurrent.ThreadLocalRandom;
 
-/**  Masks log entries so that they contain no long runs of zeros. If power fails during an fsync, a sector that did not reach the disk reads as zeros. Because a masked entry never contains an all-zero sector, {@link LogScan} can distinguish such a hole from corruption of data that was fsynced. 
- * <p>A masked entry is an 8-byte seed, followed by the entry XORed with the sequence that the seed generates (xorshift; Marsaglia 2003). This is not encryption.
+/**
+ * Masks log entries so that they contain no long runs of zeros. If power fails during an fsync, a
+ * sector that did not reach the disk reads as zeros. Because a masked entry never contains an
+ * all-zero sector, {@link LogScan} can distinguish such a hole from corruption of data that was
+ * fsynced.
+ *
+ * <p>A masked entry is an 8-byte seed, followed by the entry XORed with the sequence that the seed
+ * generates (xorshift; Marsaglia 2003). This is not encryption.
  */
 final class EntryMask {
   private static final VarHandle LONG =
@@ -24,8 +30,7 @@ final class EntryMask {
     return masked;
   }
 
-  /**  Unmasks an entry that was masked by {@link #hide}. Modifies the array in place.
- */
+  /** Unmasks an entry that was masked by {@link #hide}. Modifies the array in place. */
   static ByteBuffer show(byte[] masked) {
     if (masked.length < Long.BYTES) {
       throw new IllegalStateException(

@@ -9,19 +9,28 @@ import org.raftbroker.raft.command.Command.Expire;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.StoreException;
 
-/**  Removes expired and logically deleted data from a shard that this node leads, one log entry at a time. Each entry removes more than was published during the previous entry, so removal keeps up with any publish rate. One thread calls {@link #removeSome}, which blocks.
+/**
+ * Removes expired and logically deleted data from a shard that this node leads, one log entry at a
+ * time. Each entry removes more than was published during the previous entry, so removal keeps up
+ * with any publish rate. One thread calls {@link #removeSome}, which blocks.
  */
 final class ExpiryTask {
-  /**  The number of rows removed per entry on an idle shard. Removing this many rows takes a few milliseconds.
- */
+  /**
+   * The number of rows removed per entry on an idle shard. Removing this many rows takes a few
+   * milliseconds.
+   */
   private static final int MIN_ROWS = 4_000;
 
-  /**  Maximum number of rows removed per entry, which bounds memory usage. The value is twice the number of messages that three nodes can have in flight.
- */
+  /**
+   * Maximum number of rows removed per entry, which bounds memory usage. The value is twice the
+   * number of messages that three nodes can have in flight.
+   */
   private static final int MAX_ROWS = 100_000;
 
-  /**  The number of bytes that count as one row, chosen so that an entry's byte limit corresponds to {@link #MIN_ROWS}.
- */
+  /**
+   * The number of bytes that count as one row, chosen so that an entry's byte limit corresponds to
+   * {@link #MIN_ROWS}.
+   */
   private static final int BYTES_PER_ROW = 2_048;
 
   private static final long ENTRY_SECONDS = 5;
@@ -30,8 +39,7 @@ final class ExpiryTask {
   private final AtomicLong removedRows = new AtomicLong();
   private int rows = MIN_ROWS;
 
-  /**  Counts the rows that an entry has added and removed. Runs on the apply thread.
- */
+  /** Counts the rows that an entry has added and removed. Runs on the apply thread. */
   void onApplied(Changes changes) {
     long removed = (long) changes.expiredMessages().size() + changes.expiredKeys().size();
     for (Changes.RemovedRange run : changes.kept().removed()) {
@@ -41,8 +49,10 @@ final class ExpiryTask {
     publishedRows.addAndGet(changes.messages().size());
   }
 
-  /**  Removes a batch of expired or deleted rows, and continues the groups' scans for pending work. Returns whether more work probably remains.
- */
+  /**
+   * Removes a batch of expired or deleted rows, and continues the groups' scans for pending work.
+   * Returns whether more work probably remains.
+   */
   boolean removeSome(ReplicatedShard shard, long nowMillis)
       throws InterruptedException, ExecutionException, TimeoutException {
     if (!shard.leads() || !hasRemovable(shard, nowMillis)) {

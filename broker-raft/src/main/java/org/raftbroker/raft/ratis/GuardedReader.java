@@ -32,7 +32,12 @@ import org.raftbroker.storage.SubjectState;
 import org.raftbroker.storage.VersionedMap;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 
-/**  Reads a replica's current store; installing a snapshot replaces the store. A read that is interrupted by the replacement is retried on the new store. A read that finds corruption takes the replica out of service, because the next read could miss the corruption and return incomplete results. A read of a subject that a split has moved fails, because the store's copy is stale or deleted.
+/**
+ * Reads a replica's current store; installing a snapshot replaces the store. A read that is
+ * interrupted by the replacement is retried on the new store. A read that finds corruption takes
+ * the replica out of service, because the next read could miss the corruption and return incomplete
+ * results. A read of a subject that a split has moved fails, because the store's copy is stale or
+ * deleted.
  */
 final class GuardedReader implements ShardReader {
   private final int shard;

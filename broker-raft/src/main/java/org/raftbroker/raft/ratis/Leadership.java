@@ -34,26 +34,35 @@ final class Leadership {
    */
   private static final long FOLLOW_MILLIS = 2_000;
 
-  /**  How long a replica that had to step down must be healthy before it requests leadership again. This backoff doubles after each step-down.
- */
+  /**
+   * How long a replica that had to step down must be healthy before it requests leadership again.
+   * This backoff doubles after each step-down.
+   */
   private static final long FIRST_REST_MILLIS = 10_000;
 
   private static final long MAX_REST_MILLIS = 16 * 60_000;
 
   private static final long RETRY_MILLIS = 1_000;
 
-  /**  The backoff before a non-urgent leadership transfer is retried after a timeout. It is long, because each timed-out transfer delays publishes.
- */
+  /**
+   * The backoff before a non-urgent leadership transfer is retried after a timeout. It is long,
+   * because each timed-out transfer delays publishes.
+   */
   private static final long RETRY_AFTER_TIMEOUT_MILLIS = 15_000;
 
-  /**  How long a leadership transfer may take before the leader suspends heartbeats to force an election. A transfer needs Ratis locks, which may be held by a thread that is blocked on a hung disk.
- */
+  /**
+   * How long a leadership transfer may take before the leader suspends heartbeats to force an
+   * election. A transfer needs Ratis locks, which may be held by a thread that is blocked on a hung
+   * disk.
+   */
   private static final long MUTE_AFTER_MILLIS = 1_500;
 
   private static final long REACH_MILLIS = 1_000;
 
-  /**  The fallback timeout for a leadership transfer. Ratis aborts a transfer after one second, but does not always report its completion.
- */
+  /**
+   * The fallback timeout for a leadership transfer. Ratis aborts a transfer after one second, but
+   * does not always report its completion.
+   */
   private static final long MAX_TRANSFER_SECONDS = 5;
 
   private final RatisReplica replica;

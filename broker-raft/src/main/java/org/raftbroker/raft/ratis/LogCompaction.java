@@ -25,8 +25,10 @@ final class LogCompaction {
 
   private static final long MIN_BYTES_IF_LOW = 128L << 10;
 
-  /**  A snapshot is replaced once the size of the obsolete files that it pins reaches the store size divided by this value.
- */
+  /**
+   * A snapshot is replaced once the size of the obsolete files that it pins reaches the store size
+   * divided by this value.
+   */
   private static final long STORE_PER_PINNED = 16;
 
   /**
@@ -51,8 +53,10 @@ final class LogCompaction {
     this.disk = disk;
   }
 
-  /**  Compacts part of the store. Does nothing while a snapshot still pins the files that the previous compaction replaced.
- */
+  /**
+   * Compacts part of the store. Does nothing while a snapshot still pins the files that the
+   * previous compaction replaced.
+   */
   void compactStore() {
     RocksShardStore store = replica.reader.store();
     if (store == null || !replica.isIntact() || holdsGarbage) {
@@ -150,8 +154,12 @@ final class LogCompaction {
     droppableIndex = firstKept(machine.snapshotIndex(), config);
   }
 
-  /**  Returns the index of the first entry to keep. Some entries before the snapshot are kept for followers that reconnect. Their total size is bounded by a quarter of the snapshot interval in bytes and by the snapshot's size. For a backup that tails the log, only the quarter-interval bound applies.
- */
+  /**
+   * Returns the index of the first entry to keep. Some entries before the snapshot are kept for
+   * followers that reconnect. Their total size is bounded by a quarter of the snapshot interval in
+   * bytes and by the snapshot's size. For a backup that tails the log, only the quarter-interval
+   * bound applies.
+   */
   private long firstKept(long snapshotIndex, RaftConfig config) throws IOException {
     long storeBytes = Math.max(MIN_BYTES, replica.reader.extent().diskBytes());
     long byBytes =

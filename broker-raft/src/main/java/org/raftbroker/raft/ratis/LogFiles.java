@@ -45,10 +45,12 @@ final class LogFiles {
     this.groupDirectory = groupDirectory;
   }
 
-  /**  A log segment file.
- * @param last index of its last entry; {@code first - 1} if the segment is empty
- * @param lastTerm term of its last entry; -1 if the segment was not read
- */
+  /**
+   * A log segment file.
+   *
+   * @param last index of its last entry; {@code first - 1} if the segment is empty
+   * @param lastTerm term of its last entry; -1 if the segment was not read
+   */
   record Segment(Path file, long first, long last, long lastTerm) {}
 
   /** The range of entries in the log. */
@@ -119,16 +121,20 @@ final class LogFiles {
     }
   }
 
-  /**  Deletes the oldest segments until at most {@code keptBytes} of segments remain before the snapshot index.
- */
+  /**
+   * Deletes the oldest segments until at most {@code keptBytes} of segments remain before the
+   * snapshot index.
+   */
   void shorten(long snapshotIndex, long keptBytes) throws IOException {
     for (Segment old : endingBefore(firstWithin(snapshotIndex, keptBytes))) {
       Files.delete(old.file);
     }
   }
 
-  /**  Returns the index of the first entry to keep, so that at most {@code keptBytes} of segments remain before the snapshot index.
- */
+  /**
+   * Returns the index of the first entry to keep, so that at most {@code keptBytes} of segments
+   * remain before the snapshot index.
+   */
   long firstWithin(long snapshotIndex, long keptBytes) throws IOException {
     List<Segment> old = endingBefore(snapshotIndex);
     long bytes = 0;
@@ -186,8 +192,10 @@ final class LogFiles {
     return open.matches() ? new Segment(file, Long.parseLong(open.group(1)), -1, -1) : null;
   }
 
-  /**  Truncates a segment's torn tail, which was never fsynced. Returns the repaired segment, or null if the segment is corrupt.
- */
+  /**
+   * Truncates a segment's torn tail, which was never fsynced. Returns the repaired segment, or null
+   * if the segment is corrupt.
+   */
   private static @Nullable Segment repaired(Segment open, boolean isLast) throws IOException {
     LogScan scan = LogScan.of(Files.readAllBytes(open.file));
     if (scan.ending() == Ending.DAMAGED) {
@@ -225,8 +233,10 @@ final class LogFiles {
     }
   }
 
-  /**  Deletes the segments that precede a gap in the log, provided that the snapshot covers both those segments and the gap.
- */
+  /**
+   * Deletes the segments that precede a gap in the log, provided that the snapshot covers both
+   * those segments and the gap.
+   */
   private static void dropBeforeGap(List<Segment> segments, long snapshotIndex) throws IOException {
     for (int i = segments.size() - 1; i > 0; i--) {
       long first = segments.get(i).first;

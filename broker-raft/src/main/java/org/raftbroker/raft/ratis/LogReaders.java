@@ -2,7 +2,10 @@ package org.raftbroker.raft.ratis;
 
 import java.util.concurrent.TimeUnit;
 
-/**  Tracks the lowest log index that backups have recently read, so that log compaction retains those entries. A backup that is a few seconds behind would otherwise lose its position at each snapshot. Thread-safe.
+/**
+ * Tracks the lowest log index that backups have recently read, so that log compaction retains those
+ * entries. A backup that is a few seconds behind would otherwise lose its position at each
+ * snapshot. Thread-safe.
  */
 final class LogReaders {
   private static final long PERIOD_NANOS = TimeUnit.SECONDS.toNanos(15);

@@ -76,8 +76,10 @@ record LogScan(int entries, long lastTerm, int end, Ending ending) {
     return written;
   }
 
-  /**  Returns whether an invalid entry contains an unwritten sector followed by written sectors. In the entry's first sector, the bytes that precede the entry are still intact.
- */
+  /**
+   * Returns whether an invalid entry contains an unwritten sector followed by written sectors. In
+   * the entry's first sector, the bytes that precede the entry are still intact.
+   */
   private static boolean hasHole(byte[] file, int at, @Nullable Frame frame, int written) {
     long end = frame == null ? at + 1L : Math.min(frame.end, written);
     int from = at;
@@ -95,8 +97,12 @@ record LogScan(int entries, long lastTerm, int end, Ending ending) {
     return Arrays.equals(file, from, to, EMPTY_SECTOR, 0, to - from);
   }
 
-  /**  Returns whether an invalid entry is a truncated final entry. A corrupt length can make a complete entry look truncated, but then its checksum is present, or complete entries follow. A flipped bit that clears the very last byte cannot be distinguished from truncation. {@link LogFiles} detects that case if the store has applied the entry.
- */
+  /**
+   * Returns whether an invalid entry is a truncated final entry. A corrupt length can make a
+   * complete entry look truncated, but then its checksum is present, or complete entries follow. A
+   * flipped bit that clears the very last byte cannot be distinguished from truncation. {@link
+   * LogFiles} detects that case if the store has applied the entry.
+   */
   private static boolean isCutOff(byte[] file, int at, @Nullable Frame frame, int written) {
     return (frame == null || frame.end > written)
         && !isIntactExceptLength(file, at, written)
@@ -182,16 +188,17 @@ record LogScan(int entries, long lastTerm, int end, Ending ending) {
     }
   }
 
-  /**  The position of one entry in the file.
- * @param from the offset of the length prefix
- * @param bodyAt the offset of the entry's content
- * @param end the offset just past the checksum; may be beyond the end of the file
- */
+  /**
+   * The position of one entry in the file.
+   *
+   * @param from the offset of the length prefix
+   * @param bodyAt the offset of the entry's content
+   * @param end the offset just past the checksum; may be beyond the end of the file
+   */
   private record Frame(int from, int bodyAt, int length, long end) {
     static final int MAX_LENGTH_BYTES = 5;
 
-    /**  Parses the frame at an offset. Returns null if the length prefix is truncated or invalid.
- */
+    /** Parses the frame at an offset. Returns null if the length prefix is truncated or invalid. */
     static @Nullable Frame at(byte[] file, int from) {
       long length = 0;
       for (int i = 0; i < MAX_LENGTH_BYTES; i++) {

@@ -116,8 +116,10 @@ final class LogSender extends LogAppenderBase {
     return stateMachine().replica.health;
   }
 
-  /**  Polls the follower's health if a poll is due. Polls are more frequent while entries are filling the follower's disk.
- */
+  /**
+   * Polls the follower's health if a poll is due. Polls are more frequent while entries are filling
+   * the follower's disk.
+   */
   private void askForHealth() throws IOException {
     long period = lastWrittenNanos - askedNanos > 0 ? BUSY_HEALTH_NANOS : IDLE_HEALTH_NANOS;
     if (System.nanoTime() - askedNanos < period) {
@@ -140,8 +142,11 @@ final class LogSender extends LogAppenderBase {
     return !isHeldBack && super.hasAppendEntries();
   }
 
-  /**  Returns the snapshot to send to a follower whose replication is paused, provided that the snapshot is new to the follower, and the follower has free space for twice its size. After a purge, the snapshot replaces the follower's larger store.
- */
+  /**
+   * Returns the snapshot to send to a follower whose replication is paused, provided that the
+   * snapshot is new to the follower, and the follower has free space for twice its size. After a
+   * purge, the snapshot replaces the follower's larger store.
+   */
   private @Nullable SnapshotInfo snapshotThatFits() {
     return stateMachine().getLatestSnapshot() instanceof VerifiedSnapshot latest
             && latest.getIndex() >= getFollower().getNextIndex()
@@ -323,8 +328,10 @@ final class LogSender extends LogAppenderBase {
     }
   }
 
-  /**  Sets how long to wait for another entry on which to piggyback the commit index: twice the idle time that preceded the last entry. Under load, the next entry arrives soon.
- */
+  /**
+   * Sets how long to wait for another entry on which to piggyback the commit index: twice the idle
+   * time that preceded the last entry. Under load, the next entry arrives soon.
+   */
   private void expectNextEntry(long pauseNanos) {
     long wanted = pauseNanos > MAX_TIMEOUT_NANOS ? 0 : 2 * pauseNanos;
     lastWrittenNanos = System.nanoTime();
@@ -332,8 +339,9 @@ final class LogSender extends LogAppenderBase {
         lastWrittenNanos + Math.min(Math.max(wanted, MIN_TIMEOUT_NANOS), MAX_TIMEOUT_NANOS);
   }
 
-  /**  Returns whether the commit index should be sent on its own, without waiting for another entry.
- */
+  /**
+   * Returns whether the commit index should be sent on its own, without waiting for another entry.
+   */
   private boolean isReportDue() {
     return !isHeldBack
         && getRaftLog().getLastCommittedIndex() > notifiedIndex

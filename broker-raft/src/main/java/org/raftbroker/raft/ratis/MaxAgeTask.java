@@ -56,10 +56,11 @@ final class MaxAgeTask {
   private @Nullable ExecutionException passFailure;
   private @Nullable ExecutionException lastFailure;
 
-  /** 
- * @param maxAgeSeconds the maximum age when the search started; the result is ignored if the setting has changed since
- * @param firstId the ID of the oldest message that is within the maximum age
- */
+  /**
+   * @param maxAgeSeconds the maximum age when the search started; the result is ignored if the
+   *     setting has changed since
+   * @param firstId the ID of the oldest message that is within the maximum age
+   */
   private record Search(Subject subject, int maxAgeSeconds, CompletableFuture<Long> firstId) {}
 
   MaxAgeTask(ReplicatedShard shard, LongSupplier clockMillis) {
@@ -102,8 +103,10 @@ final class MaxAgeTask {
     return true;
   }
 
-  /**  Starts cutoff searches for the current page of subjects, and proposes purges for the completed searches. Returns false if searches are still running.
- */
+  /**
+   * Starts cutoff searches for the current page of subjects, and proposes purges for the completed
+   * searches. Returns false if searches are still running.
+   */
   private boolean sweep() throws InterruptedException, ExecutionException, TimeoutException {
     List<PurgeSubject> purges = new ArrayList<>();
     while (!page.isEmpty() && searches.size() < CONCURRENT_SEARCHES) {

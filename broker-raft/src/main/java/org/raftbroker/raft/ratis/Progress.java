@@ -18,9 +18,9 @@ final class Progress {
   // Guarded by "this".
   private final SortedMap<Long, CompletableFuture<Void>> waiting = new TreeMap<>();
 
-  /** 
- * @param responses the executor that completes the futures of waiting callers
- */
+  /**
+   * @param responses the executor that completes the futures of waiting callers
+   */
   Progress(Executor responses) {
     this.responses = responses;
   }

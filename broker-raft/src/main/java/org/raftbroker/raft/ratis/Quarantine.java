@@ -22,8 +22,9 @@ record Quarantine(Path file) {
     REJOINING
   }
 
-  /**  The marker's content. {@code isNew} distinguishes a newly added replica from a corrupt replica.
- */
+  /**
+   * The marker's content. {@code isNew} distinguishes a newly added replica from a corrupt replica.
+   */
   record Mark(Step step, String why, boolean isNew) {}
 
   /** Returns the marker, or null if the replica is not quarantined. */

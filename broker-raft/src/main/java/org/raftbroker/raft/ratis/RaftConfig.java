@@ -57,8 +57,7 @@ public record RaftConfig(
         catchUpBytesPerSecond);
   }
 
-  /**  Reads the configuration section. Validation errors are recorded in {@code yaml}.
- */
+  /** Reads the configuration section. Validation errors are recorded in {@code yaml}. */
   public static RaftConfig read(ConfigSection yaml) {
     Duration electionTimeout =
         yaml.duration(

@@ -47,12 +47,16 @@ final class RaftGroupHandle {
    */
   private static final long TRANSFER_MILLIS = 1_000;
 
-  /**  How long to wait for a new leader. Exceeds the duration of an election with the default election timeout.
- */
+  /**
+   * How long to wait for a new leader. Exceeds the duration of an election with the default
+   * election timeout.
+   */
   private static final long ELECTION_MILLIS = 5_000;
 
-  /**  The time without a response after which a follower is considered unresponsive. Long enough to tolerate a JVM pause.
- */
+  /**
+   * The time without a response after which a follower is considered unresponsive. Long enough to
+   * tolerate a JVM pause.
+   */
   private static final long CONTACT_TIMEOUT_MILLIS = 5_000;
 
   private static final long POLL_NANOS = 5_000_000;
@@ -104,14 +108,12 @@ final class RaftGroupHandle {
     }
   }
 
-  /**  Returns whether the Raft group has finished starting and accepts entries.
- */
+  /** Returns whether the Raft group has finished starting and accepts entries. */
   boolean isStarted() {
     return started;
   }
 
-  /**  Returns whether the Raft group exists in the Ratis server, even if the group is closed.
- */
+  /** Returns whether the Raft group exists in the Ratis server, even if the group is closed. */
   boolean exists() {
     return division() != null;
   }
@@ -178,8 +180,7 @@ final class RaftGroupHandle {
             .toList();
   }
 
-  /**  Proposes an entry. The future completes when the local replica has applied the entry.
- */
+  /** Proposes an entry. The future completes when the local replica has applied the entry. */
   CompletableFuture<Message> propose(Message entry) {
     RaftClientRequest request =
         RaftClientRequest.newBuilder()
@@ -207,10 +208,12 @@ final class RaftGroupHandle {
     return reply.getMessage();
   }
 
-  /**  Transfers leadership to another replica.
- * @param toMemberId the successor, or null to choose the follower that responded most recently
- * @return the new leader's ID; fails with {@link Reason#TRANSFER_FAILED}
- */
+  /**
+   * Transfers leadership to another replica.
+   *
+   * @param toMemberId the successor, or null to choose the follower that responded most recently
+   * @return the new leader's ID; fails with {@link Reason#TRANSFER_FAILED}
+   */
   CompletableFuture<String> transferLeadership(@Nullable String toMemberId) {
     if (!leads()) {
       String leader = leaderId();
@@ -274,8 +277,10 @@ final class RaftGroupHandle {
     return new BrokerException(Reason.TRANSFER_FAILED, why);
   }
 
-  /**  Gives up leadership, even during a membership change. Blocks for at most a few seconds. The attempt may fail, so callers must check the leader afterwards.
- */
+  /**
+   * Gives up leadership, even during a membership change. Blocks for at most a few seconds. The
+   * attempt may fail, so callers must check the leader afterwards.
+   */
   void stepDown() throws IOException {
     if (handOver(mostResponsiveFollower())) {
       return;
@@ -320,8 +325,7 @@ final class RaftGroupHandle {
         .orElse(null);
   }
 
-  /**  Returns whether a follower has responded recently. Valid only on the leader.
- */
+  /** Returns whether a follower has responded recently. Valid only on the leader. */
   boolean hasContactWith(String memberId) {
     return followers().stream().anyMatch(f -> id(f).equals(memberId) && hasLeaderContact(f));
   }

@@ -21,8 +21,10 @@ final class RaftPeers {
     addressById.forEach(this::learn);
   }
 
-  /**  Adds the addresses from a cluster map. Addresses of removed members are kept, because those members may still belong to Raft groups.
- */
+  /**
+   * Adds the addresses from a cluster map. Addresses of removed members are kept, because those
+   * members may still belong to Raft groups.
+   */
   void learn(ClusterMap map) {
     map.members().forEach((id, member) -> learn(id, member.raft()));
   }

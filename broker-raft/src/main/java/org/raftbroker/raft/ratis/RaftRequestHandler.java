@@ -55,8 +55,13 @@ final class RaftRequestHandler implements RpcServer.Responses {
   private final Function<HealthRequest, HealthReport> health;
   private final ClientId clientId = ClientId.randomId();
 
-  /**  One lock per running group, which serializes log writes and snapshot installations. A request from an old leader must be written completely before a request from the new leader is checked: if it were written later, it would overwrite entries that the new leader believes to be stored here. Snapshots need the lock because installing a snapshot makes the log lose track of its pending writes.
- */
+  /**
+   * One lock per running group, which serializes log writes and snapshot installations. A request
+   * from an old leader must be written completely before a request from the new leader is checked:
+   * if it were written later, it would overwrite entries that the new leader believes to be stored
+   * here. Snapshots need the lock because installing a snapshot makes the log lose track of its
+   * pending writes.
+   */
   private final Map<RaftServer.Division, Object> writes =
       Collections.synchronizedMap(new WeakHashMap<>());
 
@@ -124,8 +129,10 @@ final class RaftRequestHandler implements RpcServer.Responses {
     }
   }
 
-  /**  Rejects a request for a group that has not started. Otherwise, an append would make Ratis log a stack trace, and a snapshot would make the group's startup fail.
- */
+  /**
+   * Rejects a request for a group that has not started. Otherwise, an append would make Ratis log a
+   * stack trace, and a snapshot would make the group's startup fail.
+   */
   private RaftGroupId startedGroup(RaftRpcRequestProto header) throws IOException {
     RaftGroupId group = ProtoUtils.toRaftGroupId(header.getRaftGroupId());
     if (!started.test(group)) {
@@ -138,8 +145,11 @@ final class RaftRequestHandler implements RpcServer.Responses {
     return writes.computeIfAbsent(division, key -> new Object());
   }
 
-  /**  Waits until the entries are written, and fails if the log closes first. A failed or closed log leaves some writes pending, so the leader would otherwise wait forever and send nothing to the restarted replica.
- */
+  /**
+   * Waits until the entries are written, and fails if the log closes first. A failed or closed log
+   * leaves some writes pending, so the leader would otherwise wait forever and send nothing to the
+   * restarted replica.
+   */
   private static MessageLite written(
       RaftServer.Division division, CompletableFuture<AppendEntriesReplyProto> reply)
       throws IOException {

@@ -35,16 +35,19 @@ final class RaftSettings {
 
   private static final int CLOSED_SEGMENTS_IN_MEMORY = 1;
 
-  /**  The ratio of heap usage to on-disk size for the smallest entries, each of which needs a few hundred bytes of objects. Ignoring this overhead can exhaust the heap.
- */
+  /**
+   * The ratio of heap usage to on-disk size for the smallest entries, each of which needs a few
+   * hundred bytes of objects. Ignoring this overhead can exhaust the heap.
+   */
   private static final int HEAP_BYTES_PER_FILE_BYTE = 3;
 
-  /**  Ratis' heap overhead per log entry, which remains even after the entry's segment is evicted from the cache.
- */
+  /**
+   * Ratis' heap overhead per log entry, which remains even after the entry's segment is evicted
+   * from the cache.
+   */
   private static final int HEAP_BYTES_PER_ENTRY = 110;
 
-  /**  Minimum log segment size. Smaller segments would roll over too often.
- */
+  /** Minimum log segment size. Smaller segments would roll over too often. */
   private static final int MIN_SEGMENT_BYTES = 256 << 10;
 
   /**
@@ -59,9 +62,9 @@ final class RaftSettings {
 
   private RaftSettings() {}
 
-  /** 
- * @param shards the maximum number of replicas on this node
- */
+  /**
+   * @param shards the maximum number of replicas on this node
+   */
   static RaftProperties of(RaftConfig config, int shards, Path storage) {
     RaftProperties properties = new RaftProperties();
     RaftServerConfigKeys.setStorageDir(properties, List.of(storage.toFile()));

@@ -32,8 +32,7 @@ import org.raftbroker.raft.rpc.RpcServer;
  * {@link LogSender}; all other calls are rare. Thread-safe; blocks.
  */
 final class RaftTransport implements RaftServerRpc {
-  /**  The response timeout, which is longer than the election timeout.
- */
+  /** The response timeout, which is longer than the election timeout. */
   private static final long TIMEOUT_MILLIS = 5_000;
 
   private final Settings settings;
@@ -53,8 +52,7 @@ final class RaftTransport implements RaftServerRpc {
     }
   }
 
-  /**  The RPC type of this transport, which Ratis instantiates by class name.
- */
+  /** The RPC type of this transport, which Ratis instantiates by class name. */
   static final class Type implements RpcType {
     @Override
     public String name() {

@@ -32,9 +32,12 @@ final class RatisLog implements ReplicatedLog {
   // When leaderlessMillis() first saw that there is no leader, or 0 if a leader is known.
   private volatile long leaderlessSinceNanos;
 
-  /** 
- * @param responses the executor that completes failed proposals. Ratis completes them while it holds locks that a leader needs to step down, and the caller may propose the next entry immediately, which takes these locks as well and would deadlock on Ratis' own thread. Applied entries complete on the apply thread, which holds no lock
- */
+  /**
+   * @param responses the executor that completes failed proposals. Ratis completes them while it
+   *     holds locks that a leader needs to step down, and the caller may propose the next entry
+   *     immediately, which takes these locks as well and would deadlock on Ratis' own thread.
+   *     Applied entries complete on the apply thread, which holds no lock
+   */
   RatisLog(RatisReplica replica, LongSupplier stampMillis, Executor responses) {
     this.replica = replica;
     this.stampMillis = stampMillis;
@@ -63,8 +66,10 @@ final class RatisLog implements ReplicatedLog {
             });
   }
 
-  /**  Returns a consistent view of the Raft state, even during an election. Consistency relies on the term: within one term the leader is fixed, and only that leader changes the voters.
- */
+  /**
+   * Returns a consistent view of the Raft state, even during an election. Consistency relies on the
+   * term: within one term the leader is fixed, and only that leader changes the voters.
+   */
   @Override
   public RaftState raftState() {
     RaftServer.Division division = replica.group.running();
@@ -121,8 +126,7 @@ final class RatisLog implements ReplicatedLog {
     return TimeUnit.NANOSECONDS.toMillis(now() - since);
   }
 
-  /**  Returns the current time. Never returns 0, which is the sentinel for "a leader is known".
- */
+  /** Returns the current time. Never returns 0, which is the sentinel for "a leader is known". */
   private static long now() {
     return System.nanoTime() | 1;
   }

@@ -286,8 +286,10 @@ public final class RatisNode implements AutoCloseable {
     shards.watch(shard -> scrub.start(shard.number()));
   }
 
-  /**  Returns whether this disk has yet to bootstrap or join a cluster. No replica runs until {@link #bootstrap} is called for a new cluster, or {@link #join} for an existing cluster.
- */
+  /**
+   * Returns whether this disk has yet to bootstrap or join a cluster. No replica runs until {@link
+   * #bootstrap} is called for a new cluster, or {@link #join} for an existing cluster.
+   */
   public boolean isUndecided() {
     return bootstrap.isUndecided();
   }
@@ -297,8 +299,10 @@ public final class RatisNode implements AutoCloseable {
     return bootstrap.clusterId();
   }
 
-  /**  Persists the cluster ID and feature level from a cluster map in which this node has registered. From then on, the node rejects other clusters, and older versions reject the disk.
- */
+  /**
+   * Persists the cluster ID and feature level from a cluster map in which this node has registered.
+   * From then on, the node rejects other clusters, and older versions reject the disk.
+   */
   public void belongsTo(ClusterMap map) throws IOException {
     bootstrap.belongsTo(map.id(), map.levels().target());
   }
@@ -308,17 +312,23 @@ public final class RatisNode implements AutoCloseable {
     return replicas.stream().noneMatch(RatisReplica::isOnDisk);
   }
 
-  /**  Returns the disk names of the cluster's initial members, or an empty map if this disk joined later.
- */
+  /**
+   * Returns the disk names of the cluster's initial members, or an empty map if this disk joined
+   * later.
+   */
   public SortedMap<String, String> firstDisks() {
     return bootstrap.firstDisks();
   }
 
-  /**  Starts this node's initial replicas, as one of the initial members of a new cluster.
- * @param firstDisks the disks of all initial members, as agreed among them
- * @param placements the replica placement of each shard, which must be identical on all initial members
- * @param restorePoint the recovery plan by which the replicas were staged; empty if they start empty
- */
+  /**
+   * Starts this node's initial replicas, as one of the initial members of a new cluster.
+   *
+   * @param firstDisks the disks of all initial members, as agreed among them
+   * @param placements the replica placement of each shard, which must be identical on all initial
+   *     members
+   * @param restorePoint the recovery plan by which the replicas were staged; empty if they start
+   *     empty
+   */
   public void bootstrap(
       SortedMap<String, String> firstDisks,
       List<List<String>> placements,
@@ -355,8 +365,10 @@ public final class RatisNode implements AutoCloseable {
     return backups;
   }
 
-  /**  Joins an existing cluster. This node hosts no replicas until the cluster map assigns some to it.
- */
+  /**
+   * Joins an existing cluster. This node hosts no replicas until the cluster map assigns some to
+   * it.
+   */
   public void join() throws IOException {
     bootstrap.join();
     splits.clearStaging();
@@ -388,8 +400,7 @@ public final class RatisNode implements AutoCloseable {
     return shards;
   }
 
-  /**  Returns the free disk space in excess of the reserve, in bytes.
- */
+  /** Returns the free disk space in excess of the reserve, in bytes. */
   public long spareDiskBytes() {
     return Math.max(0, data.disk.freeBytes() - data.budget().reserveBytes());
   }
@@ -407,8 +418,10 @@ public final class RatisNode implements AutoCloseable {
                 new IllegalArgumentException("unknown shard " + shard));
   }
 
-  /**  Transfers leadership of every shard that this node leads to another replica, and stops requesting leadership. Returns after a few seconds at most.
- */
+  /**
+   * Transfers leadership of every shard that this node leads to another replica, and stops
+   * requesting leadership. Returns after a few seconds at most.
+   */
   public void handOver() {
     maintenance.stopAskingForLeadership();
     List<CompletableFuture<String>> transfers =

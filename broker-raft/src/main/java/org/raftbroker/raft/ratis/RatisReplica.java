@@ -109,8 +109,10 @@ final class RatisReplica implements ReplicatedShard.Replica {
     this.listener = observer;
   }
 
-  /**  Starts the local replica, if it exists. On failure, takes the replica out of service and reports the cause.
- */
+  /**
+   * Starts the local replica, if it exists. On failure, takes the replica out of service and
+   * reports the cause.
+   */
   void start(ApplyListener observer) {
     listen(observer);
     try {
@@ -168,14 +170,12 @@ final class RatisReplica implements ReplicatedShard.Replica {
     return arrival != null;
   }
 
-  /**  Returns whether the replica has failed or has been closed by Ratis after an error.
- */
+  /** Returns whether the replica has failed or has been closed by Ratis after an error. */
   boolean isOutOfService() {
     return problem.text() != null || group.isClosed();
   }
 
-  /**  Returns whether the replica is intact but has not yet applied the split of the given range.
- */
+  /** Returns whether the replica is intact but has not yet applied the split of the given range. */
   boolean isBefore(HashRange split) {
     RocksShardStore store = reader.store();
     return store != null
@@ -191,8 +191,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
     logger.atInfo().addKeyValue("shard", number).log("adding a new replica on this node");
   }
 
-  /**  Marks the catch-up as complete. Called after the replica has caught up and become a voter.
- */
+  /** Marks the catch-up as complete. Called after the replica has caught up and become a voter. */
   void arrived() throws IOException {
     quarantine.lift();
     arrival = null;
@@ -246,14 +245,18 @@ final class RatisReplica implements ReplicatedShard.Replica {
     DurableFiles.sync(data.raft());
   }
 
-  /**  Returns the total size of the log and snapshots, including any snapshot that is still being received.
- */
+  /**
+   * Returns the total size of the log and snapshots, including any snapshot that is still being
+   * received.
+   */
   long receivedBytes() {
     return sizeOf(logDirectory().toFile());
   }
 
-  /**  Returns the total size of a file tree. Unlike {@link Files#walk}, tolerates files that Ratis moves or deletes concurrently.
- */
+  /**
+   * Returns the total size of a file tree. Unlike {@link Files#walk}, tolerates files that Ratis
+   * moves or deletes concurrently.
+   */
   private static long sizeOf(File file) {
     File[] children = file.listFiles();
     return children == null
@@ -270,8 +273,10 @@ final class RatisReplica implements ReplicatedShard.Replica {
     outOfService("shard " + number + " is corrupt", damage);
   }
 
-  /**  Returns the SST files to pass to {@link #verify}. The store may replace these files at any time.
- */
+  /**
+   * Returns the SST files to pass to {@link #verify}. The store may replace these files at any
+   * time.
+   */
   List<Path> tables() throws IOException {
     return isIntact() ? stores.tables(home.current()) : List.of();
   }
@@ -317,8 +322,10 @@ final class RatisReplica implements ReplicatedShard.Replica {
     return quarantine.mark() != null;
   }
 
-  /**  Stops the replica and moves its files to {@code kept}, or deletes the files if {@code kept} is null.
- */
+  /**
+   * Stops the replica and moves its files to {@code kept}, or deletes the files if {@code kept} is
+   * null.
+   */
   void setAsideFiles(@Nullable Path kept) throws IOException {
     removeGroup();
     Path where = kept == null ? quarantine.trash() : kept;
@@ -338,8 +345,10 @@ final class RatisReplica implements ReplicatedShard.Replica {
     }
   }
 
-  /**  Starts an empty replica, which receives its membership and data from the leader. Resumes an earlier attempt that is still running or was interrupted by a crash.
- */
+  /**
+   * Starts an empty replica, which receives its membership and data from the leader. Resumes an
+   * earlier attempt that is still running or was interrupted by a crash.
+   */
   void ensureStartedEmpty(Quarantine.Mark mark) throws IOException {
     if (group.exists() && !isOutOfService()) {
       return;
@@ -383,8 +392,9 @@ final class RatisReplica implements ReplicatedShard.Replica {
     return isIntact() && !health.yieldsLeadership();
   }
 
-  /**  Returns whether the replica is running with intact data. It may still lag behind the leader.
- */
+  /**
+   * Returns whether the replica is running with intact data. It may still lag behind the leader.
+   */
   boolean isIntact() {
     return reader.store() != null && problem.text() == null && arrival == null;
   }
@@ -444,8 +454,10 @@ final class RatisReplica implements ReplicatedShard.Replica {
     return impairment == null ? rebuilding() : "shard " + number + " " + impairment;
   }
 
-  /**  Returns the reason why the replica is being rebuilt and cannot vote, or null if it is not being rebuilt.
- */
+  /**
+   * Returns the reason why the replica is being rebuilt and cannot vote, or null if it is not being
+   * rebuilt.
+   */
   private @Nullable String rebuilding() {
     Quarantine.Mark mark = arrival;
     return mark == null || mark.isNew()
@@ -472,8 +484,10 @@ final class RatisReplica implements ReplicatedShard.Replica {
     return machine != null && (machine.isApplying || appliedIndex() < group.committedIndex());
   }
 
-  /**  Waits until the entry at {@code index} has been applied. Returns false after a timeout of {@code millis}.
- */
+  /**
+   * Waits until the entry at {@code index} has been applied. Returns false after a timeout of
+   * {@code millis}.
+   */
   boolean awaitApplied(long index, long millis) {
     return RaftGroupHandle.await(() -> appliedIndex() >= index, millis);
   }

@@ -18,8 +18,13 @@ import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Creates the local replicas of child shards. Each replica of the parent copies its own store at the split entry, so the new shard has all its replicas from the start, and nothing crosses the network (as CockroachDB and YugabyteDB split ranges). The copy consists of hard links. 
- * <p>The new replica is durable before the split entry is written to the parent's store. After a crash, the entry is therefore applied again unless the new replica exists. Thread-safe.
+/**
+ * Creates the local replicas of child shards. Each replica of the parent copies its own store at
+ * the split entry, so the new shard has all its replicas from the start, and nothing crosses the
+ * network (as CockroachDB and YugabyteDB split ranges). The copy consists of hard links.
+ *
+ * <p>The new replica is durable before the split entry is written to the parent's store. After a
+ * crash, the entry is therefore applied again unless the new replica exists. Thread-safe.
  */
 final class ReplicaCloner {
   private static final Logger log = LoggerFactory.getLogger(ReplicaCloner.class);
@@ -63,8 +68,10 @@ final class ReplicaCloner {
     }
   }
 
-  /**  Creates and starts the child shard's replica, if this node should host it. Runs on the parent's apply thread, before the split entry is written to the parent's store.
- */
+  /**
+   * Creates and starts the child shard's replica, if this node should host it. Runs on the parent's
+   * apply thread, before the split entry is written to the parent's store.
+   */
   void makeChild(RatisReplica parent, RocksShardStore store, Entry entry, SplitShard split) {
     long beganNanos = System.nanoTime();
     int child = split.range().child().number();
@@ -119,8 +126,10 @@ final class ReplicaCloner {
     return data.bootstrap().claim(child, Map.of()) || !node.replica(child).isPresent();
   }
 
-  /**  Triggers the child shard's first election as soon as this replica can win, because publishes are blocked until there is a leader.
- */
+  /**
+   * Triggers the child shard's first election as soon as this replica can win, because publishes
+   * are blocked until there is a leader.
+   */
   private void campaign(RatisReplica child, SplitShard split, Entry entry) {
     Set<String> running = new HashSet<>(Set.of(shared.selfId()));
     BooleanSupplier hasMajority =

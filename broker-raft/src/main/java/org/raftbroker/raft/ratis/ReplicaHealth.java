@@ -16,7 +16,10 @@ import org.raftbroker.raft.health.StallTimer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Tracks a replica's health and the health reports exchanged between the leader and its followers. Never accesses the disk or takes a Ratis lock, because it must keep working when the disk hangs. {@link Leadership} calls {@link #check}; the other methods are thread-safe.
+/**
+ * Tracks a replica's health and the health reports exchanged between the leader and its followers.
+ * Never accesses the disk or takes a Ratis lock, because it must keep working when the disk hangs.
+ * {@link Leadership} calls {@link #check}; the other methods are thread-safe.
  */
 final class ReplicaHealth {
   private static final Logger log = LoggerFactory.getLogger(ReplicaHealth.class);
@@ -48,8 +51,10 @@ final class ReplicaHealth {
   /** Set by {@link Leadership}: whether this replica is requesting leadership. */
   volatile boolean wantsToLead;
 
-  /**  Set by {@link Leadership}: whether this leader has suspended heartbeats and replication, to force the election of another leader.
- */
+  /**
+   * Set by {@link Leadership}: whether this leader has suspended heartbeats and replication, to
+   * force the election of another leader.
+   */
   volatile boolean heartbeatsSuspended;
 
   private record Report(Health health, long receivedNanos) {}
@@ -62,8 +67,10 @@ final class ReplicaHealth {
     this.shard = new ShardHealth(selfId, own(true), 0, Map.of(), 1);
   }
 
-  /**  Samples the replica's progress and returns the shard's health. Must be called once per check interval.
- */
+  /**
+   * Samples the replica's progress and returns the shard's health. Must be called once per check
+   * interval.
+   */
   ShardHealth check() {
     applying.observe(replica.isIntact() && replica.isApplying(), replica.appliedIndex());
     disk.report(writing);
@@ -167,8 +174,10 @@ final class ReplicaHealth {
     update();
   }
 
-  /**  Returns whether all voters have recently reported enough free disk space. Valid only on the leader.
- */
+  /**
+   * Returns whether all voters have recently reported enough free disk space. Valid only on the
+   * leader.
+   */
   boolean areAllVotersHealthy() {
     ShardHealth known = shard;
     return known.followers().size() + 1 == known.voters()

@@ -27,12 +27,16 @@ import org.slf4j.LoggerFactory;
 final class ReplicaMoves {
   private static final Logger log = LoggerFactory.getLogger(ReplicaMoves.class);
 
-  /**  The time without a leader after which a replica checks whether it is still a voter. Exceeds the duration of an election.
- */
+  /**
+   * The time without a leader after which a replica checks whether it is still a voter. Exceeds the
+   * duration of an election.
+   */
   private static final long LEADERLESS_TIMEOUT_MILLIS = 10_000;
 
-  /**  Maximum lag, in entries, at which a replica still counts as up to date. Some lag must be allowed, because a busy shard commits this many entries very quickly.
- */
+  /**
+   * Maximum lag, in entries, at which a replica still counts as up to date. Some lag must be
+   * allowed, because a busy shard commits this many entries very quickly.
+   */
   private static final long MAX_LAG_ENTRIES = 1_000;
 
   /** The number of reconciliation steps between attempts to restart an out-of-service replica. */
@@ -160,8 +164,10 @@ final class ReplicaMoves {
         && replicas.get(first.parentOf(shard).number()).isBefore(first.parentOf(shard));
   }
 
-  /**  Periodically restarts a failed replica, because the cause, such as a full disk, may have been resolved.
- */
+  /**
+   * Periodically restarts a failed replica, because the cause, such as a full disk, may have been
+   * resolved.
+   */
   private void recover() throws IOException {
     if (++stepsOutOfService % RECOVERY_STEPS == 0 && !deleteIfNotVoter()) {
       replica.restart();

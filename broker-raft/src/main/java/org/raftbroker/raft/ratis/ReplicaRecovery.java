@@ -22,8 +22,7 @@ import org.slf4j.LoggerFactory;
 record ReplicaRecovery(RatisReplica replica, RaftPeerId self) {
   private static final Logger log = LoggerFactory.getLogger(ReplicaRecovery.class);
 
-  /**  How long each attempt waits for the replica to apply the remaining committed entries.
- */
+  /** How long each attempt waits for the replica to apply the remaining committed entries. */
   private static final long CATCH_UP_MILLIS = 2_000;
 
   /**

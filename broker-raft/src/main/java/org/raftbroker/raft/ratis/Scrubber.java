@@ -34,16 +34,16 @@ final class Scrubber implements AutoCloseable {
   private static final Duration PERIOD = Duration.ofDays(1);
   private static final Duration RETRY = Duration.ofMinutes(5);
 
-  /**  The timeout for a full scrub, long enough to read 8 TB.
- */
+  /** The timeout for a full scrub, long enough to read 8 TB. */
   private static final Duration TIMEOUT = Duration.ofDays(7);
 
-  /**  The delay before the first scrub, which avoids the heavy disk load right after startup.
- */
+  /** The delay before the first scrub, which avoids the heavy disk load right after startup. */
   private static final Duration FIRST_DELAY = Duration.ofHours(1);
 
-  /**  The scrub rate limit, a small fraction of any disk's read throughput. Scrubbing 1 TB takes 17 hours.
- */
+  /**
+   * The scrub rate limit, a small fraction of any disk's read throughput. Scrubbing 1 TB takes 17
+   * hours.
+   */
   private static final long BYTES_PER_SECOND = 16 << 20;
 
   private static final int PAGE_SUBJECTS = 500;
@@ -79,8 +79,7 @@ final class Scrubber implements AutoCloseable {
     thread.schedule(delay, () -> later(task, shard, task.run(() -> check(shard)) ? PERIOD : RETRY));
   }
 
-  /**  Verifies one shard's files, and compares its checksums with the other replicas.
- */
+  /** Verifies one shard's files, and compares its checksums with the other replicas. */
   void check(int shard) throws IOException, InterruptedException {
     readTables(replicas.get(shard));
     compareSubjects(replicas.get(shard), shards.get(shard));

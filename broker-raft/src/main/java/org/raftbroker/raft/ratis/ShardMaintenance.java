@@ -35,16 +35,16 @@ final class ShardMaintenance implements AutoCloseable {
 
   private static final long PERIOD_MILLIS = 1_000;
 
-  /**  The timeout for tasks that block only on the Raft log. It covers one pass over all shards.
- */
+  /** The timeout for tasks that block only on the Raft log. It covers one pass over all shards. */
   private static final Duration STEP_TIMEOUT = Duration.ofMinutes(2);
 
-  /**  The timeout for tasks that write or copy large files.
- */
+  /** The timeout for tasks that write or copy large files. */
   private static final Duration FILE_TIMEOUT = Duration.ofMinutes(30);
 
-  /**  The interval between snapshot checks. It is shorter than the other task intervals, because an old snapshot pins files that compaction has replaced.
- */
+  /**
+   * The interval between snapshot checks. It is shorter than the other task intervals, because an
+   * old snapshot pins files that compaction has replaced.
+   */
   private static final long SNAPSHOT_PERIOD_MILLIS = 250;
 
   private static final int MAX_STEPS_AT_A_TIME = 4;
@@ -193,8 +193,7 @@ final class ShardMaintenance implements AutoCloseable {
     return parts.replica.removal.removeSome(parts.shard, shared.clockMillis().getAsLong());
   }
 
-  /**  Runs a task's steps round-robin across the shards until no shard has work left.
- */
+  /** Runs a task's steps round-robin across the shards until no shard has work left. */
   private void runRoundRobin(List<BackgroundTask> tasks, Step step) {
     AtomicBoolean isBehind = new AtomicBoolean(true);
     while (isBehind.getAndSet(false)) {

@@ -54,8 +54,10 @@ import org.slf4j.LoggerFactory;
 final class ShardStateMachine extends BaseStateMachine {
   private static final Logger log = LoggerFactory.getLogger(ShardStateMachine.class);
 
-  /**  Maximum size of the pre-snapshot log that is kept at startup for lagging followers. It is limited because Ratis reads the entire log at startup.
- */
+  /**
+   * Maximum size of the pre-snapshot log that is kept at startup for lagging followers. It is
+   * limited because Ratis reads the entire log at startup.
+   */
   private static final long KEPT_AT_START_BYTES = 64L << 20;
 
   final RatisReplica replica;
@@ -68,8 +70,10 @@ final class ShardStateMachine extends BaseStateMachine {
   final AtomicLong bytesSinceSnapshot = new AtomicLong();
   final AtomicLong entriesSinceSnapshot = new AtomicLong();
 
-  /**  Whether an entry is being applied. The applied index does not show this, because it advances shortly before the work is finished.
- */
+  /**
+   * Whether an entry is being applied. The applied index does not show this, because it advances
+   * shortly before the work is finished.
+   */
   volatile boolean isApplying;
 
   /**
@@ -78,8 +82,10 @@ final class ShardStateMachine extends BaseStateMachine {
    */
   final AtomicInteger snapshotsBeingSent = new AtomicInteger();
 
-  /**  Held while a snapshot is taken, to prevent the store and the snapshot directory from being replaced.
- */
+  /**
+   * Held while a snapshot is taken, to prevent the store and the snapshot directory from being
+   * replaced.
+   */
   private final Object snapshotLock = new Object();
 
   ShardStateMachine(RatisReplica replica, ApplyListener listener) {
@@ -169,8 +175,10 @@ final class ShardStateMachine extends BaseStateMachine {
     return CompletableFuture.completedFuture(Message.EMPTY);
   }
 
-  /**  Accepts only entries proposed by this process, so that remote callers cannot write to the log through the Raft port.
- */
+  /**
+   * Accepts only entries proposed by this process, so that remote callers cannot write to the log
+   * through the Raft port.
+   */
   @Override
   public TransactionContext startTransaction(RaftClientRequest request) throws IOException {
     TransactionContext transaction = super.startTransaction(request);
@@ -180,8 +188,10 @@ final class ShardStateMachine extends BaseStateMachine {
     return transaction;
   }
 
-  /**  Releases the entry from Ratis' memory. Ratis calls this method when a follower receives the entry, and again when the entry is applied.
- */
+  /**
+   * Releases the entry from Ratis' memory. Ratis calls this method when a follower receives the
+   * entry, and again when the entry is applied.
+   */
   @Override
   public TransactionContext startTransaction(LogEntryProto logEntry, RaftPeerRole role) {
     RaftServer.Division division = division();
@@ -191,8 +201,11 @@ final class ShardStateMachine extends BaseStateMachine {
     return super.startTransaction(logEntry, role);
   }
 
-  /**  Returns the Ratis division, or null once the replica is being removed. Such a replica still applies committed entries, and Ratis would retry forever if applying an entry threw an exception.
- */
+  /**
+   * Returns the Ratis division, or null once the replica is being removed. Such a replica still
+   * applies committed entries, and Ratis would retry forever if applying an entry threw an
+   * exception.
+   */
   private RaftServer.@Nullable Division division() {
     try {
       return getServer().join().getDivision(getGroupId());
@@ -203,8 +216,7 @@ final class ShardStateMachine extends BaseStateMachine {
     }
   }
 
-  /**  Makes a membership change durable before any later entry is written to the store.
- */
+  /** Makes a membership change durable before any later entry is written to the store. */
   @Override
   public void notifyConfigurationChanged(long term, long index, RaftConfigurationProto members) {
     try {
@@ -276,8 +288,10 @@ final class ShardStateMachine extends BaseStateMachine {
     return new Outcomes(applied.outcomes());
   }
 
-  /**  Records the applied index. Called by Ratis for its internal entries, and by {@link #apply} for broker entries.
- */
+  /**
+   * Records the applied index. Called by Ratis for its internal entries, and by {@link #apply} for
+   * broker entries.
+   */
   @Override
   protected boolean updateLastAppliedTermIndex(TermIndex applied) {
     boolean isNew = super.updateLastAppliedTermIndex(applied);
@@ -394,8 +408,9 @@ final class ShardStateMachine extends BaseStateMachine {
         .log("snapshot taken");
   }
 
-  /**  Suspends snapshot creation. Ratis calls this method before it replaces the snapshot directory.
- */
+  /**
+   * Suspends snapshot creation. Ratis calls this method before it replaces the snapshot directory.
+   */
   @Override
   public void pause() {
     synchronized (snapshotLock) {
@@ -404,8 +419,10 @@ final class ShardStateMachine extends BaseStateMachine {
     }
   }
 
-  /**  Loads a snapshot received from the leader. It replaces the local state even if the local state is newer.
- */
+  /**
+   * Loads a snapshot received from the leader. It replaces the local state even if the local state
+   * is newer.
+   */
   @Override
   public void reinitialize() throws IOException {
     try {

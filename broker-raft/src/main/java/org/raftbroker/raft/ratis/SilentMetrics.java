@@ -13,7 +13,10 @@ import org.apache.ratis.metrics.RatisMetricRegistry;
 import org.apache.ratis.metrics.Timekeeper;
 import org.apache.ratis.util.TimeDuration;
 
-/**  Disables Ratis' own metrics. They are never read, because the broker has metrics of its own, and updating their histograms costs as much as applying a log entry. Ratis loads this class as a service, because it has no setting to disable metrics.
+/**
+ * Disables Ratis' own metrics. They are never read, because the broker has metrics of its own, and
+ * updating their histograms costs as much as applying a log entry. Ratis loads this class as a
+ * service, because it has no setting to disable metrics.
  */
 public final class SilentMetrics extends MetricRegistries {
   private static final Timekeeper TIMEKEEPER = () -> () -> 0;

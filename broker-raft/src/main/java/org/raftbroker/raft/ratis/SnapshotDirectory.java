@@ -20,16 +20,22 @@ import org.apache.ratis.statemachine.impl.FileListSnapshotInfo;
 import org.apache.ratis.util.function.CheckedConsumer;
 import org.jspecify.annotations.Nullable;
 
-/**  A replica's snapshots: checkpoints of its store, each a directory {@code snapshot.<term>_<index>}. Ratis copies the directory that contains them to a lagging follower, and replaces the follower's directory as a whole. 
- * <p>Further snapshots at the same index, taken after the store was compacted, get a numeric suffix: .1, .2, … 
- * <p>A snapshot is created by a rename, so a directory with a matching name is complete. An interrupted RocksDB checkpoint or Ratis transfer has a different name.
+/**
+ * A replica's snapshots: checkpoints of its store, each a directory {@code
+ * snapshot.<term>_<index>}. Ratis copies the directory that contains them to a lagging follower,
+ * and replaces the follower's directory as a whole.
+ *
+ * <p>Further snapshots at the same index, taken after the store was compacted, get a numeric
+ * suffix: .1, .2, …
+ *
+ * <p>A snapshot is created by a rename, so a directory with a matching name is complete. An
+ * interrupted RocksDB checkpoint or Ratis transfer has a different name.
  */
 final class SnapshotDirectory implements StateMachineStorage {
   private static final Pattern NAME = Pattern.compile("snapshot\\.(\\d+)_(\\d+)(?:\\.(\\d+))?");
   private static final String UNFINISHED = "unfinished";
 
-  /**  The suffix of the checksum file that Ratis writes next to each received snapshot file.
- */
+  /** The suffix of the checksum file that Ratis writes next to each received snapshot file. */
   private static final String DIGEST_SUFFIX = ".md5";
 
   private final CheckedConsumer<Path, IOException> verifier;
@@ -175,8 +181,10 @@ final class SnapshotDirectory implements StateMachineStorage {
     }
   }
 
-  /**  Deletes all snapshots except the latest, and returns the path for a new checkpoint. {@link #publish} turns that checkpoint into a snapshot.
- */
+  /**
+   * Deletes all snapshots except the latest, and returns the path for a new checkpoint. {@link
+   * #publish} turns that checkpoint into a snapshot.
+   */
   Path makeRoom() throws IOException {
     deleteOld();
     Path unfinished = place().resolve(UNFINISHED);

@@ -22,8 +22,10 @@ import org.raftbroker.time.ProgressDeadline;
  * which blocks.
  */
 final class SplitController {
-  /**  Maximum lag, in entries, at which a replica still counts as up to date. Some lag must be allowed, because a busy shard commits this many entries very quickly.
- */
+  /**
+   * Maximum lag, in entries, at which a replica still counts as up to date. Some lag must be
+   * allowed, because a busy shard commits this many entries very quickly.
+   */
   private static final long MAX_LAG_ENTRIES = 1_000;
 
   /**
@@ -43,8 +45,7 @@ final class SplitController {
     this.splitter = splitter;
   }
 
-  /**  Runs the next step of a split, and returns whether more work can be done immediately.
- */
+  /** Runs the next step of a split, and returns whether more work can be done immediately. */
   boolean step(@Nullable ClusterMap map)
       throws InterruptedException, ExecutionException, TimeoutException {
     RocksShardStore store = replica.reader.store();

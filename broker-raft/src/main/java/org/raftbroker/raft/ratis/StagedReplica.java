@@ -44,8 +44,10 @@ public final class StagedReplica implements AutoCloseable {
     this.store = stores.open(work.resolve("store"));
   }
 
-  /**  Stages a replica by copying a checkpoint or a closed store. The source must be on the same disk as the data directory.
- */
+  /**
+   * Stages a replica by copying a checkpoint or a closed store. The source must be on the same disk
+   * as the data directory.
+   */
   static StagedReplica of(DataDirectory data, RocksStores stores, int shard, Path checkpoint)
       throws IOException {
     return new StagedReplica(data, stores, shard, copy -> stores.restore(checkpoint, copy));
@@ -55,8 +57,10 @@ public final class StagedReplica implements AutoCloseable {
     return new StagedReplica(data, stores, shard, directory -> {});
   }
 
-  /**  Stages the child replica that a split entry creates. The entry must be the next entry to apply to the parent's store.
- */
+  /**
+   * Stages the child replica that a split entry creates. The entry must be the next entry to apply
+   * to the parent's store.
+   */
   static StagedReplica splitFrom(
       DataDirectory data, RocksStores stores, RocksShardStore parent, Entry entry)
       throws IOException {

@@ -46,9 +46,12 @@ public final class StagedShards implements AutoCloseable {
         .forEach(shard -> ranges.put(shard, atCheckpoints.range(shard)));
   }
 
-  /**  Stages a replica from a checkpoint or a closed store, which must be on the same disk as the data directory.
- * @return the index of the replica's last applied entry
- */
+  /**
+   * Stages a replica from a checkpoint or a closed store, which must be on the same disk as the
+   * data directory.
+   *
+   * @return the index of the replica's last applied entry
+   */
   public long add(int shard, Path checkpoint) throws IOException {
     StagedReplica replica = StagedReplica.of(data, stores, shard, checkpoint);
     here.put(shard, replica);
@@ -104,14 +107,18 @@ public final class StagedShards implements AutoCloseable {
     return replica;
   }
 
-  /**  Returns a directory into which a checkpoint can be downloaded. The directory is kept until the node's replicas have started.
- */
+  /**
+   * Returns a directory into which a checkpoint can be downloaded. The directory is kept until the
+   * node's replicas have started.
+   */
   public Path downloadDirectory(String name) throws IOException {
     return Files.createDirectories(data.staging().resolve(name));
   }
 
-  /**  Applies a shard's next entry. Once an entry's timestamp exceeds {@code untilMillis}, that entry and all later entries of the shard are ignored.
- */
+  /**
+   * Applies a shard's next entry. Once an entry's timestamp exceeds {@code untilMillis}, that entry
+   * and all later entries of the shard are ignored.
+   */
   public void apply(int shard, EncodedEntry encoded, long untilMillis) throws IOException {
     // The range is null if the shard was created by a split after the cutoff time.
     HashRange range = ranges.get(shard);
@@ -139,15 +146,17 @@ public final class StagedShards implements AutoCloseable {
     return CommandCodec.leaderTimeMillis(entry.content().asReadOnlyByteBuffer());
   }
 
-  /**  Returns the shard layout that results from the entries applied so far.
- */
+  /** Returns the shard layout that results from the entries applied so far. */
   public Layout layout() {
     return atCheckpoints.atLeast(ranges.size());
   }
 
-  /**  Returns this node's replicas by shard. A store may still contain subjects outside its shard's hash range.
- * @throws IOException if the shards do not cover all subjects
- */
+  /**
+   * Returns this node's replicas by shard. A store may still contain subjects outside its shard's
+   * hash range.
+   *
+   * @throws IOException if the shards do not cover all subjects
+   */
   public Map<Integer, StagedReplica> replicas() throws IOException {
     for (int shard = 0; shard < ranges.size(); shard++) {
       HashRange expected = layout().range(shard);

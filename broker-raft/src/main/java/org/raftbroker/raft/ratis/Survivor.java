@@ -16,14 +16,20 @@ import org.raftbroker.storage.rocksdb.RocksStores;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  The data directory of a node after a shard has permanently lost its quorum. On request, the node's next start applies a recovery plan, and continues under a new cluster ID. A lost disk that later reappears still has the old ID, and is therefore rejected.
+/**
+ * The data directory of a node after a shard has permanently lost its quorum. On request, the
+ * node's next start applies a recovery plan, and continues under a new cluster ID. A lost disk that
+ * later reappears still has the old ID, and is therefore rejected.
+ *
  * @param root the data directory; a running node may be using it
  */
 public record Survivor(Path root, String cluster, int firstShards) {
   private static final Logger log = LoggerFactory.getLogger(Survivor.class);
 
-  /**  How long a recovery request stays valid. Requests expire so that a stale request cannot cause a split brain in a cluster that has since recovered by itself.
- */
+  /**
+   * How long a recovery request stays valid. Requests expire so that a stale request cannot cause a
+   * split brain in a cluster that has since recovered by itself.
+   */
   public static final Duration REQUEST_LIFE = Duration.ofMinutes(10);
 
   private static final String PLAN = "plan";
@@ -92,8 +98,10 @@ public record Survivor(Path root, String cluster, int firstShards) {
     }
   }
 
-  /**  Returns the text of the recovery plan that assigned this disk's cluster ID, or an empty string if there is none.
- */
+  /**
+   * Returns the text of the recovery plan that assigned this disk's cluster ID, or an empty string
+   * if there is none.
+   */
   public String appliedPlan() throws IOException {
     return bootstrap().restorePoint();
   }
@@ -108,8 +116,10 @@ public record Survivor(Path root, String cluster, int firstShards) {
     DurableFiles.write(requestFile(), request, "The next start applies this recovery plan.");
   }
 
-  /**  Returns the text of the requested recovery plan, or an empty string if there is no request or the request has expired.
- */
+  /**
+   * Returns the text of the requested recovery plan, or an empty string if there is no request or
+   * the request has expired.
+   */
   public String requestedPlan() throws IOException {
     if (!Files.exists(requestFile())) {
       return "";

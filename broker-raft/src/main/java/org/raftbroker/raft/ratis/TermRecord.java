@@ -32,8 +32,10 @@ final class TermRecord {
     this.file = file;
   }
 
-  /**  Durably records the given term, unless the same or a higher term is already recorded. Blocks until the record is durable.
- */
+  /**
+   * Durably records the given term, unless the same or a higher term is already recorded. Blocks
+   * until the record is durable.
+   */
   synchronized void atLeast(long term) throws IOException {
     if (term <= recorded) {
       return;
@@ -45,10 +47,12 @@ final class TermRecord {
     recorded = term;
   }
 
-  /**  Restores the term in Ratis' own file if that file is corrupt, missing, or too old.
- * @param lastLogTerm term of the last entry in the replica's log; 0 if the log is empty
- * @throws CorruptedFileException if the term cannot be found anywhere
- */
+  /**
+   * Restores the term in Ratis' own file if that file is corrupt, missing, or too old.
+   *
+   * @param lastLogTerm term of the last entry in the replica's log; 0 if the log is empty
+   * @throws CorruptedFileException if the term cannot be found anywhere
+   */
   synchronized void restore(Path groupDirectory, long lastLogTerm) throws IOException {
     Path ratisFile = ratisFile(groupDirectory);
     long known = read(ratisFile, false);

@@ -30,8 +30,11 @@ import org.slf4j.LoggerFactory;
 record Voters(RaftGroupId group, PeerCalls calls, Supplier<List<String>> likely) {
   private static final Logger log = LoggerFactory.getLogger(Voters.class);
 
-  /**  The timeout for a membership change. The leader responds when the new voter has caught up. After a timeout, the change continues in the background, and the caller must check its result later.
- */
+  /**
+   * The timeout for a membership change. The leader responds when the new voter has caught up.
+   * After a timeout, the change continues in the background, and the caller must check its result
+   * later.
+   */
   private static final long CHANGE_MILLIS = 30_000;
 
   private static final long QUESTION_MILLIS = 2_000;
@@ -92,8 +95,9 @@ record Voters(RaftGroupId group, PeerCalls calls, Supplier<List<String>> likely)
             .orElseThrow(() -> new IOException(leader + " did not report its commit index")));
   }
 
-  /**  Adds a voter, waiting for it to catch up. Throws if the leader does not confirm the promotion.
- */
+  /**
+   * Adds a voter, waiting for it to catch up. Throws if the leader does not confirm the promotion.
+   */
   void add(Known known, RaftPeer voter) throws IOException {
     change(
         known,

@@ -127,8 +127,10 @@ public final class AuthenticatedServerSocket extends ServerSocket {
     // on their own.
   }
 
-  /**  Closes the connections that are still waiting to be accepted, so that their peers detect the shutdown.
- */
+  /**
+   * Closes the connections that are still waiting to be accepted, so that their peers detect the
+   * shutdown.
+   */
   private void closeWaiting() {
     List<Socket> waiting = new ArrayList<>();
     proven.drainTo(waiting);

@@ -26,12 +26,13 @@ import org.raftbroker.tls.PeerIdentity;
  * <p>Unlike an {@link SSLSocket}, it closes without waiting for a writing thread.
  */
 public final class AuthenticatedSocket extends Socket {
-  /**  The timeout for each handshake step. It allows for the slow first handshake after process startup.
- */
+  /**
+   * The timeout for each handshake step. It allows for the slow first handshake after process
+   * startup.
+   */
   private static final int AUTHENTICATION_TIMEOUT_MILLIS = 2_000;
 
-  /**  The read buffer size. Without buffering, TLS needs two system calls per record.
- */
+  /** The read buffer size. Without buffering, TLS needs two system calls per record. */
   private static final int BUFFER_BYTES = 32 << 10;
 
   private static final int MAX_NAME_BYTES = 255;
@@ -103,8 +104,10 @@ public final class AuthenticatedSocket extends Socket {
     }
   }
 
-  /**  Reads the peer's name. Other protocols are rejected on their first bytes, so that a client that connects to the wrong port fails fast.
- */
+  /**
+   * Reads the peer's name. Other protocols are rejected on their first bytes, so that a client that
+   * connects to the wrong port fails fast.
+   */
   private String readName() throws IOException {
     int length = new DataInputStream(getInputStream()).readUnsignedShort();
     if (length > MAX_NAME_BYTES) {

@@ -25,8 +25,10 @@ public final class RpcConnection implements AutoCloseable {
   static final int BUFFER_BYTES = 16 << 10;
   private static final int CONNECT_MILLIS = 2_000;
 
-  /**  The read timeout. It spans several keepalive intervals, so it does not expire while the peer is still processing a request.
- */
+  /**
+   * The read timeout. It spans several keepalive intervals, so it does not expire while the peer is
+   * still processing a request.
+   */
   private static final int MAX_SILENCE_MILLIS = 4 * RpcServer.KEEPALIVE_MILLIS;
 
   /** The write timeout, which is ample for requests of at most a few megabytes. */
@@ -43,10 +45,13 @@ public final class RpcConnection implements AutoCloseable {
         new DataOutputStream(new BufferedOutputStream(socket.getOutputStream(), BUFFER_BYTES));
   }
 
-  /**  Connects to another node.
- * @param address {@code host:port}; host names are resolved on every call
- * @throws IOException if the node with this ID does not listen on that address, or rejects this node
- */
+  /**
+   * Connects to another node.
+   *
+   * @param address {@code host:port}; host names are resolved on every call
+   * @throws IOException if the node with this ID does not listen on that address, or rejects this
+   *     node
+   */
   public static RpcConnection open(String id, String address, NodeCredentials credentials)
       throws IOException {
     int colon = address.lastIndexOf(':');
@@ -68,11 +73,14 @@ public final class RpcConnection implements AutoCloseable {
     }
   }
 
-  /**  Sends a request and waits for the response, for as long as the peer sends keepalives.
- * @param onKeepalive called for each keepalive
- * @throws RejectedException if the peer rejects the call; the connection remains usable
- * @throws IOException if the connection failed, or the peer sent nothing for two seconds or did not accept the request within 30 seconds; the connection is then closed
- */
+  /**
+   * Sends a request and waits for the response, for as long as the peer sends keepalives.
+   *
+   * @param onKeepalive called for each keepalive
+   * @throws RejectedException if the peer rejects the call; the connection remains usable
+   * @throws IOException if the connection failed, or the peer sent nothing for two seconds or did
+   *     not accept the request within 30 seconds; the connection is then closed
+   */
   public byte[] call(int method, byte[] request, Runnable onKeepalive) throws IOException {
     try {
       write(method, request);

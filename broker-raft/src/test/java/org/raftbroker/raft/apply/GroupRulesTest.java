@@ -109,8 +109,7 @@ final class GroupRulesTest {
     return group;
   }
 
-  /**  Returns a random cursor update that is either valid or only slightly invalid.
- */
+  /** Returns a random cursor update that is either valid or only slightly invalid. */
   private static Step randomStep(Random random, GroupModel model) {
     Subject subject = SUBJECTS.get(random.nextInt(SUBJECTS.size()));
     SubjectModel known = model.subject(subject);

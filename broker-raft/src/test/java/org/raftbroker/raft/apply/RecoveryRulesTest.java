@@ -304,8 +304,7 @@ final class RecoveryRulesTest {
     assertThat(store.reader().cursor(group(), ORDERS).isStoppedBy(1)).isTrue();
   }
 
-  /**  Runs a recovery one hour later, and returns the recovery point.
- */
+  /** Runs a recovery one hour later, and returns the recovery point. */
   private long recoverAnHourLater() {
     long point = store.reader().lastTimeMillis();
     nowMillis += HOUR;

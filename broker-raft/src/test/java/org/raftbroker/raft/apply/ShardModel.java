@@ -80,8 +80,7 @@ final class ShardModel {
     }
   }
 
-  /**  Messages that were logically deleted before the current entry.
- */
+  /** Messages that were logically deleted before the current entry. */
   private record Unreadable(long toId, List<Long> ids, boolean isAll) {}
 
   /**
@@ -371,8 +370,7 @@ final class ShardModel {
     return subjects.computeIfAbsent(name, n -> new SubjectModel());
   }
 
-  /**  Asserts that the store's readable state matches the model.
- */
+  /** Asserts that the store's readable state matches the model. */
   void assertHeldBy(RocksShardStore store, List<Subject> names) {
     assertThat(store.view().lastTimeMillis()).isEqualTo(nowMillis);
     assertThat(store.subjects())

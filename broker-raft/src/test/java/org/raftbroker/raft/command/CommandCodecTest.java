@@ -161,8 +161,7 @@ final class CommandCodecTest {
     return new Outcome(ids, random.ints(0, ids.length + 1).limit(3).distinct().sorted().toArray());
   }
 
-  /**  Wraps bytes in a random buffer type that Ratis may use: offset, direct or read-only.
- */
+  /** Wraps bytes in a random buffer type that Ratis may use: offset, direct or read-only. */
   private static ByteBuffer inSomeBuffer(byte[] bytes, Random random) {
     ByteBuffer buffer =
         random.nextBoolean()

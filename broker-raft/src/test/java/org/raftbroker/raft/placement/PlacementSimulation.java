@@ -87,8 +87,7 @@ final class PlacementSimulation {
         id, id + ".example.org:9091", id + ":9191", id + ":9391", "disk-" + id, State.ACTIVE);
   }
 
-  /**  Prints the results as a table, omitting the first round, which warms up the JVM.
- */
+  /** Prints the results as a table, omitting the first round, which warms up the JVM. */
   public static void main(String[] args) {
     print(new PrintStream(PrintStream.nullOutputStream()));
     print(System.out);

@@ -759,8 +759,7 @@ final class ArchivingTest {
     return read.messages().stream().map(StoredMessage::id).toList();
   }
 
-  /**  Deletes rows in the first bucket directly from Cassandra, bypassing the broker.
- */
+  /** Deletes rows in the first bucket directly from Cassandra, bypassing the broker. */
   private void deleteRows(String condition) {
     try (CqlSession session =
         CqlSession.builder()

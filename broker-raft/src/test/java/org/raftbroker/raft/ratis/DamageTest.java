@@ -158,15 +158,13 @@ class DamageTest {
     }
   }
 
-  /**  Returns all node IDs, with the given corrupt node last.
- */
+  /** Returns all node IDs, with the given corrupt node last. */
   private static List<String> inTurn(String last) {
     return Stream.concat(ThreeReplicas.IDS.stream().filter(id -> !id.equals(last)), Stream.of(last))
         .toList();
   }
 
-  /**  Publishes until every node's latest snapshot contains all messages.
- */
+  /** Publishes until every node's latest snapshot contains all messages. */
   private static void publishUntilSnapshots(ThreeReplicas cluster) {
     Random random = new Random(11);
     long before = 0;
@@ -207,8 +205,7 @@ class DamageTest {
         .toList();
   }
 
-  /**  Flips a bit in the largest SST file, which holds messages and is not read at startup.
- */
+  /** Flips a bit in the largest SST file, which holds messages and is not read at startup. */
   private static void flipABitInTheMessages(Path data) {
     Path largest =
         children(data.resolve("store/0")).stream()

@@ -12,8 +12,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.message.Subject;
 
-/**  Runs in isolation, because it measures CPU usage within the test JVM.
- */
+/** Runs in isolation, because it measures CPU usage within the test JVM. */
 @Tag("slow")
 class FollowerDownTest {
   private static final Subject ORDERS = new Subject("orders");

@@ -73,8 +73,7 @@ class LogCompactionTest {
     }
   }
 
-  /**  Regression test: shards hosted only on other nodes made local snapshots more frequent.
- */
+  /** Regression test: shards hosted only on other nodes made local snapshots more frequent. */
   @Test
   void remoteShardsDoNotReduceLogBudget() throws IOException {
     RaftConfig tight =

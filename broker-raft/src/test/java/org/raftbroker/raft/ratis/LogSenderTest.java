@@ -86,8 +86,7 @@ class LogSenderTest {
     }
   }
 
-  /**  Returns a middle segment of a node's log. The node must host only one Raft group.
- */
+  /** Returns a middle segment of a node's log. The node must host only one Raft group. */
   private static Path middleOfTheLog(Path node) throws IOException {
     try (Stream<Path> groups = Files.list(node.resolve("raft"))) {
       List<LogFiles.Segment> segments = new LogFiles(groups.findFirst().orElseThrow()).segments();

@@ -58,8 +58,7 @@ class RaftSettingsTest {
         .isLessThanOrEqualTo(RaftConfig.DEFAULT.logMemoryBytes());
   }
 
-  /**  Regression test: nine shards with 200,000 small entries each exhausted a node's heap.
- */
+  /** Regression test: nine shards with 200,000 small entries each exhausted a node's heap. */
   @Test
   void boundsTotalLogEntriesWithManyShards() {
     assertThat(RaftSettings.snapshotEveryEntries(RaftConfig.DEFAULT, 1)).isEqualTo(200_000);

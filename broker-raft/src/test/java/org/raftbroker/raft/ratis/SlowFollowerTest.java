@@ -11,16 +11,17 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.message.Subject;
 
-/**  Runs in isolation, because it measures the heap usage of the test JVM.
- */
+/** Runs in isolation, because it measures the heap usage of the test JVM. */
 @Tag("slow")
 class SlowFollowerTest {
   private static final Subject ORDERS = new Subject("orders");
   private static final int MIB = 1 << 20;
   private static final int PUBLISHES = 100;
 
-  /**  Each node caches two 4 MiB log segments. The long timeout avoids elections, because a replica that cannot apply entries could not respond as the leader.
- */
+  /**
+   * Each node caches two 4 MiB log segments. The long timeout avoids elections, because a replica
+   * that cannot apply entries could not respond as the leader.
+   */
   private static final RaftConfig CALM =
       new RaftConfig(Duration.ofSeconds(3), 4 << 20, 96 << 20, 256 << 20, 200_000, 2_000, 64 << 20);
 

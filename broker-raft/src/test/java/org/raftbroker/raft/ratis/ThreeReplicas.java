@@ -230,8 +230,7 @@ final class ThreeReplicas implements AutoCloseable {
     final ConcurrentLinkedQueue<Long> appliedIds = new ConcurrentLinkedQueue<>();
     final AtomicInteger skipsAhead = new AtomicInteger();
 
-    /**  Tests hold this lock to block the node's replicas from applying entries.
- */
+    /** Tests hold this lock to block the node's replicas from applying entries. */
     final ReentrantLock applying = new ReentrantLock();
 
     Node(String id) throws IOException {

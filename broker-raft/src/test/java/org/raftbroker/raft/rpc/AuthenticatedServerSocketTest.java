@@ -18,8 +18,7 @@ import org.raftbroker.tls.NodeCredentials;
 class AuthenticatedServerSocketTest {
   private static final NodeCredentials N1 = new NodeCredentials("test", "n1", null);
 
-  /**  Relies on Awaitility to fail the test on an uncaught exception in any thread.
- */
+  /** Relies on Awaitility to fail the test on an uncaught exception in any thread. */
   @Test
   void toleratesIncomingConnectionDuringClose() {
     AtomicInteger rounds = new AtomicInteger();

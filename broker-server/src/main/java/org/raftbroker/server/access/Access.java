@@ -73,8 +73,10 @@ public final class Access {
     }
   }
 
-  /**  Returns the principal for a certificate identity. Nodes have full access, because anyone with a node's key could write any permission to the Raft log anyway.
- */
+  /**
+   * Returns the principal for a certificate identity. Nodes have full access, because anyone with a
+   * node's key could write any permission to the Raft log anyway.
+   */
   private static Principal principal(@Nullable PeerIdentity holder) {
     if (holder == null) {
       throw missing();

@@ -28,16 +28,17 @@ public final class AuditLog {
     write(caller, method, "OK", request.get());
   }
 
-  /**  Logs a successful call, unless a call with the same caller and method was logged in the last minute.
- */
+  /**
+   * Logs a successful call, unless a call with the same caller and method was logged in the last
+   * minute.
+   */
   public void sampled(Caller caller, String method, Supplier<String> request) {
     if (samples.admits(caller.principal().name(), caller.address(), method)) {
       succeeded(caller, method, request);
     }
   }
 
-  /**  Logs a failed call, including a truncated copy of the request.
- */
+  /** Logs a failed call, including a truncated copy of the request. */
   public void rejected(Caller caller, String method, Throwable cause, Supplier<String> request) {
     String outcome = outcome(cause);
     if (rejections.admits(caller.principal().name(), method, outcome)) {

@@ -55,8 +55,7 @@ public record Caller(
         .allMatch(subjects -> access.policy.get().allows(principal, action, subjects));
   }
 
-  /**  Returns the quota share to charge when this caller creates a group or retention policy.
- */
+  /** Returns the quota share to charge when this caller creates a group or retention policy. */
   public Share share(List<SubjectPattern> patterns) {
     return access.policy.get().shareOf(principal, patterns);
   }

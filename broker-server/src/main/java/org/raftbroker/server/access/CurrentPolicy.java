@@ -10,8 +10,7 @@ import org.raftbroker.proto.admin.AccessPolicy;
 import org.raftbroker.proto.admin.ChangeAccessRequest;
 import org.raftbroker.server.cluster.MapEditor;
 
-/**  Provides the access policy from this node's latest cluster map. Thread-safe and non-blocking.
- */
+/** Provides the access policy from this node's latest cluster map. Thread-safe and non-blocking. */
 public final class CurrentPolicy {
   public static final String UNREADABLE =
       "the access policy has fields that this version does not recognize, so this node"
@@ -34,8 +33,7 @@ public final class CurrentPolicy {
     policy = unreadable ? ALLOWS_NOTHING : new Policy(stored);
   }
 
-  /**  Returns whether the policy was written by a newer broker version; see {@link #UNREADABLE}.
- */
+  /** Returns whether the policy was written by a newer broker version; see {@link #UNREADABLE}. */
   public boolean isUnreadable() {
     return unreadable;
   }
@@ -52,8 +50,10 @@ public final class CurrentPolicy {
     editor.current().watch(map -> task.run());
   }
 
-  /**  Returns whether the policy is confirmed to include all changes made before this process started. During log replay, a node sees old policies that may contain revoked keys.
- */
+  /**
+   * Returns whether the policy is confirmed to include all changes made before this process
+   * started. During log replay, a node sees old policies that may contain revoked keys.
+   */
   public boolean isConfirmed() {
     CompletableFuture<?> last = confirmation;
     return last != null && last.isDone() && !last.isCompletedExceptionally();

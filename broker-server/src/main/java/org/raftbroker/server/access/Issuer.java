@@ -43,8 +43,10 @@ import org.slf4j.LoggerFactory;
 final class Issuer {
   private static final Logger log = LoggerFactory.getLogger(Issuer.class);
 
-  /**  The accepted signature algorithms. HMAC is excluded, because anyone could then sign a token with the public key.
- */
+  /**
+   * The accepted signature algorithms. HMAC is excluded, because anyone could then sign a token
+   * with the public key.
+   */
   private static final Set<JWSAlgorithm> ALGORITHMS =
       Set.of(
           JWSAlgorithm.RS256,
@@ -57,8 +59,10 @@ final class Issuer {
           JWSAlgorithm.ES384,
           JWSAlgorithm.ES512);
 
-  /**  The rate limit interval for reloading signing keys. Keys are loaded at most twice per interval, regardless of how many unknown key IDs arrive.
- */
+  /**
+   * The rate limit interval for reloading signing keys. Keys are loaded at most twice per interval,
+   * regardless of how many unknown key IDs arrive.
+   */
   private static final Duration LOAD_INTERVAL = Duration.ofSeconds(10);
 
   /** How long cached keys remain in use while the issuer is unreachable. */

@@ -6,11 +6,9 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
-/**  Limits the number of log lines per minute for each key, using bounded memory. Thread-safe.
- */
+/** Limits the number of log lines per minute for each key, using bounded memory. Thread-safe. */
 final class LogRateLimit {
-  /**  Maximum number of keys tracked per time window. Additional keys share a single limit.
- */
+  /** Maximum number of keys tracked per time window. Additional keys share a single limit. */
   static final int MAX_KEYS = 1_000;
 
   private static final long WINDOW_NANOS = TimeUnit.MINUTES.toNanos(1);

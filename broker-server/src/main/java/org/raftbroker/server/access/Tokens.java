@@ -34,8 +34,10 @@ public final class Tokens {
   static final int MAX_WAITING_PER_ADDRESS = 64;
   private static final int MAX_REMEMBERED_BYTES = 4 << 20;
 
-  /**  How long a verified token is cached. It is then verified again, because the issuer may have withdrawn the signing key.
- */
+  /**
+   * How long a verified token is cached. It is then verified again, because the issuer may have
+   * withdrawn the signing key.
+   */
   private static final Duration CACHE_TTL = Duration.ofMinutes(5);
 
   private final Map<String, Issuer> issuers = new HashMap<>();

@@ -40,8 +40,7 @@ final class Bootstrap {
   /** The cluster exists: join it with an empty disk. */
   record Join(String why) implements Decision {}
 
-  /**  The responses are inconclusive: query the members again.
- */
+  /** The responses are inconclusive: query the members again. */
   record Wait(String why) implements Decision {}
 
   /**
@@ -111,8 +110,10 @@ final class Bootstrap {
                 String.join(", ", silent), silent.size() == 1 ? " does" : " do"));
   }
 
-  /**  Returns whether a peer's response proves that a cluster already exists. It does not if the peer is joining only because it is missing from its own configured member list.
- */
+  /**
+   * Returns whether a peer's response proves that a cluster already exists. It does not if the peer
+   * is joining only because it is missing from its own configured member list.
+   */
   private static boolean indicatesCluster(BootstrapResponse own, BootstrapResponse other) {
     return other.getBootstrapped()
         && (!other.getJoining() || other.getFirstMembersList().equals(own.getFirstMembersList()));

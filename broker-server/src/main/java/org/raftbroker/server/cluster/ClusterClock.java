@@ -41,12 +41,10 @@ public final class ClusterClock implements InstantSource {
   /** The interval between comparisons while all clocks agree, unless this node's clock jumps. */
   private static final Duration COMPARE_INTERVAL = Duration.ofSeconds(10);
 
-  /**  Maximum number of peer clocks sampled per comparison, regardless of cluster size.
- */
+  /** Maximum number of peer clocks sampled per comparison, regardless of cluster size. */
   private static final int MAX_ASKED = 6;
 
-  /**  How long a node waits for a response from any peer before trusting its own clock.
- */
+  /** How long a node waits for a response from any peer before trusting its own clock. */
   private static final Duration ISOLATION_TIMEOUT = Duration.ofSeconds(5);
 
   private static final Duration SAVE_PERIOD = Duration.ofSeconds(10);
@@ -77,8 +75,10 @@ public final class ClusterClock implements InstantSource {
   // Accessed only by save().
   private @Nullable ClusterTime saved;
 
-  /**  The result of the last clock comparison. {@code correction} is how far the majority of clocks were ahead of the local clock.
- */
+  /**
+   * The result of the last clock comparison. {@code correction} is how far the majority of clocks
+   * were ahead of the local clock.
+   */
   private record Known(ClusterTime time, long correction) {}
 
   private record Response(ClockReading reading, long nanos) {
@@ -122,8 +122,10 @@ public final class ClusterClock implements InstantSource {
     maintenance.repeat("clock-saving", PERIOD, PERIOD, this::save);
   }
 
-  /**  Disables the clock confirmation that follows a long downtime, so that a development node starts without delay.
- */
+  /**
+   * Disables the clock confirmation that follows a long downtime, so that a development node starts
+   * without delay.
+   */
   public void skipConfirmation() {
     beforeRestart = null;
     confirmsDowntime = false;
@@ -144,8 +146,11 @@ public final class ClusterClock implements InstantSource {
         : expected;
   }
 
-  /**  Returns the wall clock time on which most nodes agree, even right after a clock jump. Used to validate credentials: their issuers do not know the cluster time, and rejecting a credential causes no permanent damage.
- */
+  /**
+   * Returns the wall clock time on which most nodes agree, even right after a clock jump. Used to
+   * validate credentials: their issuers do not know the cluster time, and rejecting a credential
+   * causes no permanent damage.
+   */
   public Instant wallTime() {
     ClusterTime last = known.time;
     return Instant.ofEpochMilli(
@@ -187,8 +192,7 @@ public final class ClusterClock implements InstantSource {
     return !isEstablished && confirmsDowntime && beforeRestart == null && logMillis.getAsLong() > 0;
   }
 
-  /**  Returns this node's clock reading, for a peer that is comparing clocks.
- */
+  /** Returns this node's clock reading, for a peer that is comparing clocks. */
   public ClockReading reading() {
     return ClockReading.newBuilder()
         .setMillis(own.millis())
@@ -203,14 +207,18 @@ public final class ClusterClock implements InstantSource {
     return ClockVote.agree(skew, 0) ? 0 : skew;
   }
 
-  /**  Returns whether the time is confirmed. After a long downtime, the node cannot append log entries until then.
- */
+  /**
+   * Returns whether the time is confirmed. After a long downtime, the node cannot append log
+   * entries until then.
+   */
   public boolean isConfirmed() {
     return known.time.isConfirmed();
   }
 
-  /**  Returns whether the clock state allows this node to serve clients. If all clocks jump together, all nodes stay ready.
- */
+  /**
+   * Returns whether the clock state allows this node to serve clients. If all clocks jump together,
+   * all nodes stay ready.
+   */
   public boolean isReady() {
     Known last = known;
     return last.time.isConfirmed() && (last.correction == 0 || skewMillis() == 0);
@@ -340,8 +348,10 @@ public final class ClusterClock implements InstantSource {
     }
   }
 
-  /**  Computes the next cluster time, starting from the time on which most nodes agree, or from the saved time if no node reports a cluster time.
- */
+  /**
+   * Computes the next cluster time, starting from the time on which most nodes agree, or from the
+   * saved time if no node reports a cluster time.
+   */
   private ClusterTime next(ClusterTime time, List<Response> responses, long pastMillis) {
     List<Long> times = new ArrayList<>(isEstablished ? List.of(time.millis()) : List.of());
     for (Response response : responses) {
@@ -362,8 +372,10 @@ public final class ClusterClock implements InstantSource {
         : time.restartFrom(last);
   }
 
-  /**  Persists the cluster time periodically and after a clock jump. Runs separately from clock comparisons, so that a hung disk cannot block them.
- */
+  /**
+   * Persists the cluster time periodically and after a clock jump. Runs separately from clock
+   * comparisons, so that a hung disk cannot block them.
+   */
   void save() throws IOException {
     if (!isEstablished) {
       return;

@@ -34,12 +34,16 @@ public final class ClusterDiscovery {
   private static final Logger log = LoggerFactory.getLogger(ClusterDiscovery.class);
   private static final Duration ANNOUNCE_PERIOD = Duration.ofMillis(500);
 
-  /**  The number of discovery rounds before bootstrapping (at least 3 s in total). This is a count rather than a duration, so that a paused process cannot use up the time without listening.
- */
+  /**
+   * The number of discovery rounds before bootstrapping (at least 3 s in total). This is a count
+   * rather than a duration, so that a paused process cannot use up the time without listening.
+   */
   private static final int SEARCHES = 12;
 
-  /**  The number of discovery rounds if this node is the only initial member (at least 10 s in total). It is higher because losing a single disk could then cause an accidental bootstrap.
- */
+  /**
+   * The number of discovery rounds if this node is the only initial member (at least 10 s in
+   * total). It is higher because losing a single disk could then cause an accidental bootstrap.
+   */
   private static final int SEARCHES_ALONE = 40;
 
   private final List<String> initialMembers;

@@ -70,8 +70,7 @@ public final class ClusterJoin {
      */
     boolean restore(String point) throws IOException;
 
-    /**  Returns whether the configured databases contain data from a previous cluster.
- */
+    /** Returns whether the configured databases contain data from a previous cluster. */
     boolean hasUsedDatabases();
 
     /** Applies this disk's forced recovery to the map, if the map predates that recovery. */
@@ -85,8 +84,9 @@ public final class ClusterJoin {
     /** Returns the cluster's ID; empty while it is unknown. */
     String clusterId();
 
-    /**  Records the cluster ID and feature level from a cluster map in which this node is registered.
- */
+    /**
+     * Records the cluster ID and feature level from a cluster map in which this node is registered.
+     */
     void belongsTo(ClusterMap map) throws IOException;
   }
 
@@ -222,8 +222,11 @@ public final class ClusterJoin {
         : decision;
   }
 
-  /**  Registers this node in the cluster map. The cluster ID is written to an empty disk only afterwards: registration requires a quorum, which proves that the map did not come from a leftover node of a previous cluster.
- */
+  /**
+   * Registers this node in the cluster map. The cluster ID is written to an empty disk only
+   * afterwards: registration requires a quorum, which proves that the map did not come from a
+   * leftover node of a previous cluster.
+   */
   private void register() throws IOException, InterruptedException {
     CurrentMap current = editor.current();
     if (!current.isKnown()) {
@@ -276,8 +279,10 @@ public final class ClusterJoin {
         : String.valueOf(root.getMessage());
   }
 
-  /**  Handles the case that this node's version is too old for the cluster. If the node has cluster data, it must stop, because it could otherwise vote, become leader and stall the upgrade.
- */
+  /**
+   * Handles the case that this node's version is too old for the cluster. If the node has cluster
+   * data, it must stop, because it could otherwise vote, become leader and stall the upgrade.
+   */
   private void reject(ClusterMap map) throws IOException {
     String why = FeatureLevel.tooHigh("the cluster", map.levels().target());
     wait(why);
@@ -287,8 +292,10 @@ public final class ClusterJoin {
     }
   }
 
-  /**  Returns a future that completes with an error message if this node's version is too old for the cluster.
- */
+  /**
+   * Returns a future that completes with an error message if this node's version is too old for the
+   * cluster.
+   */
   public CompletableFuture<String> tooOld() {
     return tooOld;
   }

@@ -64,8 +64,7 @@ public final class ClusterService extends ClusterGrpc.ClusterImplBase {
   @Override
   public void awaitMap(AwaitMapRequest request, StreamObserver<MapVersion> response) {
     // Version 0 means that the caller knows no map, so respond immediately. Otherwise, nodes that
-    // start
-    // together would wait for each other while the map is in their own replicas.
+    // start together would wait for each other while the map is in their own replicas.
     long timeoutMillis = request.getAfterVersion() == 0 ? 0 : MapWatcher.TIMEOUT_MILLIS;
     var unused =
         current

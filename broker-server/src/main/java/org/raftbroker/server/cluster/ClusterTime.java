@@ -20,8 +20,10 @@ import java.util.concurrent.TimeUnit;
  */
 record ClusterTime(
     long nanos, long millis, long wallMillis, long stableSinceNanos, boolean isConfirmed) {
-  /**  How long the wall clock must be stable after a jump before cluster time follows it. This gives NTP or an operator time to correct a wrong clock.
- */
+  /**
+   * How long the wall clock must be stable after a jump before cluster time follows it. This gives
+   * NTP or an operator time to correct a wrong clock.
+   */
   static final Duration HOLD = Duration.ofMinutes(15);
 
   /**
@@ -42,16 +44,16 @@ record ClusterTime(
    */
   private static final Duration SMALL_STEP = Duration.ofMinutes(1);
 
-  /**  Sets the slew rate: while slewing, cluster time loses 1 ms in every {@code SLEW_DIVISOR} ms.
- */
+  /**
+   * Sets the slew rate: while slewing, cluster time loses 1 ms in every {@code SLEW_DIVISOR} ms.
+   */
   private static final int SLEW_DIVISOR = 10;
 
   static ClusterTime of(long nanos, long wallMillis) {
     return new ClusterTime(nanos, wallMillis, wallMillis, nanos, true);
   }
 
-  /**  Returns how far the wall clock is ahead of cluster time, or 0 if they are in sync.
- */
+  /** Returns how far the wall clock is ahead of cluster time, or 0 if they are in sync. */
   long offsetMillis() {
     return wallMillis - millis;
   }
@@ -68,8 +70,7 @@ record ClusterTime(
     return wallMillis + TimeUnit.NANOSECONDS.toMillis(nowNanos - nanos);
   }
 
-  /**  Records a new wall clock reading, without stepping the cluster time to that reading.
- */
+  /** Records a new wall clock reading, without stepping the cluster time to that reading. */
   ClusterTime advance(long nowNanos, long wall) {
     boolean isStable = ClockVote.agree(wall, wallMillisAt(nowNanos));
     return new ClusterTime(
@@ -84,8 +85,7 @@ record ClusterTime(
     return at(adopts ? wallMillis : knownMillis, true);
   }
 
-  /**  Determines the cluster time after a restart, when no running node can provide it.
- */
+  /** Determines the cluster time after a restart, when no running node can provide it. */
   ClusterTime restartFrom(SavedTime saved) {
     for (long candidate : List.of(wallMillis, wallMillis - saved.offsetMillis())) {
       long downtime = candidate - saved.millis();

@@ -34,14 +34,15 @@ public final class CurrentMap {
     this.first = Layout.of(expected.placements().size());
   }
 
-  /**  Returns the cluster's initial shard layout.
- */
+  /** Returns the cluster's initial shard layout. */
   public Layout first() {
     return first;
   }
 
-  /**  Registers a watcher, which is called on the thread that delivers a map. The watcher must not block.
- */
+  /**
+   * Registers a watcher, which is called on the thread that delivers a map. The watcher must not
+   * block.
+   */
   public void watch(Consumer<ClusterMap> watcher) {
     watchers.add(watcher);
   }

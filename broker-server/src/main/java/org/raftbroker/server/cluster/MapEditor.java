@@ -64,8 +64,10 @@ public record MapEditor(CurrentMap current, Shard shard) {
             });
   }
 
-  /**  Throws if this node does not support the cluster's feature levels. This prevents outdated nodes from registering, because registration updates the map.
- */
+  /**
+   * Throws if this node does not support the cluster's feature levels. This prevents outdated nodes
+   * from registering, because registration updates the map.
+   */
   private static void requireSupported(Levels levels) {
     if (!levels.isSupported()) {
       throw new BrokerException(

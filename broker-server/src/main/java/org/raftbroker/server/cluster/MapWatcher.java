@@ -24,7 +24,10 @@ import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Keeps {@link CurrentMap} up to date: from this node's replica of the shard that stores the map, or from other nodes if this node has no such replica or it is behind. The background task may block.
+/**
+ * Keeps {@link CurrentMap} up to date: from this node's replica of the shard that stores the map,
+ * or from other nodes if this node has no such replica or it is behind. The background task may
+ * block.
  */
 public final class MapWatcher {
   private static final Logger log = LoggerFactory.getLogger(MapWatcher.class);
@@ -130,8 +133,10 @@ public final class MapWatcher {
     }
   }
 
-  /**  Warns if the peer belongs to another cluster or has different settings, because an operator must fix these errors.
- */
+  /**
+   * Warns if the peer belongs to another cluster or has different settings, because an operator
+   * must fix these errors.
+   */
   private void warnIfRejected(String peer, @Nullable Throwable cause) {
     Status status = Status.fromThrowable(cause == null ? new TimeoutException() : cause);
     String why = String.valueOf(status.getDescription());
@@ -145,8 +150,10 @@ public final class MapWatcher {
     }
   }
 
-  /**  Returns the other members in random order, starting with members that replicate the shard that stores the map.
- */
+  /**
+   * Returns the other members in random order, starting with members that replicate the shard that
+   * stores the map.
+   */
   private List<String> inOrder() {
     List<String> others = new ArrayList<>(peers.get());
     Collections.shuffle(others);

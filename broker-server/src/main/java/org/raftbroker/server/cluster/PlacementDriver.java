@@ -24,7 +24,10 @@ import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Writes the initial cluster map, then changes it step by step until all replicas reach their target placement. Active on the node that leads the shard with the map. It keeps no important state, so the next leader continues from the map. The background task may block.
+/**
+ * Writes the initial cluster map, then changes it step by step until all replicas reach their
+ * target placement. Active on the node that leads the shard with the map. It keeps no important
+ * state, so the next leader continues from the map. The background task may block.
  */
 public final class PlacementDriver {
   private static final Logger log = LoggerFactory.getLogger(PlacementDriver.class);
@@ -64,8 +67,7 @@ public final class PlacementDriver {
     maintenance.repeat("placement", PERIOD, PERIOD, this::reconcile);
   }
 
-  /**  Makes the next placement change immediately, if one is due. Thread-safe; may block.
- */
+  /** Makes the next placement change immediately, if one is due. Thread-safe; may block. */
   public synchronized void reconcile()
       throws InterruptedException, ExecutionException, TimeoutException {
     if (!leadsTheMap.getAsBoolean()) {
@@ -97,8 +99,10 @@ public final class PlacementDriver {
     }
   }
 
-  /**  Removes members that left the cluster deliberately. Failed members keep their replicas, because they may only be slow, and removing the replicas would reduce the durability of new messages.
- */
+  /**
+   * Removes members that left the cluster deliberately. Failed members keep their replicas, because
+   * they may only be slow, and removing the replicas would reduce the durability of new messages.
+   */
   private ClusterMap withoutDepartedMembers(ClusterMap map) {
     ClusterMap changed = map;
     for (MemberView view : membership.members()) {

@@ -8,7 +8,10 @@ import org.raftbroker.message.Layout;
 import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.time.Scheduler;
 
-/**  Adds the shards created by splits to the cluster map, so that other nodes discover them. The parent shard's leader records a split immediately. Every other node that knows of the split does so after a delay, in case that leader has crashed. The task may block.
+/**
+ * Adds the shards created by splits to the cluster map, so that other nodes discover them. The
+ * parent shard's leader records a split immediately. Every other node that knows of the split does
+ * so after a delay, in case that leader has crashed. The task may block.
  */
 public final class SplitRecorder {
 

@@ -20,7 +20,10 @@ import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Runs the finalization timer, and raises the archive and all shards to the map's target feature level. Active on the node that leads the shard with the map. Each step is idempotent, so the next leader continues from the map. The background task may block.
+/**
+ * Runs the finalization timer, and raises the archive and all shards to the map's target feature
+ * level. Active on the node that leads the shard with the map. Each step is idempotent, so the next
+ * leader continues from the map. The background task may block.
  */
 public final class UpgradeDriver {
   private static final Logger log = LoggerFactory.getLogger(UpgradeDriver.class);
@@ -28,8 +31,10 @@ public final class UpgradeDriver {
   private static final Duration PERIOD = Duration.ofSeconds(1);
   private static final long CHANGE_SECONDS = 15;
 
-  /**  The retry delay after a failure. It limits log volume, because each migration attempt logs heavily.
- */
+  /**
+   * The retry delay after a failure. It limits log volume, because each migration attempt logs
+   * heavily.
+   */
   private static final Duration PAUSE = Duration.ofSeconds(5);
 
   private final UpgradeConfig config;

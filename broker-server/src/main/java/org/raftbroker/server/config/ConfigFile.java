@@ -19,8 +19,7 @@ import org.raftbroker.config.ConfigSection;
  * which they were read.
  */
 record ConfigFile<T>(T config, List<Setting> settings) {
-  /**  Maximum configuration file size. It limits memory use if the path points to the wrong file.
- */
+  /** Maximum configuration file size. It limits memory use if the path points to the wrong file. */
   private static final int MAX_BYTES = 1 << 20;
 
   /** Reads a whole file. Throws a {@link ConfigException} with all problems, if there are any. */
@@ -70,8 +69,10 @@ record ConfigFile<T>(T config, List<Setting> settings) {
     return Optional.empty();
   }
 
-  /**  Decodes the file and fails on malformed input, because replacement characters would silently alter names and secrets.
- */
+  /**
+   * Decodes the file and fails on malformed input, because replacement characters would silently
+   * alter names and secrets.
+   */
   private static String decode(byte[] bytes) throws CharacterCodingException {
     String text = StandardCharsets.UTF_8.newDecoder().decode(ByteBuffer.wrap(bytes)).toString();
     return text.startsWith("\uFEFF") ? text.substring(1) : text;

@@ -7,7 +7,9 @@ import java.util.Map;
 import java.util.Optional;
 import org.raftbroker.config.Secret;
 
-/**  Tracks the requested keys and the validation errors while a file and its environment overrides are read. Shared by all sections of the file. Confined to the reading thread.
+/**
+ * Tracks the requested keys and the validation errors while a file and its environment overrides
+ * are read. Shared by all sections of the file. Confined to the reading thread.
  */
 final class ConfigReading {
   private final Map<KeyPath, YamlNode> file;
@@ -26,8 +28,10 @@ final class ConfigReading {
   /** A value, its source line or variable, and its location as shown in error messages. */
   record Found(String source, String where, String text) {}
 
-  /**  Returns whether the file has an entry at this path, or an environment variable sets a key under this path.
- */
+  /**
+   * Returns whether the file has an entry at this path, or an environment variable sets a key under
+   * this path.
+   */
   boolean has(KeyPath path) {
     return file.containsKey(path) || environment.isBelow(path);
   }
@@ -57,8 +61,10 @@ final class ConfigReading {
     return List.copyOf(settings.values());
   }
 
-  /**  Returns the scalar value of a key. Reports a problem if the key holds a section or a list instead.
- */
+  /**
+   * Returns the scalar value of a key. Reports a problem if the key holds a section or a list
+   * instead.
+   */
   Optional<Found> find(KnownKey key) {
     KeyPath path = key.path();
     known.put(path, key);

@@ -24,8 +24,10 @@ record KeyPath(@Nullable KeyPath parent, String name, String text, String variab
     return new KeyPath(this, "[" + index + "]", text + "[" + index + "]", variable + "_" + index);
   }
 
-  /**  Returns whether the value is a secret, which must not appear in error messages or settings listings.
- */
+  /**
+   * Returns whether the value is a secret, which must not appear in error messages or settings
+   * listings.
+   */
   boolean isSecret() {
     String lower = name.toLowerCase(Locale.ROOT);
     return lower.endsWith("secret")

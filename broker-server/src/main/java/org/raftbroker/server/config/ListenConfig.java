@@ -26,8 +26,7 @@ public record ListenConfig(Address grpc, Address raft, Address http, @Nullable A
         address(yaml, "gossip", keyByAddress).orElse(self.gossip()));
   }
 
-  /**  Returns all listen addresses, excluding placeholders for missing addresses.
- */
+  /** Returns all listen addresses, excluding placeholders for missing addresses. */
   List<Address> all() {
     return Stream.of(grpc, raft, http, gossip)
         .filter(address -> address != null && !address.equals(Addresses.NONE))

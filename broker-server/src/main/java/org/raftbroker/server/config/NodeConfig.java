@@ -126,8 +126,10 @@ public record NodeConfig(
     return config;
   }
 
-  /**  Checks that a memory setting does not exceed half of the heap. The full amount may be in use at once, including during log replay after a crash, so a larger value could cause a crash loop.
- */
+  /**
+   * Checks that a memory setting does not exceed half of the heap. The full amount may be in use at
+   * once, including during log replay after a crash, so a larger value could cause a crash loop.
+   */
   private static void checkHeap(ConfigSection yaml, String key, long bytes) {
     long max = Runtime.getRuntime().maxMemory() / 2;
     if (bytes > max) {

@@ -25,8 +25,7 @@ final class Problems {
     }
   }
 
-  /**  Returns whether a problem was already reported for a section that encloses {@code path}.
- */
+  /** Returns whether a problem was already reported for a section that encloses {@code path}. */
   boolean isAbove(KeyPath path) {
     for (KeyPath above = path.parent(); above != null; above = above.parent()) {
       if (faulty.contains(above)) {

@@ -20,8 +20,7 @@ record YamlNode(Kind kind, String text, int line) {
       this.text = text;
     }
 
-    /**  Returns the name of this kind as it appears after "is" in error messages.
- */
+    /** Returns the name of this kind as it appears after "is" in error messages. */
     @Override
     public String toString() {
       return text;

@@ -166,8 +166,10 @@ record Api(LocalNodeClient node, OtherNodes others) {
     return json.toString();
   }
 
-  /**  Returns the user's identity, and the actions that the user may perform on the requested subjects.
- */
+  /**
+   * Returns the user's identity, and the actions that the user may perform on the requested
+   * subjects.
+   */
   private String may(Exchange request) {
     Map<String, Object> response = new TreeMap<>();
     for (Action action :

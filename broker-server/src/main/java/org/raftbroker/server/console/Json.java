@@ -29,8 +29,7 @@ final class Json {
     }
   }
 
-  /**  Parses a JSON request body into {@code builder}.
- */
+  /** Parses a JSON request body into {@code builder}. */
   static <B extends Message.Builder> B read(String json, B builder) throws Rejection {
     try {
       JsonFormat.parser().merge(json, builder);

@@ -29,12 +29,16 @@ import org.raftbroker.tls.NodeCredentials;
  * client. Connects on first use. Calls block, so do not use it on an event loop.
  */
 public final class LocalNodeClient implements AutoCloseable {
-  /**  The deadline for read calls. It is shorter than the web page's own timeout, because a read either succeeds quickly or not at all.
- */
+  /**
+   * The deadline for read calls. It is shorter than the web page's own timeout, because a read
+   * either succeeds quickly or not at all.
+   */
   private static final Duration READ_TIMEOUT = Duration.ofMillis(2500);
 
-  /**  The deadline for write calls. It exceeds the node's quorum timeout, so that the web page receives the node's error.
- */
+  /**
+   * The deadline for write calls. It exceeds the node's quorum timeout, so that the web page
+   * receives the node's error.
+   */
   private static final Duration CHANGE_TIMEOUT = Duration.ofSeconds(15);
 
   private static final Metadata.Key<String> AUTHORIZATION =

@@ -27,8 +27,10 @@ record OriginGuard(Address listen, boolean isSecured) {
     }
   }
 
-  /**  Rejects cross-site requests, based on the Origin header. Non-browser clients omit the header and pose no cross-site risk.
- */
+  /**
+   * Rejects cross-site requests, based on the Origin header. Non-browser clients omit the header
+   * and pose no cross-site risk.
+   */
   private static void checkSite(Headers headers) throws Rejection {
     String site = headers.getFirst("Sec-Fetch-Site");
     String origin = headers.getFirst("Origin");
@@ -44,8 +46,10 @@ record OriginGuard(Address listen, boolean isSecured) {
     }
   }
 
-  /**  Returns whether the origin is the console's own. Ignores the scheme, because a proxy in front of the node may terminate TLS.
- */
+  /**
+   * Returns whether the origin is the console's own. Ignores the scheme, because a proxy in front
+   * of the node may terminate TLS.
+   */
   private static boolean isOwn(String origin, Headers headers) {
     int authority = origin.indexOf("://");
     return authority > 0

@@ -8,8 +8,10 @@ final class Rejection extends Exception {
   private final String reason;
   private final String message;
 
-  /**  Creates the error. The reason is a stable error code; the message says what is wrong, and how to fix it.
- */
+  /**
+   * Creates the error. The reason is a stable error code; the message says what is wrong, and how
+   * to fix it.
+   */
   Rejection(int status, String reason, String message) {
     super(message, null, false, false);
     this.status = status;
@@ -33,7 +35,6 @@ final class Rejection extends Exception {
     return Json.write(new Shown(reason, message));
   }
 
-  /**  The JSON body of an error response. Fields are serialized in declaration order.
- */
+  /** The JSON body of an error response. Fields are serialized in declaration order. */
   private record Shown(String reason, String message) {}
 }

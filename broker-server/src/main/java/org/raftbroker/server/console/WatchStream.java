@@ -32,8 +32,7 @@ final class WatchStream {
 
   private final BlockingClientCall<SubscribeRequest, MessageResponse> subscription;
 
-  /**  Starts the subscription, whose lifetime must be shorter than the HTTP response timeout.
- */
+  /** Starts the subscription, whose lifetime must be shorter than the HTTP response timeout. */
   WatchStream(LocalNodeClient node, String subject, long fromId, Duration lifetime) {
     this.subscription =
         node.subscribe(
@@ -71,8 +70,10 @@ final class WatchStream {
     }
   }
 
-  /**  Writes the next event. Returns the JSON for the final event if the stream has ended, or null otherwise.
- */
+  /**
+   * Writes the next event. Returns the JSON for the final event if the stream has ended, or null
+   * otherwise.
+   */
   private @Nullable String writeNext(Exchange page) throws IOException {
     try {
       MessageResponse message = subscription.read(HEARTBEAT.toMillis(), TimeUnit.MILLISECONDS);

@@ -51,8 +51,11 @@ public final class GrpcServer {
 
   private static final long KEEP_ALIVE_TIMEOUT_SECONDS = 10;
 
-  /**  The minimum ping interval; clients that repeatedly ping faster are disconnected. Envoy pings every 3 s, even without active calls, to detect a frozen node. The limit is a third lower to allow for network jitter.
- */
+  /**
+   * The minimum ping interval; clients that repeatedly ping faster are disconnected. Envoy pings
+   * every 3 s, even without active calls, to detect a frozen node. The limit is a third lower to
+   * allow for network jitter.
+   */
   private static final long MIN_CLIENT_PING_SECONDS = 2;
 
   /** The grace period for a connection's calls after it reaches {@code maxConnectionAge}. */
@@ -158,8 +161,10 @@ public final class GrpcServer {
             Reason.SHUTTING_DOWN, "this node is stopping; resume on another node of the cluster"));
   }
 
-  /**  Drains the server, and cancels calls that take longer than {@code bound}. Returns whether all calls finished in time.
- */
+  /**
+   * Drains the server, and cancels calls that take longer than {@code bound}. Returns whether all
+   * calls finished in time.
+   */
   public boolean close(Duration bound) throws InterruptedException {
     drain();
     boolean ended = server.awaitTermination(bound.toNanos(), TimeUnit.NANOSECONDS);

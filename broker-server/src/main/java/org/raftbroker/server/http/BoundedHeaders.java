@@ -5,7 +5,8 @@ import io.netty.handler.codec.http.HttpHeaders;
 import io.netty.handler.codec.http.HttpHeadersFactory;
 import io.netty.handler.codec.http.TooLongHttpHeaderException;
 
-/**  Limits the number of request headers, because even a three-byte header allocates several objects.
+/**
+ * Limits the number of request headers, because even a three-byte header allocates several objects.
  */
 final class BoundedHeaders implements HttpHeadersFactory {
   static final int MAX_HEADERS = 100;

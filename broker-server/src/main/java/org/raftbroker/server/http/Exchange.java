@@ -49,10 +49,10 @@ public final class Exchange implements AutoCloseable {
   private boolean started;
   private boolean ended;
 
-  /** 
- * @param wantsBody called to request the next part of the request body
- * @param onEnd called once when the exchange finishes, with true if the connection can be reused
- */
+  /**
+   * @param wantsBody called to request the next part of the request body
+   * @param onEnd called once when the exchange finishes, with true if the connection can be reused
+   */
   Exchange(
       Channel connection,
       HttpRequest request,
@@ -144,8 +144,7 @@ public final class Exchange implements AutoCloseable {
     return body.toByteArray();
   }
 
-  /**  Returns the next part of the request body, reading from the connection on demand.
- */
+  /** Returns the next part of the request body, reading from the connection on demand. */
   private byte[] nextPart() throws IOException {
     byte[] next = bodyParts.poll();
     if (next != null) {

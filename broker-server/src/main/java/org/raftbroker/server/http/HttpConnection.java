@@ -13,7 +13,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/**  Handles one HTTP connection. Requests are handled sequentially. Each request and response must complete within its timeout, or the connection is closed. No thread waits for a slow client. Confined to its event loop, unless stated otherwise.
+/**
+ * Handles one HTTP connection. Requests are handled sequentially. Each request and response must
+ * complete within its timeout, or the connection is closed. No thread waits for a slow client.
+ * Confined to its event loop, unless stated otherwise.
  */
 final class HttpConnection extends SimpleChannelInboundHandler<HttpObject> {
   private final HttpLimits limits;

@@ -33,7 +33,10 @@ import org.raftbroker.server.transport.ReadThrottle;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  A node's HTTP server. A dedicated event loop serves health checks, and a small thread pool handles slower requests. The port is isolated from message traffic, and its resources are limited: threads, connections, and the duration of each request and response.
+/**
+ * A node's HTTP server. A dedicated event loop serves health checks, and a small thread pool
+ * handles slower requests. The port is isolated from message traffic, and its resources are
+ * limited: threads, connections, and the duration of each request and response.
  */
 public final class HttpFront implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(HttpFront.class);
@@ -106,8 +109,10 @@ public final class HttpFront implements AutoCloseable {
     return connections;
   }
 
-  /**  Opens the port. If that fails, the exception message includes the address and the setting to change.
- */
+  /**
+   * Opens the port. If that fails, the exception message includes the address and the setting to
+   * change.
+   */
   public synchronized void start() throws IOException {
     InetSocketAddress address = new InetSocketAddress(listen.host(), listen.port());
     ChannelFuture bound =

@@ -2,7 +2,9 @@ package org.raftbroker.server.http;
 
 import java.io.IOException;
 
-/**  Lets another component serve pages on the HTTP port. The HTTP server's own threads only hand off the request, so that a slow page never delays a health check or a scrape.
+/**
+ * Lets another component serve pages on the HTTP port. The HTTP server's own threads only hand off
+ * the request, so that a slow page never delays a health check or a scrape.
  */
 @FunctionalInterface
 public interface Pages {

@@ -1,5 +1,4 @@
-/**  Log formatting classes, referenced by {@code logback.xml}. Depends only on logback.
- */
+/** Log formatting classes, referenced by {@code logback.xml}. Depends only on logback. */
 @NullMarked
 package org.raftbroker.server.logging;
 

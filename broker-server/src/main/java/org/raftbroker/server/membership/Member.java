@@ -7,9 +7,12 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.config.Address;
 
-/**  A cluster node, as reported by the membership provider. Its ID is unique and never changes.
+/**
+ * A cluster node, as reported by the membership provider. Its ID is unique and never changes.
+ *
  * @param gossip the address for gossip between members; null if the node does not use gossip
- * @param disk identifies the node's data directory, so that a node that returns without its data is recognised; opaque, at most {@value #MAX_DISK_CHARS} characters, empty if unknown
+ * @param disk identifies the node's data directory, so that a node that returns without its data is
+ *     recognised; opaque, at most {@value #MAX_DISK_CHARS} characters, empty if unknown
  */
 public record Member(
     String id, Address grpc, Address raft, Address http, @Nullable Address gossip, String disk) {
@@ -19,8 +22,7 @@ public record Member(
   /** The key of the gossip address in {@link #toTexts}. */
   public static final String GOSSIP = "gossip";
 
-  /**  Maximum length of a disk ID, which is the length of a UUID.
- */
+  /** Maximum length of a disk ID, which is the length of a UUID. */
   public static final int MAX_DISK_CHARS = 36;
 
   public Member {
@@ -53,8 +55,10 @@ public record Member(
     return texts;
   }
 
-  /**  Decodes the output of {@link #toTexts}. Returns empty if the map was written by another program or an unknown version.
- */
+  /**
+   * Decodes the output of {@link #toTexts}. Returns empty if the map was written by another program
+   * or an unknown version.
+   */
   public static Optional<Member> of(Map<String, String> texts) {
     String id = texts.get("id");
     String gossip = texts.get(GOSSIP);

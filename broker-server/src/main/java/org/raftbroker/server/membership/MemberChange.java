@@ -2,7 +2,9 @@ package org.raftbroker.server.membership;
 
 import org.jspecify.annotations.Nullable;
 
-/**  A membership change, with the member's new state, or its last state if it was removed from the member list.
+/**
+ * A membership change, with the member's new state, or its last state if it was removed from the
+ * member list.
  */
 public record MemberChange(Kind kind, MemberView now) {
   public enum Kind {
@@ -10,8 +12,10 @@ public record MemberChange(Kind kind, MemberView now) {
     JOINED("joined"),
     /** The member's addresses or disk have changed; its presence has not. */
     UPDATED("changed"),
-    /**  The member has failed, has stopped, or has not been seen yet. Its presence distinguishes these cases.
- */
+    /**
+     * The member has failed, has stopped, or has not been seen yet. Its presence distinguishes
+     * these cases.
+     */
     DOWN("is down"),
     LEFT("left permanently"),
     /**

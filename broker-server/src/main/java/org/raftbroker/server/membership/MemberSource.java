@@ -13,13 +13,18 @@ public interface MemberSource {
    */
   void start(Membership membership, Scheduler scheduler) throws IOException;
 
-  /**  Returns the IDs of nodes that should exist, in addition to the members that this source has reported. Empty until the source has read its external registry, which may list members that are down.
- */
+  /**
+   * Returns the IDs of nodes that should exist, in addition to the members that this source has
+   * reported. Empty until the source has read its external registry, which may list members that
+   * are down.
+   */
   default Optional<Set<String>> expectedIds() {
     return Optional.of(Set.of());
   }
 
-  /**  Stops the source and, if possible, notifies the other members. If {@code permanently} is true, they see this node as having left rather than stopped. Idempotent.
- */
+  /**
+   * Stops the source and, if possible, notifies the other members. If {@code permanently} is true,
+   * they see this node as having left rather than stopped. Idempotent.
+   */
   void close(boolean permanently);
 }

@@ -23,9 +23,16 @@ import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  This node's view of the cluster members and their liveness. Several sources report their observations; reports may repeat or contradict each other. After each report, the old view is compared with the new one, and listeners receive each difference once. 
- * <p>Membership does not determine the voters; the Raft log does. A member that is down remains a voter. Only {@link Presence#LEFT} means that it will not return. 
- * <p>Thread-safe. Reading never blocks. Listeners are called on the reporting thread, under the lock that keeps changes in order.
+/**
+ * This node's view of the cluster members and their liveness. Several sources report their
+ * observations; reports may repeat or contradict each other. After each report, the old view is
+ * compared with the new one, and listeners receive each difference once.
+ *
+ * <p>Membership does not determine the voters; the Raft log does. A member that is down remains a
+ * voter. Only {@link Presence#LEFT} means that it will not return.
+ *
+ * <p>Thread-safe. Reading never blocks. Listeners are called on the reporting thread, under the
+ * lock that keeps changes in order.
  */
 public final class Membership implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(Membership.class);
@@ -62,11 +69,14 @@ public final class Membership implements AutoCloseable {
 
   private record Sighting(MemberView view, Instant since) {}
 
-  /**  Creates the membership; {@link #start} starts the sources.
- * @param listed the members in the configuration, which are always listed, even before a source reports them
- * @param unseen the presence of members that no source has seen
- * @param sources the membership sources, in startup order
- */
+  /**
+   * Creates the membership; {@link #start} starts the sources.
+   *
+   * @param listed the members in the configuration, which are always listed, even before a source
+   *     reports them
+   * @param unseen the presence of members that no source has seen
+   * @param sources the membership sources, in startup order
+   */
   public Membership(
       Member self,
       Collection<Member> listed,
@@ -124,16 +134,21 @@ public final class Membership implements AutoCloseable {
     }
   }
 
-  /**  Reports a member's presence. Reports about this node are ignored, because other nodes may still consider it down.
- * @param member the member, with its latest known addresses
- */
+  /**
+   * Reports a member's presence. Reports about this node are ignored, because other nodes may still
+   * consider it down.
+   *
+   * @param member the member, with its latest known addresses
+   */
   public synchronized void report(Member member, Presence presence) {
     note(member, presence);
     update();
   }
 
-  /**  Reports the complete set of live members. Previously live members that are not in {@code present} are marked as failed.
- */
+  /**
+   * Reports the complete set of live members. Previously live members that are not in {@code
+   * present} are marked as failed.
+   */
   public synchronized void reportAll(Collection<Member> present) {
     Set<String> presentIds = new HashSet<>();
     for (Member member : present) {
@@ -171,8 +186,10 @@ public final class Membership implements AutoCloseable {
     }
   }
 
-  /**  Returns the IDs of all nodes that may have data, whether they are up or not. Returns empty until every source has provided its IDs.
- */
+  /**
+   * Returns the IDs of all nodes that may have data, whether they are up or not. Returns empty
+   * until every source has provided its IDs.
+   */
   public Optional<Set<String>> expectedIds() {
     Set<String> ids = new TreeSet<>();
     for (MemberSource source : sources) {
@@ -195,15 +212,16 @@ public final class Membership implements AutoCloseable {
     update();
   }
 
-  /**  Reports members that were removed by a scale-down. Members that are still up are skipped, because a deleted pod may still be running.
- */
+  /**
+   * Reports members that were removed by a scale-down. Members that are still up are skipped,
+   * because a deleted pod may still be running.
+   */
   public synchronized void reportScaledAway(Set<String> ids) {
     scaledAway = Set.copyOf(ids);
     update();
   }
 
-  /**  Removes members that have been absent for longer than {@link #FORGET_AFTER}.
- */
+  /** Removes members that have been absent for longer than {@link #FORGET_AFTER}. */
   public synchronized void forget() {
     Instant since = clock.instant().minus(FORGET_AFTER);
     sightingById
@@ -217,8 +235,10 @@ public final class Membership implements AutoCloseable {
     update();
   }
 
-  /**  Builds the merged view of all members. Observed state takes precedence over the cluster map, and the map over the configuration.
- */
+  /**
+   * Builds the merged view of all members. Observed state takes precedence over the cluster map,
+   * and the map over the configuration.
+   */
   private SortedMap<String, MemberView> views() {
     SortedMap<String, MemberView> views = new TreeMap<>();
     contactById.forEach((id, member) -> views.put(id, new MemberView(member, unseen)));
@@ -282,8 +302,11 @@ public final class Membership implements AutoCloseable {
     sources.forEach(source -> source.close(true));
   }
 
-  /**  Stops the sources and notifies the other members, so that they need not wait for failure detection: they see this node as {@link Presence#STOPPED}. Blocks for a few seconds at most. Safe to call even if the membership was never started.
- */
+  /**
+   * Stops the sources and notifies the other members, so that they need not wait for failure
+   * detection: they see this node as {@link Presence#STOPPED}. Blocks for a few seconds at most.
+   * Safe to call even if the membership was never started.
+   */
   @Override
   public void close() {
     sources.forEach(source -> source.close(false));

@@ -46,8 +46,7 @@ import org.raftbroker.time.BackgroundTasks;
  */
 public final class BrokerMetrics
     implements CommitObserver, RequestObserver, DeliveryObserver, ArchiveObserver, AutoCloseable {
-  /**  The content type of the {@link #scrape} output.
- */
+  /** The content type of the {@link #scrape} output. */
   public static final String CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8";
 
   /**
@@ -136,32 +135,27 @@ public final class BrokerMetrics
         Runtime.version().toString());
   }
 
-  /**  Registers the metrics for this node's replicas. Call once.
- */
+  /** Registers the metrics for this node's replicas. Call once. */
   public void watch(Shards shards) {
     registry.getPrometheusRegistry().register(new ShardCollector(shards));
   }
 
-  /**  Registers the consumer group metrics for the shards that this node leads. Call once.
- */
+  /** Registers the consumer group metrics for the shards that this node leads. Call once. */
   public void watch(Dispatchers dispatchers) {
     registry.getPrometheusRegistry().register(new GroupCollector(dispatchers));
   }
 
-  /**  Registers the background task health metrics. Call once.
- */
+  /** Registers the background task health metrics. Call once. */
   public void watch(BackgroundTasks tasks) {
     registry.getPrometheusRegistry().register(new TaskCollector(tasks));
   }
 
-  /**  Registers a gauge for the number of this node's pattern subscriptions. Call once.
- */
+  /** Registers a gauge for the number of this node's pattern subscriptions. Call once. */
   public void watchPatterns(IntSupplier subscriptions) {
     gauge("broker.pattern.subscriptions", "Active pattern subscriptions", subscriptions::getAsInt);
   }
 
-  /**  Registers the subscription metrics. Call once.
- */
+  /** Registers the subscription metrics. Call once. */
   public void watch(Delivery delivery) {
     gauge("broker.subscriptions", "Active subscriptions", delivery::subscriptions);
     gauge(
@@ -174,8 +168,10 @@ public final class BrokerMetrics
         () -> delivery.lag().total());
   }
 
-  /**  Registers gauges for the number of members in each state, as seen by this node. Empty states report 0. Call once.
- */
+  /**
+   * Registers gauges for the number of members in each state, as seen by this node. Empty states
+   * report 0. Call once.
+   */
   public void watch(Membership membership) {
     for (Presence presence : Presence.values()) {
       gauge(
@@ -187,8 +183,10 @@ public final class BrokerMetrics
     }
   }
 
-  /**  Registers gauges for the data disk's total, free and reserved space, which cannot be derived from store sizes. Call once.
- */
+  /**
+   * Registers gauges for the data disk's total, free and reserved space, which cannot be derived
+   * from store sizes. Call once.
+   */
   public void watch(Path dataDir, long reserveBytes) {
     gauge(
         "broker.disk.reserve.bytes",
@@ -205,14 +203,18 @@ public final class BrokerMetrics
         () -> bytes(disk, disk.getTotalSpace()));
   }
 
-  /**  Returns {@code bytes}, or NaN if the disk cannot be queried, because reporting 0 would trigger a disk-full alert.
- */
+  /**
+   * Returns {@code bytes}, or NaN if the disk cannot be queried, because reporting 0 would trigger
+   * a disk-full alert.
+   */
   private static double bytes(File disk, long bytes) {
     return disk.getTotalSpace() == 0 ? Double.NaN : (double) bytes;
   }
 
-  /**  Registers a gauge for this node's clock skew, which is positive if the clock is ahead and 0 if it is correct. Call once.
- */
+  /**
+   * Registers a gauge for this node's clock skew, which is positive if the clock is ahead and 0 if
+   * it is correct. Call once.
+   */
   public void watchClock(LongSupplier skewMillis) {
     gauge(
         "broker.clock.skew.seconds",
@@ -220,8 +222,7 @@ public final class BrokerMetrics
         () -> skewMillis.getAsLong() / 1e3);
   }
 
-  /**  Registers a gauge for the number of nodes with a different cluster ID. Call once.
- */
+  /** Registers a gauge for the number of nodes with a different cluster ID. Call once. */
   public void watchForeignNodes(IntSupplier count) {
     gauge(
         "broker.foreign.nodes",
@@ -229,8 +230,7 @@ public final class BrokerMetrics
         count::getAsInt);
   }
 
-  /**  Registers the archive metrics. Call once.
- */
+  /** Registers the archive metrics. Call once. */
   public void watchArchive(
       Supplier<List<ArchiveStatus>> shards, BooleanSupplier isUnderReplicated) {
     gauge(
@@ -247,8 +247,7 @@ public final class BrokerMetrics
         () -> isUnderReplicated.getAsBoolean() ? 1 : 0);
   }
 
-  /**  Registers a gauge for the latest point in time that a backup can restore. Call once.
- */
+  /** Registers a gauge for the latest point in time that a backup can restore. Call once. */
   public void watchBackup(LongSupplier untilMillis) {
     gauge(
         "broker.backup.timestamp.seconds",
@@ -256,8 +255,9 @@ public final class BrokerMetrics
         () -> untilMillis.getAsLong() / 1e3);
   }
 
-  /**  Registers gauges for the cluster's feature level and the end of the rollback window. Call once.
- */
+  /**
+   * Registers gauges for the cluster's feature level and the end of the rollback window. Call once.
+   */
   public void watchUpgrade(LongSupplier level, LongSupplier finalizeAtMillis) {
     gauge(
         "broker.feature.level",
@@ -269,8 +269,7 @@ public final class BrokerMetrics
         () -> finalizeAtMillis.getAsLong() / 1e3);
   }
 
-  /**  Registers a gauge for the expiry time of this node's certificate. Call once.
- */
+  /** Registers a gauge for the expiry time of this node's certificate. Call once. */
   public void watchCertificate(Supplier<Instant> expires) {
     gauge(
         "broker.certificate.expiry.timestamp.seconds",
@@ -278,8 +277,7 @@ public final class BrokerMetrics
         () -> expires.get().getEpochSecond());
   }
 
-  /**  Registers a gauge for the response bytes that clients have not read yet. Call once.
- */
+  /** Registers a gauge for the response bytes that clients have not read yet. Call once. */
   public void watchUnread(LongSupplier bytes) {
     gauge(
         "broker.unread.bytes",
@@ -287,8 +285,7 @@ public final class BrokerMetrics
         bytes::getAsLong);
   }
 
-  /**  Registers metrics for a port's open and rejected connections. Call once per port.
- */
+  /** Registers metrics for a port's open and rejected connections. Call once per port. */
   public void watchConnections(String port, LongSupplier open, LongSupplier rejected) {
     gauge("broker.connections", "Open connections", open::getAsLong, "port", port);
     // Pass a long-lived state object, because Micrometer holds only a weak reference to it.
@@ -298,16 +295,19 @@ public final class BrokerMetrics
         .register(registry);
   }
 
-  /**  Registers a counter for updates to subjects whose IDs are close to the int32 limit. Call once.
- */
+  /**
+   * Registers a counter for updates to subjects whose IDs are close to the int32 limit. Call once.
+   */
   public void watchInt32Limit(LongSupplier warnings) {
     FunctionCounter.builder("broker.int32.limit.warnings", this, metrics -> warnings.getAsLong())
         .description("Changes to subjects that have used three quarters of the int32 IDs")
         .register(registry);
   }
 
-  /**  Registers a gauge that shows whether retention is paused in any shard that this node leads. Call once.
- */
+  /**
+   * Registers a gauge that shows whether retention is paused in any shard that this node leads.
+   * Call once.
+   */
   public void watchRetention(BooleanSupplier isPaused) {
     Gauge.builder("broker.retention.paused", () -> isPaused.getAsBoolean() ? 1 : 0)
         .description("1 if retention is paused after a recovery in a shard that this node leads")

@@ -6,8 +6,13 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import org.raftbroker.raft.GroupCommitConfig;
 
-/**  Measures the saturation of each shard leader. Thread-safe. 
- * <p>The fraction of time during which any entry is in flight is a poor measure: with group commit, a light load already keeps small entries in flight all the time. A leader absorbs more load by making entries larger, until they are full. So this class counts only the time spent committing entries that are at least half full, whether the bottleneck is CPU, disk or network.
+/**
+ * Measures the saturation of each shard leader. Thread-safe.
+ *
+ * <p>The fraction of time during which any entry is in flight is a poor measure: with group commit,
+ * a light load already keeps small entries in flight all the time. A leader absorbs more load by
+ * making entries larger, until they are full. So this class counts only the time spent committing
+ * entries that are at least half full, whether the bottleneck is CPU, disk or network.
  */
 final class LeaderLoad {
   private static final int LARGE_BYTES = GroupCommitConfig.DEFAULT.maxBatchBytes() / 2;

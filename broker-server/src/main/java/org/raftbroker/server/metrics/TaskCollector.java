@@ -10,8 +10,7 @@ import java.util.TreeMap;
 import org.raftbroker.time.BackgroundTask;
 import org.raftbroker.time.BackgroundTasks;
 
-/**  Exports background task health. For a per-shard task, reports the least healthy shard.
- */
+/** Exports background task health. For a per-shard task, reports the least healthy shard. */
 record TaskCollector(BackgroundTasks tasks) implements MultiCollector {
   @Override
   public MetricSnapshots collect() {

@@ -32,8 +32,10 @@ import org.raftbroker.time.SystemScheduler;
 final class FollowCall extends ServerCall.Listener<FollowRequest> {
   static final long KEEPALIVE_MILLIS = 2_000;
 
-  /**  Maximum number of message bytes buffered because of the peer's flow control. The buffer sustains throughput on a busy stream.
- */
+  /**
+   * Maximum number of message bytes buffered because of the peer's flow control. The buffer
+   * sustains throughput on a busy stream.
+   */
   private static final int MAX_UNSENT_BYTES = 256 * 1024;
 
   private static final int FRAME_BYTES = 64 * 1024;
@@ -147,8 +149,10 @@ final class FollowCall extends ServerCall.Listener<FollowRequest> {
     cancelAll();
   }
 
-  /**  Also cleans up on completion, because a failed write can close the call without going through {@link #end}.
- */
+  /**
+   * Also cleans up on completion, because a failed write can close the call without going through
+   * {@link #end}.
+   */
   @Override
   public void onComplete() {
     onCancel();
@@ -171,8 +175,7 @@ final class FollowCall extends ServerCall.Listener<FollowRequest> {
     all.forEach(SubjectFeed::cancel);
   }
 
-  /**  Streams one subject's messages to the peer.
- */
+  /** Streams one subject's messages to the peer. */
   private final class SubjectFeed implements Outbound {
     private final long key;
     private final List<StoredMessage> unsent = new ArrayList<>();

@@ -138,8 +138,10 @@ final class ForwardStream extends ClientCall.Listener<ForwardResponse> {
     failed.forEach(call -> call.outcomes.completeExceptionally(failure));
   }
 
-  /**  Starts the timeout timer, unless it is already running. All in-flight calls share this timer, which does not run while the stream is idle.
- */
+  /**
+   * Starts the timeout timer, unless it is already running. All in-flight calls share this timer,
+   * which does not run while the stream is idle.
+   */
   private void watch(long nanos) {
     if (!watching) {
       watching = true;

@@ -68,8 +68,7 @@ final class LinkCall extends ServerCall.Listener<LinkRequest> {
     call.request(1);
   }
 
-  /**  Sends a frame to the peer. Thread-safe.
- */
+  /** Sends a frame to the peer. Thread-safe. */
   private void send(LinkResponse.Builder frame) {
     loop.execute(
         () -> {

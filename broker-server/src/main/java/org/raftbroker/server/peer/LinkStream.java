@@ -23,7 +23,9 @@ import org.raftbroker.proto.peer.LinkResponse;
 import org.raftbroker.proto.peer.MatchRequest;
 import org.raftbroker.proto.peer.MatchResponse;
 
-/**  Multiplexes this node's links (worker sessions and pattern reads) to one peer over a single stream. When the stream ends, all its links end. Thread-safe and non-blocking.
+/**
+ * Multiplexes this node's links (worker sessions and pattern reads) to one peer over a single
+ * stream. When the stream ends, all its links end. Thread-safe and non-blocking.
  */
 public final class LinkStream {
   /**
@@ -83,8 +85,10 @@ public final class LinkStream {
     };
   }
 
-  /**  Reads pattern matches from the peer, as {@link PatternReader#read} does; fails if the peer does not respond in time.
- */
+  /**
+   * Reads pattern matches from the peer, as {@link PatternReader#read} does; fails if the peer does
+   * not respond in time.
+   */
   public CompletableFuture<MatchResponse> match(MatchRequest query) {
     CompletableFuture<MatchResponse> response = new CompletableFuture<>();
     long key =

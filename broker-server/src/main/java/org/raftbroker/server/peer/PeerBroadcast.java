@@ -17,10 +17,12 @@ import org.raftbroker.proto.PublishRequest;
  */
 public record PeerBroadcast(
     Delivery delivery, PatternDelivery patterns, PeerConnections peers, InstantSource clock) {
-  /**  The result of a broadcast.
- * @param subscriptions how many subscriptions received the message, on all nodes that responded
- * @param unreachableNodes how many other nodes did not respond in time
- */
+  /**
+   * The result of a broadcast.
+   *
+   * @param subscriptions how many subscriptions received the message, on all nodes that responded
+   * @param unreachableNodes how many other nodes did not respond in time
+   */
   public record Reach(int subscriptions, int unreachableNodes) {
     private Reach plus(Reach other) {
       return new Reach(

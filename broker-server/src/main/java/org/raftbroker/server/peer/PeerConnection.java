@@ -30,8 +30,10 @@ import org.raftbroker.storage.Outcome;
  * reconnects. Calls never wait for an unreachable peer; they fail fast. Thread-safe.
  */
 final class PeerConnection {
-  /**  Maximum response size. Large enough for a maximum-size batch of messages, one more maximum-size message, and their framing.
- */
+  /**
+   * Maximum response size. Large enough for a maximum-size batch of messages, one more maximum-size
+   * message, and their framing.
+   */
   private static final int MAX_RESPONSE_BYTES = 32 << 20;
 
   private static final int CONNECT_TIMEOUT_MILLIS = 1_000;
@@ -140,8 +142,10 @@ final class PeerConnection {
     return stream;
   }
 
-  /**  Resets gRPC's reconnect backoff, which can grow to minutes, whereas a peer may restart within a second.
- */
+  /**
+   * Resets gRPC's reconnect backoff, which can grow to minutes, whereas a peer may restart within a
+   * second.
+   */
   private void resetBackoff() {
     if (channel.getState(false) != ConnectivityState.TRANSIENT_FAILURE) {
       return;

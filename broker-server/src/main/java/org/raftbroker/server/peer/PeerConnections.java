@@ -66,8 +66,10 @@ public final class PeerConnections implements Peers, RemoteDispatchers {
     membership.watch(this::onChange);
   }
 
-  /**  Closes the connection to a member whose address has changed. The next call connects to the new address.
- */
+  /**
+   * Closes the connection to a member whose address has changed. The next call connects to the new
+   * address.
+   */
   private void onChange(MemberChange change) {
     PeerConnection known = connectionById.get(change.now().id());
     if (known != null
@@ -116,8 +118,7 @@ public final class PeerConnections implements Peers, RemoteDispatchers {
     return connection == null ? null : connection.call(method);
   }
 
-  /**  Returns the current {@link LinkStream} to a member.
- */
+  /** Returns the current {@link LinkStream} to a member. */
   public LinkStream links(String memberId) {
     PeerConnection connection = to(memberId);
     return connection == null ? new LinkStream(memberId, null).start() : connection.links();
@@ -139,8 +140,7 @@ public final class PeerConnections implements Peers, RemoteDispatchers {
     connectionById.values().forEach(PeerConnection::close);
   }
 
-  /**  Returns the IDs of all other members, excluding members that have left.
- */
+  /** Returns the IDs of all other members, excluding members that have left. */
   public List<String> peers() {
     return membership.members().stream()
         .filter(view -> view.presence() != Presence.LEFT)
@@ -168,8 +168,7 @@ public final class PeerConnections implements Peers, RemoteDispatchers {
         RESPONSE_TIMEOUT);
   }
 
-  /**  Notifies a member that this node has cluster data, and sends this node's addresses.
- */
+  /** Notifies a member that this node has cluster data, and sends this node's addresses. */
   public CompletableFuture<BootstrapResponse> announce(String memberId) {
     return ask(
         memberId,
@@ -190,8 +189,10 @@ public final class PeerConnections implements Peers, RemoteDispatchers {
         AWAIT_MAP_TIMEOUT);
   }
 
-  /**  Like {@link #awaitMap}, but waits for a connection instead of failing fast, because the last attempt to connect may have failed long ago, while the member was starting.
- */
+  /**
+   * Like {@link #awaitMap}, but waits for a connection instead of failing fast, because the last
+   * attempt to connect may have failed long ago, while the member was starting.
+   */
   public CompletableFuture<MapVersion> awaitMapOnceConnected(String memberId, long afterVersion) {
     return ask(
         memberId,

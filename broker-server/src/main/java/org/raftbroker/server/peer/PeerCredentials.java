@@ -43,8 +43,10 @@ public record PeerCredentials(
     node.sightings().record(callerId, Objects.requireNonNullElse(headers.get(CLUSTER_ID), ""));
   }
 
-  /**  Returns a description of the mismatch between the caller's credentials and this node's, or null if they are compatible.
- */
+  /**
+   * Returns a description of the mismatch between the caller's credentials and this node's, or null
+   * if they are compatible.
+   */
   public @Nullable String mismatch(String callerId, Metadata headers) {
     String clusterId = Objects.requireNonNullElse(headers.get(CLUSTER_ID), "");
     if (node.isForeign(clusterId)) {

@@ -35,7 +35,9 @@ import org.raftbroker.server.transport.EventLoops;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  The node-to-node gRPC service. Runs on event loops and never blocks. Callers are authenticated before they reach this service.
+/**
+ * The node-to-node gRPC service. Runs on event loops and never blocks. Callers are authenticated
+ * before they reach this service.
  */
 public final class PeerService {
   private static final Logger log = LoggerFactory.getLogger(PeerService.class);

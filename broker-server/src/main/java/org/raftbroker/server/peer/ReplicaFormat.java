@@ -30,7 +30,9 @@ import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.SubjectState;
 
-/**  Encodes and decodes replica query responses sent between nodes. Messages are sent in their storage format.
+/**
+ * Encodes and decodes replica query responses sent between nodes. Messages are sent in their
+ * storage format.
  */
 final class ReplicaFormat {
   private ReplicaFormat() {}
@@ -39,8 +41,10 @@ final class ReplicaFormat {
     return ReplicaResult.newBuilder().setRefusal(rejection.toProto()).build();
   }
 
-  /**  Decodes a peer's error. An unrecognized reason from a newer version is treated as a generic call failure.
- */
+  /**
+   * Decodes a peer's error. An unrecognized reason from a newer version is treated as a generic
+   * call failure.
+   */
   static RuntimeException rejection(PeerRefusal rejection) {
     for (Reason reason : Reason.values()) {
       if (reason.name().equals(rejection.getReason())) {
@@ -241,8 +245,7 @@ final class ReplicaFormat {
         .build();
   }
 
-  /**  Decodes the archive state. The incarnation is omitted, because readers do not need it.
- */
+  /** Decodes the archive state. The incarnation is omitted, because readers do not need it. */
   static ArchiveState archive(ArchiveResult proto) {
     return new ArchiveState(
         Incarnation.NONE,

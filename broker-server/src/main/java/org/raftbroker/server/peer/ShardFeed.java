@@ -23,15 +23,25 @@ import org.raftbroker.raft.ReplicaDirectory;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Follows subjects of one shard from a replica on another node. All subjects share one stream, so thousands of subjects use no more connection resources than a single subject. If the stream ends, or its heartbeats time out, all subjects resume on the next replica, each from its next ID. No message is lost or delivered twice. 
- * <p>Received messages are only kept in the subjects' tail caches, whose size is limited, so they are accepted as fast as they arrive. 
- * <p>Thread-safe. State is guarded by this. Receivers are called outside of the lock, on event loops.
+/**
+ * Follows subjects of one shard from a replica on another node. All subjects share one stream, so
+ * thousands of subjects use no more connection resources than a single subject. If the stream ends,
+ * or its heartbeats time out, all subjects resume on the next replica, each from its next ID. No
+ * message is lost or delivered twice.
+ *
+ * <p>Received messages are only kept in the subjects' tail caches, whose size is limited, so they
+ * are accepted as fast as they arrive.
+ *
+ * <p>Thread-safe. State is guarded by this. Receivers are called outside of the lock, on event
+ * loops.
  */
 final class ShardFeed {
   private static final Logger log = LoggerFactory.getLogger(ShardFeed.class);
 
-  /**  How long the feed waits for a frame from the replica before failing over: three heartbeat intervals.
- */
+  /**
+   * How long the feed waits for a frame from the replica before failing over: three heartbeat
+   * intervals.
+   */
   private static final long MAX_SILENCE_NANOS =
       TimeUnit.MILLISECONDS.toNanos(3 * FollowCall.KEEPALIVE_MILLIS);
 
@@ -200,8 +210,7 @@ final class ShardFeed {
     }
   }
 
-  /**  A followed subject and its next expected message ID.
- */
+  /** A followed subject and its next expected message ID. */
   private final class SubjectFeed implements Feed {
     private final long key;
     private final Subject subject;

@@ -65,8 +65,10 @@ record BackupRestore(Repository repository, Consumer<String> progress) {
             .build());
   }
 
-  /**  Stages this node's replicas, and replays the splits of every shard that is restored from the backup.
- */
+  /**
+   * Stages this node's replicas, and replays the splits of every shard that is restored from the
+   * backup.
+   */
   void stage(RecoveryPlan plan, ShardRecovery point, String selfId, StagedShards shards)
       throws IOException {
     // The lease is never released, because other members may not have started reading the backup
@@ -104,8 +106,7 @@ record BackupRestore(Repository repository, Consumer<String> progress) {
     }
   }
 
-  /**  Downloads a shard's files, skipping files that an earlier attempt downloaded completely.
- */
+  /** Downloads a shard's files, skipping files that an earlier attempt downloaded completely. */
   private void download(int shard, List<StoredFile> files, Path directory) throws IOException {
     long leftBytes = files.stream().mapToLong(StoredFile::getBytes).sum();
     Path draft = directory.resolve("draft");

@@ -55,10 +55,10 @@ public final class ClusterRecovery {
   private final @Nullable PostgresCatalog catalog;
   private volatile @Nullable String progress;
 
-  /** 
- * @param firstMap the map that an empty cluster would start with
- * @param catalog the catalog, or null with embedded storage
- */
+  /**
+   * @param firstMap the map that an empty cluster would start with
+   * @param catalog the catalog, or null with embedded storage
+   */
   public ClusterRecovery(
       RestoreConfig config,
       ClusterMap firstMap,
@@ -72,14 +72,15 @@ public final class ClusterRecovery {
     this.catalog = catalog;
   }
 
-  /**  Returns a human-readable description of the staging progress, or null if nothing is being staged. Thread-safe.
- */
+  /**
+   * Returns a human-readable description of the staging progress, or null if nothing is being
+   * staged. Thread-safe.
+   */
   public @Nullable String progress() {
     return progress;
   }
 
-  /**  Plans a recovery onto empty nodes. Fails if no source contains cluster data.
- */
+  /** Plans a recovery onto empty nodes. Fails if no source contains cluster data. */
   public RecoveryPlan planForEmptyNodes() throws IOException {
     RecoveryPlanner planner = planner();
     if (planner.stored().isEmpty()) {
@@ -92,8 +93,7 @@ public final class ClusterRecovery {
     return aboveEarlierRecoveries(planner.forEmptyNodes(firstMap));
   }
 
-  /**  Plans a recovery from quorum loss. The first disk report must be this node's.
- */
+  /** Plans a recovery from quorum loss. The first disk report must be this node's. */
   public RecoveryPlan planForSurvivors(List<DiskReport> survivors) throws IOException {
     return aboveEarlierRecoveries(planner().forSurvivors(survivors, UUID.randomUUID().toString()));
   }

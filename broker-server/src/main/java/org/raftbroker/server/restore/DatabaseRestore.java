@@ -70,8 +70,7 @@ record DatabaseRestore(PostgresCatalog catalog, ClusterMap firstMap) {
     return offers;
   }
 
-  /**  Returns the newest snapshot that covers a hash range. The snapshot may predate a split.
- */
+  /** Returns the newest snapshot that covers a hash range. The snapshot may predate a split. */
   private static Optional<Snapshot> newest(List<Snapshot> snapshots, HashRange range) {
     return snapshots.stream()
         .filter(
@@ -116,8 +115,7 @@ record DatabaseRestore(PostgresCatalog catalog, ClusterMap firstMap) {
     }
   }
 
-  /**  Fills in a snapshot's first page with the data available in a release 1.1 catalog.
- */
+  /** Fills in a snapshot's first page with the data available in a release 1.1 catalog. */
   private LogMetadataPage header(@Nullable LogMetadataPage saved, HashRange range) {
     LogMetadataPage.Builder header =
         saved != null

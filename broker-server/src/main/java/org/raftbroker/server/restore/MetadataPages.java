@@ -22,8 +22,13 @@ import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.SubjectState;
 
-/**  Reads a shard's metadata while the shard is being modified. Page boundaries depend on the rows' keys, so most pages stay the same from one snapshot to the next (content-defined chunking). 
- * <p>Dead letters are read after the cursors that have passed them, and resent messages after their original dead letters. A message that changes state during the read is therefore seen twice rather than missed.
+/**
+ * Reads a shard's metadata while the shard is being modified. Page boundaries depend on the rows'
+ * keys, so most pages stay the same from one snapshot to the next (content-defined chunking).
+ *
+ * <p>Dead letters are read after the cursors that have passed them, and resent messages after their
+ * original dead letters. A message that changes state during the read is therefore seen twice
+ * rather than missed.
  */
 final class MetadataPages {
   private static final int READ_ROWS = 1_000;
@@ -111,8 +116,10 @@ final class MetadataPages {
     }
   }
 
-  /**  Saves resent dead letters that are still unsettled as dead letters again, because their IDs may be missing from the catalog.
- */
+  /**
+   * Saves resent dead letters that are still unsettled as dead letters again, because their IDs may
+   * be missing from the catalog.
+   */
   private void addResent(Group group, Subject subject) {
     long lastId = reader.cursor(group, subject).head(0);
     StoredMessage resent = lastId == 0 ? null : reader.resent(group, subject, 1, lastId);

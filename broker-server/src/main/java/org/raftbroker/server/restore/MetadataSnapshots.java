@@ -28,8 +28,10 @@ public final class MetadataSnapshots {
   private static final Duration PERIOD = Duration.ofSeconds(5);
   private static final Duration SNAPSHOT_TIMEOUT = Duration.ofMinutes(10);
 
-  /**  The pause between snapshot rounds, as a multiple of the last round's duration. The pause is capped at {@link #MAX_PAUSE}.
- */
+  /**
+   * The pause between snapshot rounds, as a multiple of the last round's duration. The pause is
+   * capped at {@link #MAX_PAUSE}.
+   */
   private static final int PAUSE_FACTOR = 30;
 
   private static final Duration MAX_PAUSE = Duration.ofMinutes(2);
@@ -55,8 +57,10 @@ public final class MetadataSnapshots {
     this.clockMillis = clockMillis;
   }
 
-  /**  Starts the snapshot and heartbeat tasks. Both may block, and run until the scheduler shuts down.
- */
+  /**
+   * Starts the snapshot and heartbeat tasks. Both may block, and run until the scheduler shuts
+   * down.
+   */
   public void start(Scheduler scheduler) {
     scheduler.repeat("catalog-heartbeat", PERIOD, PERIOD, this::sendHeartbeats);
     BackgroundTask task =

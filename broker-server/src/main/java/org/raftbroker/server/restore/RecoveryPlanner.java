@@ -160,8 +160,10 @@ record RecoveryPlanner(RestoreConfig config, long timeMillis, List<List<ShardRec
         || copy.getBackupClusterId().equals(survivor.getClusterId());
   }
 
-  /**  Returns whether a backup predates the recovery that created the surviving nodes' current cluster.
- */
+  /**
+   * Returns whether a backup predates the recovery that created the surviving nodes' current
+   * cluster.
+   */
   private static boolean isOfPredecessor(ShardRecovery backup, List<DiskReport> survivors) {
     return survivors.stream()
         .map(DiskReport::getApplied)

@@ -28,8 +28,10 @@ public final class RecoveryPlans {
     return TextFormat.printer().printToString(plan).replaceAll("\\n *", " ").strip();
   }
 
-  /**  Decodes a plan. Returns empty if the text is not a plan, for example a release 1.1 restore point.
- */
+  /**
+   * Decodes a plan. Returns empty if the text is not a plan, for example a release 1.1 restore
+   * point.
+   */
   public static Optional<RecoveryPlan> decode(String text) {
     try {
       return Optional.of(TextFormat.parse(text, RecoveryPlan.class))
@@ -39,9 +41,12 @@ public final class RecoveryPlans {
     }
   }
 
-  /**  Returns the map of the recovered cluster, including each shard's initial replicas.
- * @param layout the recovered layout, which may have more shards than the plan, if a recovered log contains splits
- */
+  /**
+   * Returns the map of the recovered cluster, including each shard's initial replicas.
+   *
+   * @param layout the recovered layout, which may have more shards than the plan, if a recovered
+   *     log contains splits
+   */
   public static ClusterMap clusterMap(RecoveryPlan plan, Layout layout, int replicas) {
     var members =
         org.raftbroker.proto.cluster.ClusterMap.newBuilder()

@@ -13,7 +13,9 @@ import org.raftbroker.proto.cluster.RecoveryPlan;
 import org.raftbroker.raft.ratis.DataDirectory;
 import org.raftbroker.storage.rocksdb.RocksStores;
 
-/**  Lets the initial members of a new cluster agree on one recovery plan, and stages the recovered replicas. One thread at a time may call the methods that block; any thread may call the others.
+/**
+ * Lets the initial members of a new cluster agree on one recovery plan, and stages the recovered
+ * replicas. One thread at a time may call the methods that block; any thread may call the others.
  */
 public final class Restore {
   /** The pause after a failure, so that an unusable source is not read continuously. */
@@ -63,8 +65,7 @@ public final class Restore {
     return recovery.progress();
   }
 
-  /**  Returns whether the catalog already contains another cluster's data. Blocks.
- */
+  /** Returns whether the catalog already contains another cluster's data. Blocks. */
   public boolean hasUsedDatabases() {
     hasUsedDatabases = hasUsedDatabases || recovery.hasUsedDatabases();
     return hasUsedDatabases;

@@ -70,8 +70,10 @@ public record RestoreConfig(
     return !from.isEmpty() || fromDatabases;
   }
 
-  /**  Returns the settings on which the members must agree. The backup path is excluded, because it may differ between members.
- */
+  /**
+   * Returns the settings on which the members must agree. The backup path is excluded, because it
+   * may differ between members.
+   */
   String summary() {
     return "from: %s, until: %s, fromDatabases: %s, skipIds: %s, drill: %s"
         .formatted(

@@ -145,8 +145,7 @@ public final class Tracing implements MessageTracer, AutoCloseable {
         .end();
   }
 
-  /**  Flushes the queued spans, waiting at most two seconds for the collector.
- */
+  /** Flushes the queued spans, waiting at most two seconds for the collector. */
   @Override
   public void close() {
     provider.shutdown().join(CLOSE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);

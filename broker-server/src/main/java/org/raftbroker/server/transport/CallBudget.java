@@ -44,8 +44,10 @@ public final class CallBudget extends ChannelInboundHandlerAdapter {
 
   private final long maxBytes = Runtime.getRuntime().maxMemory() / 4;
 
-  /**  The hard memory threshold. Above it, an event loop cancels calls of its own clients that use the most memory, instead of waiting for another loop to free memory.
- */
+  /**
+   * The hard memory threshold. Above it, an event loop cancels calls of its own clients that use
+   * the most memory, instead of waiting for another loop to free memory.
+   */
   private final long urgentBytes = maxBytes + maxBytes / 4;
 
   private final Map<Ends, MeteredConnection> connections = new ConcurrentHashMap<>();
@@ -138,8 +140,10 @@ public final class CallBudget extends ChannelInboundHandlerAdapter {
     return bytes.get() > maxBytes;
   }
 
-  /**  Frees memory if the limit is exceeded. Must be called on an event loop, but not from within a handler.
- */
+  /**
+   * Frees memory if the limit is exceeded. Must be called on an event loop, but not from within a
+   * handler.
+   */
   void enforce() {
     while (isExceeded() && (!isHandedOff.get() || bytes.get() > urgentBytes)) {
       List<Share> all =
@@ -179,8 +183,10 @@ public final class CallBudget extends ChannelInboundHandlerAdapter {
     }
   }
 
-  /**  Frees memory held by clients on this event loop, in priority order. Frees more than necessary, so that the search for the largest memory user rarely has to run.
- */
+  /**
+   * Frees memory held by clients on this event loop, in priority order. Frees more than necessary,
+   * so that the search for the largest memory user rarely has to run.
+   */
   private void shed(List<Share> shares) {
     long target = bytes.get() - sum(shares) / SHED_FRACTION;
     for (Share share :

@@ -22,15 +22,22 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Limits the number of open connections on a port. At the limit, a new connection evicts a connection of the {@link ConnectionOwner} with the most connections, so no client can lock out another. 
- * <p>Installed as a handler on the listening channel, where it sees each accepted connection. Thread-safe.
+/**
+ * Limits the number of open connections on a port. At the limit, a new connection evicts a
+ * connection of the {@link ConnectionOwner} with the most connections, so no client can lock out
+ * another.
+ *
+ * <p>Installed as a handler on the listening channel, where it sees each accepted connection.
+ * Thread-safe.
  */
 @ChannelHandler.Sharable
 public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
   private static final Logger log = LoggerFactory.getLogger(ConnectionLimit.class);
 
-  /**  Unauthenticated connections may claim one eighth of the connection limit. Beyond that share, they can only evict each other.
- */
+  /**
+   * Unauthenticated connections may claim one eighth of the connection limit. Beyond that share,
+   * they can only evict each other.
+   */
   private static final int UNAUTHENTICATED_FRACTION = 8;
 
   /**
@@ -48,18 +55,22 @@ public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
   private final Set<Channel> open = new LinkedHashSet<>();
   private boolean isFull;
 
-  /**  Creates the limit.
- * @param limit a human-readable description of what determines the limit
- * @param isIdle whether an authenticated connection has no open calls; called on any thread
- */
+  /**
+   * Creates the limit.
+   *
+   * @param limit a human-readable description of what determines the limit
+   * @param isIdle whether an authenticated connection has no open calls; called on any thread
+   */
   public ConnectionLimit(int maxConnections, String limit, Predicate<Channel> isIdle) {
     this.maxConnections = maxConnections;
     this.limit = limit;
     this.isIdle = isIdle;
   }
 
-  /**  Returns a connection limit derived from the heap size and half of the process's file descriptor limit.
- */
+  /**
+   * Returns a connection limit derived from the heap size and half of the process's file descriptor
+   * limit.
+   */
   public static ConnectionLimit ofThisProcess(Predicate<Channel> isIdle) {
     long byHeap = Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_CONNECTION;
     // Reserve half of the file descriptors for the store, the log and peer connections, because a

@@ -4,7 +4,9 @@ import io.netty.channel.Channel;
 import io.netty.util.AttributeKey;
 import java.net.InetSocketAddress;
 
-/**  The client that a connection is charged to: the first client that authenticates on the connection, or the remote IP address before authentication.
+/**
+ * The client that a connection is charged to: the first client that authenticates on the
+ * connection, or the remote IP address before authentication.
  */
 record ConnectionOwner(String name, boolean isAuthenticated) {
   private static final AttributeKey<ConnectionOwner> KEY = AttributeKey.valueOf("raftbroker-owner");

@@ -30,8 +30,11 @@ import java.util.concurrent.TimeUnit;
  * directly on them and must not block.
  */
 public final class EventLoops {
-  /**  Maximum number of connections accepted per event loop iteration. With Netty's default of 16, a flood builds up in the kernel's FIFO backlog while the loop is busy, and delays every other client's connection.
- */
+  /**
+   * Maximum number of connections accepted per event loop iteration. With Netty's default of 16, a
+   * flood builds up in the kernel's FIFO backlog while the loop is busy, and delays every other
+   * client's connection.
+   */
   private static final int MAX_ACCEPTS = 256;
 
   private final EventLoopGroup group;
@@ -59,8 +62,9 @@ public final class EventLoops {
         }
       };
 
-  /**  Creates the event loops, using epoll if available. The threads start with the first connection.
- */
+  /**
+   * Creates the event loops, using epoll if available. The threads start with the first connection.
+   */
   public EventLoops(int count) {
     boolean epoll = Epoll.isAvailable();
     IoHandlerFactory io = epoll ? EpollIoHandler.newFactory() : NioIoHandler.newFactory();
@@ -113,8 +117,7 @@ public final class EventLoops {
     return task -> loop.execute(() -> scheduler().submit(client, task));
   }
 
-  /**  Returns an arbitrary event loop, for scheduling timers.
- */
+  /** Returns an arbitrary event loop, for scheduling timers. */
   public EventExecutor next() {
     return group.next();
   }

@@ -27,12 +27,16 @@ public final class FairScheduler {
    */
   static final long QUANTUM_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
-  /**  The CPU time that a task may spend on wasted work, such as rejected requests, without penalty. Ordinary errors take less time, so they never suspend a client.
- */
+  /**
+   * The CPU time that a task may spend on wasted work, such as rejected requests, without penalty.
+   * Ordinary errors take less time, so they never suspend a client.
+   */
   private static final long FREE_WASTE_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
 
-  /**  Limits a client's wasted work to one twentieth of the event loop's time, averaged over {@link #WASTE_WINDOW_NANOS}.
- */
+  /**
+   * Limits a client's wasted work to one twentieth of the event loop's time, averaged over {@link
+   * #WASTE_WINDOW_NANOS}.
+   */
   static final int WASTE_FRACTION = 20;
 
   static final long WASTE_WINDOW_NANOS = TimeUnit.SECONDS.toNanos(5);
@@ -77,8 +81,10 @@ public final class FairScheduler {
     this.nanoTime = nanoTime;
   }
 
-  /**  Runs a task now or when the client is next scheduled. A task that is already queued keeps its queue position.
- */
+  /**
+   * Runs a task now or when the client is next scheduled. A task that is already queued keeps its
+   * queue position.
+   */
   public void submit(Object client, Runnable task) {
     Account account = accountOf(client);
     if (account.mayRun() && account.waiting.isEmpty()) {
@@ -89,8 +95,10 @@ public final class FairScheduler {
     }
   }
 
-  /**  Runs a task immediately. Its run time is still charged to the client, which delays the client's later tasks.
- */
+  /**
+   * Runs a task immediately. Its run time is still charged to the client, which delays the client's
+   * later tasks.
+   */
   public void runNow(Object client, Runnable task) {
     run(accountOf(client), task);
   }
@@ -99,8 +107,7 @@ public final class FairScheduler {
     return accounts.computeIfAbsent(client, key -> new Account(nanoTime.getAsLong()));
   }
 
-  /**  Removes a task from the queue, if it has not run yet.
- */
+  /** Removes a task from the queue, if it has not run yet. */
   public void cancel(Object client, Runnable task) {
     Account account = accounts.get(client);
     if (account != null) {

@@ -8,7 +8,10 @@ import java.util.Objects;
 import java.util.Queue;
 import org.jspecify.annotations.Nullable;
 
-/**  Tracks the memory usage of one call for the {@link CallBudget}: buffered requests, objects retained by the handler, and unread responses that have no reservation in the {@link ResponseBudget}. Confined to the call's event loop.
+/**
+ * Tracks the memory usage of one call for the {@link CallBudget}: buffered requests, objects
+ * retained by the handler, and unread responses that have no reservation in the {@link
+ * ResponseBudget}. Confined to the call's event loop.
  */
 public final class MeteredCall {
   private static final Context.Key<Tracer> CURRENT = Context.key("raftbroker-metered-call");
@@ -18,8 +21,7 @@ public final class MeteredCall {
   private static final long FRAME_BYTES = 256;
   private static final long SHARD_BYTES = 2 << 10;
 
-  /**  The size of gRPC's message prefix (compression flag and length).
- */
+  /** The size of gRPC's message prefix (compression flag and length). */
   private static final int PREFIX_BYTES = 5;
 
   private final MeteredConnection connection;
@@ -72,8 +74,10 @@ public final class MeteredCall {
     return Objects.requireNonNull(CURRENT.get().call, "the server has no call budget");
   }
 
-  /**  Charges the call to its authenticated client. That client also becomes the connection's owner, unless there already is an owner.
- */
+  /**
+   * Charges the call to its authenticated client. That client also becomes the connection's owner,
+   * unless there already is an owner.
+   */
   public void chargeToClient(String client) {
     countsResponses = true;
     chargeTo(client);
@@ -106,8 +110,7 @@ public final class MeteredCall {
     recount();
   }
 
-  /**  Accounts for the per-shard state that pattern subscriptions and workers retain.
- */
+  /** Accounts for the per-shard state that pattern subscriptions and workers retain. */
   public void spanShards(int shards) {
     shardBytes = (shards - 1) * SHARD_BYTES;
     recount();
@@ -181,8 +184,10 @@ public final class MeteredCall {
     }
   }
 
-  /**  Releases the memory charged for responses already written to the socket. Returns true if the remaining unread bytes need no reservation.
- */
+  /**
+   * Releases the memory charged for responses already written to the socket. Returns true if the
+   * remaining unread bytes need no reservation.
+   */
   boolean releaseWritten() {
     long unread = unreadBytes();
     if (reservation != null) {

@@ -26,13 +26,15 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/**  Tracks the memory usage of one connection for the {@link CallBudget}, and frees memory on demand. A proxy's connection carries calls of many clients, so each client has its own {@link Share}. Confined to the event loop, except for the fields that the budget reads to choose a share.
+/**
+ * Tracks the memory usage of one connection for the {@link CallBudget}, and frees memory on demand.
+ * A proxy's connection carries calls of many clients, so each client has its own {@link Share}.
+ * Confined to the event loop, except for the fields that the budget reads to choose a share.
  */
 final class MeteredConnection extends ChannelDuplexHandler {
   static final Attributes.Key<MeteredConnection> KEY = Attributes.Key.create("raftbroker-meter");
 
-  /**  The client name under which all unauthenticated connections and calls are accounted.
- */
+  /** The client name under which all unauthenticated connections and calls are accounted. */
   static final String UNAUTHENTICATED = "unauthenticated";
 
   /** The estimated memory used by a handshake, including the TLS buffers. */
@@ -83,8 +85,7 @@ final class MeteredConnection extends ChannelDuplexHandler {
     return shares.values().stream();
   }
 
-  /**  Makes the client this connection's owner, unless the connection already has an owner.
- */
+  /** Makes the client this connection's owner, unless the connection already has an owner. */
   void authenticate(String client) {
     if (owner == unauthenticated) {
       owner.count(-handshakeBytes - unsentBytes);
@@ -160,8 +161,9 @@ final class MeteredConnection extends ChannelDuplexHandler {
     context.fireChannelWritabilityChanged();
   }
 
-  /**  Accounts for the socket's unsent bytes, because errors and ping responses bypass flow control.
- */
+  /**
+   * Accounts for the socket's unsent bytes, because errors and ping responses bypass flow control.
+   */
   private void countUnsent() {
     long unsent = channel.isActive() ? channel.bytesBeforeWritable() : 0;
     if (unsent != Long.MAX_VALUE) { // Netty returns this value while closing the channel
@@ -203,8 +205,10 @@ final class MeteredConnection extends ChannelDuplexHandler {
             });
   }
 
-  /**  Closes the connection immediately, bypassing the handlers' graceful shutdown, which would wait for open calls.
- */
+  /**
+   * Closes the connection immediately, bypassing the handlers' graceful shutdown, which would wait
+   * for open calls.
+   */
   private void abort() {
     releaseAll();
     channel.unsafe().close(channel.voidPromise());
@@ -304,8 +308,7 @@ final class MeteredConnection extends ChannelDuplexHandler {
     }
   }
 
-  /**  Intercepts each HTTP/2 frame before it reaches gRPC.
- */
+  /** Intercepts each HTTP/2 frame before it reaches gRPC. */
   private final class Frames extends Http2FrameListenerDecorator {
     private final Http2ConnectionHandler http2;
     private final int maxResets;

@@ -6,11 +6,16 @@ import io.netty.channel.ChannelHandlerContext;
 import java.util.ArrayDeque;
 import java.util.Queue;
 
-/**  Processes a connection's input when the {@link FairScheduler} schedules the connection's owner, so that floods of TLS handshakes or protocol frames delay only their sender. The socket is not read while input is queued. Must precede the TLS handler; confined to the event loop.
+/**
+ * Processes a connection's input when the {@link FairScheduler} schedules the connection's owner,
+ * so that floods of TLS handshakes or protocol frames delay only their sender. The socket is not
+ * read while input is queued. Must precede the TLS handler; confined to the event loop.
  */
 public final class ReadThrottle extends ChannelDuplexHandler {
-  /**  The number of queues into which unauthenticated clients are hashed (stochastic fairness queueing; McKenney, 1990). It is fixed because an attacker can easily obtain many IP addresses.
- */
+  /**
+   * The number of queues into which unauthenticated clients are hashed (stochastic fairness
+   * queueing; McKenney, 1990). It is fixed because an attacker can easily obtain many IP addresses.
+   */
   private static final int UNAUTHENTICATED_QUEUES = 16;
 
   private final FairScheduler scheduler;

@@ -25,8 +25,10 @@ public final class ResponseBudget {
   /** The unread bytes allowed per call without a reservation. */
   static final int UNRESERVED_BYTES = 4 << 10;
 
-  /**  The memory that must be free before a call may grow its reservation, so that stalled streams cannot exhaust the budget.
- */
+  /**
+   * The memory that must be free before a call may grow its reservation, so that stalled streams
+   * cannot exhaust the budget.
+   */
   private static final long GROWTH_MARGIN_BYTES = 4 << 20;
 
   /**
@@ -34,12 +36,13 @@ public final class ResponseBudget {
    */
   private static final long GROWTH_BYTES = 8 << 10;
 
-  /**  The polling interval for responses that are waiting for memory. It is short, because a client can read, and thus free, megabytes within one interval.
- */
+  /**
+   * The polling interval for responses that are waiting for memory. It is short, because a client
+   * can read, and thus free, megabytes within one interval.
+   */
   private static final long POLL_MILLIS = 10;
 
-  /**  How long a client may read nothing before its connection is considered stalled.
- */
+  /** How long a client may read nothing before its connection is considered stalled. */
   private static final long STALL_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(3);
 
   private final long maxBytes;
@@ -51,8 +54,7 @@ public final class ResponseBudget {
   private long bytes;
   private boolean isPollScheduled;
 
-  /**  Tracks one client's unread responses on one connection.
- */
+  /** Tracks one client's unread responses on one connection. */
   static final class Flow {
     private final String client;
     private long bytes;
@@ -141,8 +143,7 @@ public final class ResponseBudget {
       return UNRESERVED_BYTES + reserved;
     }
 
-    /**  Tries to grow the reservation to at least {@code capacity} bytes.
- */
+    /** Tries to grow the reservation to at least {@code capacity} bytes. */
     public boolean tryGrowTo(long capacity) {
       if (capacity <= capacity()) {
         return true;
@@ -193,8 +194,10 @@ public final class ResponseBudget {
       }
     }
 
-    /**  Returns an error that explains why the call is waiting for memory, or null if the call is not waiting.
- */
+    /**
+     * Returns an error that explains why the call is waiting for memory, or null if the call is not
+     * waiting.
+     */
     public @Nullable BrokerException waitReason() {
       synchronized (ResponseBudget.this) {
         Waiter waiter = waiters.get(this);
@@ -202,8 +205,7 @@ public final class ResponseBudget {
       }
     }
 
-    /**  Shrinks the reservation to at most {@code capacity} bytes.
- */
+    /** Shrinks the reservation to at most {@code capacity} bytes. */
     void shrinkTo(long capacity) {
       long kept = Math.max(0, capacity - UNRESERVED_BYTES);
       if (kept < reserved) {

@@ -65,8 +65,7 @@ final class ClockJumpTest {
 
   @ParameterizedTest
   @CsvSource({"1, 1", "1, -1", "3, 1", "3, -1"})
-  void ignoresTemporaryClockJumpDuringFullClusterOutage(int size, int months)
-      throws Exception {
+  void ignoresTemporaryClockJumpDuringFullClusterOutage(int size, int months) throws Exception {
     startCluster(size);
 
     errorMillis = months * MONTH;

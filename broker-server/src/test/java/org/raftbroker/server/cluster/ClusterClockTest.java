@@ -61,8 +61,7 @@ class ClusterClockTest {
     assertThat(clock.stampMillis()).isEqualTo(START + 5_000);
   }
 
-  /**  Regression test: the first node to boot imposed its wrong clock on the other nodes.
- */
+  /** Regression test: the first node to boot imposed its wrong clock on the other nodes. */
   @Test
   void isolatedNodeDistrustsItsClockAfterLongDowntime() throws InterruptedException {
     ownMillis += YEARS;

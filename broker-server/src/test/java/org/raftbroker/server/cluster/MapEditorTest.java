@@ -19,11 +19,12 @@ class MapEditorTest {
   private static final ClusterMap WITHOUT = ClusterMap.of(3, 1, List.of());
   private static final ClusterMap WITH = WITHOUT.withMember(RETURNING);
 
-  /**  Regression test: a node that restarted while being removed saw its own entry in a stale map, and so was no longer a member once the new map arrived.
- */
+  /**
+   * Regression test: a node that restarted while being removed saw its own entry in a stale map,
+   * and so was no longer a member once the new map arrived.
+   */
   @Test
-  void updatesLatestMapEvenIfChangeIsANoOpOnStaleMap(@TempDir Path directory)
-      throws Exception {
+  void updatesLatestMapEvenIfChangeIsANoOpOnStaleMap(@TempDir Path directory) throws Exception {
     try (TestShard replica = new TestShard(directory)) {
       CurrentMap elsewhere = new CurrentMap(WITH);
       MapEditor others = new MapEditor(elsewhere, replica.shard);

@@ -98,8 +98,9 @@ record ComposeFile(Path path, Map<String, @Nullable Object> root) {
 
   /** One service, with its keys as written in the file. */
   record Service(Map<String, @Nullable Object> keys) {
-    /**  Returns whether this service is a broker: a locally built image with no custom entrypoint.
- */
+    /**
+     * Returns whether this service is a broker: a locally built image with no custom entrypoint.
+     */
     boolean isBroker() {
       return keys.containsKey("build") && !keys.containsKey("entrypoint");
     }

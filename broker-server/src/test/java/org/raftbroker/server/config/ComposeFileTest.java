@@ -71,8 +71,7 @@ class ComposeFileTest {
                 assertThat(service.texts("profiles")).as(name).hasSize(service.isBroker() ? 0 : 1));
   }
 
-  /**  On the Compose network, service names are the host names.
- */
+  /** On the Compose network, service names are the host names. */
   @Test
   void memberAddressesUseServiceNames() {
     for (Service service : brokers().values()) {
@@ -110,8 +109,7 @@ class ComposeFileTest {
     }
   }
 
-  /**  Published ports must match the documentation and be bound to localhost only.
- */
+  /** Published ports must match the documentation and be bound to localhost only. */
   @Test
   void publishedPortsMatchTheDocumentation(@TempDir Path directory) throws IOException {
     NodeConfig documented = documentedConfig(directory);

@@ -18,8 +18,7 @@ import org.junit.jupiter.api.Test;
 class DockerfileTest {
   private static final Path REPOSITORY = Path.of("..");
 
-  /**  Matches COPY instructions that read from the repository rather than another build stage.
- */
+  /** Matches COPY instructions that read from the repository rather than another build stage. */
   private static final Pattern COPY = Pattern.compile("(?m)^COPY (?!--from)(.+) \\S+$");
 
   private static final Pattern SPACE = Pattern.compile(" ");
@@ -36,8 +35,7 @@ class DockerfileTest {
     }
   }
 
-  /**  All modules must be copied, because Maven reads even the POMs of modules that it skips.
- */
+  /** All modules must be copied, because Maven reads even the POMs of modules that it skips. */
   @Test
   void copiesEveryModule() throws IOException {
     List<String> sources = sources();

@@ -17,8 +17,7 @@ public final class MinimalConfig {
 
   private MinimalConfig() {}
 
-  /**  Writes a file with the minimal configuration plus the given sections.
- */
+  /** Writes a file with the minimal configuration plus the given sections. */
   public static Path with(Path directory, String sections) throws IOException {
     return Files.writeString(directory.resolve("broker.yaml"), YAML + sections);
   }

@@ -20,8 +20,7 @@ final class JsonTest {
         .isInstanceOf(Rejection.class);
   }
 
-  /**  Fuzz test (see {@code testing/fuzz}): only a {@link Rejection} may be thrown.
- */
+  /** Fuzz test (see {@code testing/fuzz}): only a {@link Rejection} may be thrown. */
   @Tag("slow")
   @EnabledIfEnvironmentVariable(
       named = "JAZZER_FUZZ",

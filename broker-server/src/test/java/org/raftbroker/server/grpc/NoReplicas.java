@@ -6,8 +6,7 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.raft.BackupSource;
 
-/**  A stub backup source without replicas. {@code BackupTest} uses real replicas.
- */
+/** A stub backup source without replicas. {@code BackupTest} uses real replicas. */
 final class NoReplicas implements BackupSource {
   @Override
   public CompletableFuture<Checkpoint> checkpoint(int shard, int shards) {

@@ -14,7 +14,9 @@ import java.nio.charset.StandardCharsets;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/**  A client that can violate the protocol: it writes HTTP/2 frames directly to a socket. Frames are flushed when {@link #awaitEnd} or {@link #await} is called, or when a buffer of 64 KiB is full.
+/**
+ * A client that can violate the protocol: it writes HTTP/2 frames directly to a socket. Frames are
+ * flushed when {@link #awaitEnd} or {@link #await} is called, or when a buffer of 64 KiB is full.
  */
 final class RawHttp2 implements AutoCloseable {
   static final int DATA = 0;
@@ -112,15 +114,17 @@ final class RawHttp2 implements AutoCloseable {
     }
   }
 
-  /**  Sends malicious traffic, during which the server may close the connection.
- */
+  /** Sends malicious traffic, during which the server may close the connection. */
   interface Attack {
     void run() throws IOException;
   }
 
-  /**  Runs an attack and returns the server's terminating frame. Returns null if the connection closed and that frame was lost, which TCP allows when the server closes with unread input.
- * @throws java.net.SocketTimeoutException if the server neither responds nor disconnects
- */
+  /**
+   * Runs an attack and returns the server's terminating frame. Returns null if the connection
+   * closed and that frame was lost, which TCP allows when the server closes with unread input.
+   *
+   * @throws java.net.SocketTimeoutException if the server neither responds nor disconnects
+   */
   @Nullable Frame awaitEnd(Attack attack, Predicate<Frame> wanted) throws IOException {
     try {
       attack.run();

@@ -14,7 +14,9 @@ import org.assertj.core.api.Assertions;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.jspecify.annotations.Nullable;
 
-/**  An error as a client sees it.
+/**
+ * An error as a client sees it.
+ *
  * @param field the field of the first violation in BadRequest; null if there is none
  * @param retryMillis the retry delay, or null if there is no RetryInfo
  */

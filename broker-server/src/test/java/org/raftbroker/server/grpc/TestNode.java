@@ -82,8 +82,7 @@ public final class TestNode implements AutoCloseable {
   private final int port;
   private final ManagedChannel channel;
 
-  /**  Starts a single-node cluster with default limits.
- */
+  /** Starts a single-node cluster with default limits. */
   public static TestNode alone(Path directory) {
     return alone(directory, LimitsConfig.DEFAULT);
   }
@@ -92,8 +91,7 @@ public final class TestNode implements AutoCloseable {
     return new TestNode(directory, "n1", List.of(member("n1")), limits, PeerConfig.DEFAULT);
   }
 
-  /**  Starts one member of a multi-node cluster.
- */
+  /** Starts one member of a multi-node cluster. */
   public static TestNode of(Path directory, String id, List<Member> members, PeerConfig config) {
     return new TestNode(directory, id, members, LimitsConfig.DEFAULT, config);
   }
@@ -201,8 +199,7 @@ public final class TestNode implements AutoCloseable {
     return new Member(id, address, address, address);
   }
 
-  /**  Suspends publishing on all shards, and returns this node.
- */
+  /** Suspends publishing on all shards, and returns this node. */
   public TestNode holdPublishes() {
     replicas.forEach(TestShard::holdPublishes);
     return this;
@@ -220,8 +217,7 @@ public final class TestNode implements AutoCloseable {
     return port;
   }
 
-  /**  Returns the test's shared channel. Use {@link #newChannel} for a separate connection.
- */
+  /** Returns the test's shared channel. Use {@link #newChannel} for a separate connection. */
   public ManagedChannel channel() {
     return channel;
   }
@@ -258,8 +254,7 @@ public final class TestNode implements AutoCloseable {
     }
   }
 
-  /**  Returns a stub for the leader's group commit, which applies forwarded submissions.
- */
+  /** Returns a stub for the leader's group commit, which applies forwarded submissions. */
   private static ForwardedSubmissions applying(Shards shards) {
     return (number, submissions) -> {
       List<CompletableFuture<Outcome>> outcomes = new ArrayList<>();

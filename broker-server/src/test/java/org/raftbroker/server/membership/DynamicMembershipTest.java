@@ -14,8 +14,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 /** The tests that every provider with dynamic members must pass. Each provider has a subclass. */
 @Execution(ExecutionMode.CONCURRENT)
 public abstract class DynamicMembershipTest {
-  /**  A generous timeout, because Serf takes 6 s to detect a failure even on an idle machine.
- */
+  /** A generous timeout, because Serf takes 6 s to detect a failure even on an idle machine. */
   protected static final Duration TIMEOUT = Duration.ofSeconds(30);
 
   private Fleet fleet;

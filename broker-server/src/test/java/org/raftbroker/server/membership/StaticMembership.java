@@ -4,8 +4,7 @@ import java.time.InstantSource;
 import java.util.Collection;
 import java.util.List;
 
-/**  Creates a membership from a static list, in which all members are assumed to be up.
- */
+/** Creates a membership from a static list, in which all members are assumed to be up. */
 public final class StaticMembership {
   private StaticMembership() {}
 

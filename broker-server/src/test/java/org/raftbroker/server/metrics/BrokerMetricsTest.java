@@ -29,8 +29,7 @@ import org.raftbroker.server.membership.StaticMembership;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.Incarnation;
 
-/**  Records known events and checks the resulting Prometheus output.
- */
+/** Records known events and checks the resulting Prometheus output. */
 class BrokerMetricsTest {
   @TempDir private Path directory;
   private final List<TestShard> shards = new ArrayList<>();

@@ -37,8 +37,7 @@ import org.raftbroker.server.membership.Member;
 import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 
-/**  Tests reads and subscriptions on a node without replicas (n3), served by n1 and n2.
- */
+/** Tests reads and subscriptions on a node without replicas (n3), served by n1 and n2. */
 @Timeout(120)
 @Execution(ExecutionMode.CONCURRENT)
 @Tag("integration")
@@ -259,8 +258,7 @@ final class FollowingTest {
     return ReceivingClient.fast(loop).subscribe(outside.delivery, subject, start);
   }
 
-  /**  Returns the node that currently streams the subject to the node without replicas.
- */
+  /** Returns the node that currently streams the subject to the node without replicas. */
   private TestNode followed(Subject subject) {
     int shard = outside.shards.of(subject).number();
     assertThat(shard).isBetween(0, SHARDS - 1);

@@ -69,8 +69,7 @@ final class NodeWithoutReplicas implements AutoCloseable {
     delivery.start();
   }
 
-  /**  Applies messages to the local replica, even if it is not serving reads.
- */
+  /** Applies messages to the local replica, even if it is not serving reads. */
   void apply(Subject subject, List<NewMessage> messages) {
     own.get(shards.of(subject).number()).apply(new AppendBatch(messages));
   }
@@ -80,8 +79,7 @@ final class NodeWithoutReplicas implements AutoCloseable {
     own.get(shards.of(subject).number()).isLagging = true;
   }
 
-  /**  Sets whether the local replica serves reads.
- */
+  /** Sets whether the local replica serves reads. */
   void serve(Subject subject, boolean serves) {
     int shard = shards.of(subject).number();
     own.get(shard).isServing = serves;

@@ -52,9 +52,11 @@ public record Backup(Instant time, Manifest manifest, List<Segment> log) {
     return files(manifest).stream().mapToLong(StoredFile::getBytes).sum();
   }
 
-  /**  Returns the segments that a restore to a point in time must apply.
- * @throws BackupException.Damaged if a required segment is missing
- */
+  /**
+   * Returns the segments that a restore to a point in time must apply.
+   *
+   * @throws BackupException.Damaged if a required segment is missing
+   */
   public List<Segment> logUntil(Instant moment) throws BackupException {
     int whole = 0;
     while (whole < log.size() && log.get(whole).number == whole) {

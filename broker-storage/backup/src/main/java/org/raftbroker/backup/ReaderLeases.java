@@ -7,7 +7,10 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/**  Suspends pruning while backups are verified or restored. A lease is an empty object that is named after the time period in which it was written. Reads renew the lease, so a crashed reader's lease expires. Thread-safe; blocks.
+/**
+ * Suspends pruning while backups are verified or restored. A lease is an empty object that is named
+ * after the time period in which it was written. Reads renew the lease, so a crashed reader's lease
+ * expires. Thread-safe; blocks.
  */
 public final class ReaderLeases {
   private static final String FOLDER = "readers/";

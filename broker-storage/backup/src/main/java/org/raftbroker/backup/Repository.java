@@ -63,15 +63,16 @@ public final class Repository implements AutoCloseable {
 
   private static final String RECOVERIES = "recoveries/";
 
-  /**  The timestamp format for object names. It sorts chronologically and avoids colons, which some file systems reject.
- */
+  /**
+   * The timestamp format for object names. It sorts chronologically and avoids colons, which some
+   * file systems reject.
+   */
   private static final DateTimeFormatter TIME =
       DateTimeFormatter.ofPattern("uuuuMMdd'T'HHmmss.SSSX").withZone(ZoneOffset.UTC);
 
   private static final String TIME_SHAPE = "[0-9]{8}T[0-9]{6}\\.[0-9]{3}Z";
 
-  /**  The regular expression that matches valid part names.
- */
+  /** The regular expression that matches valid part names. */
   private static final String PART_SHAPE = "[0-9a-f]{32}\\.[0-9]+";
 
   private final ObjectStore store;
@@ -96,8 +97,10 @@ public final class Repository implements AutoCloseable {
     this.leases = new ReaderLeases(store, InstantSource.system());
   }
 
-  /**  Opens a repository in a directory or at {@code s3://BUCKET/PREFIX}. A missing directory is created by the first backup.
- */
+  /**
+   * Opens a repository in a directory or at {@code s3://BUCKET/PREFIX}. A missing directory is
+   * created by the first backup.
+   */
   public static Repository at(String location) throws IOException {
     if (location.startsWith(S3Store.SCHEME)) {
       return new Repository(new S3Store(location), location);
@@ -149,8 +152,10 @@ public final class Repository implements AutoCloseable {
     return new Backup(time, manifest, log(time));
   }
 
-  /**  Validates the manifest's file tags. Tags are used in paths, so a malicious node or manifest could otherwise escape the target directory.
- */
+  /**
+   * Validates the manifest's file tags. Tags are used in paths, so a malicious node or manifest
+   * could otherwise escape the target directory.
+   */
   private static void requireHexadecimalTags(Manifest manifest) throws BackupException {
     for (StoredFile file : Backup.files(manifest)) {
       if (!file.getTag().matches("[0-9a-f]{1,64}")) {
@@ -172,10 +177,14 @@ public final class Repository implements AutoCloseable {
     return log;
   }
 
-  /**  Returns the restore point for a point in time.
- * @param moment the target time, or null for the latest restorable time, which is not necessarily in the newest backup, because an older backup may still be tailing the log
- * @throws BackupException if no backup covers the time; the message lists the nearest restorable times
- */
+  /**
+   * Returns the restore point for a point in time.
+   *
+   * @param moment the target time, or null for the latest restorable time, which is not necessarily
+   *     in the newest backup, because an older backup may still be tailing the log
+   * @throws BackupException if no backup covers the time; the message lists the nearest restorable
+   *     times
+   */
   public RestorePoint point(@Nullable Instant moment) throws IOException {
     NavigableSet<Instant> times = requireTimes();
     RestorePoint furthest = null;
@@ -206,8 +215,10 @@ public final class Repository implements AutoCloseable {
     put(RECOVERIES + TIME.format(time) + "-" + skippedIds, ByteString.EMPTY);
   }
 
-  /**  Returns the largest number of IDs skipped in total by any recovery since the given time, or 0 if there was no recovery.
- */
+  /**
+   * Returns the largest number of IDs skipped in total by any recovery since the given time, or 0
+   * if there was no recovery.
+   */
   public long skippedIdsSince(Instant time) throws IOException {
     return store.list(RECOVERIES).stream()
         .filter(
@@ -335,8 +346,10 @@ public final class Repository implements AutoCloseable {
     store.delete(UNFINISHED + TIME.format(time));
   }
 
-  /**  Deletes a backup's log segments, newest first, so that an interruption leaves no gap in the log.
- */
+  /**
+   * Deletes a backup's log segments, newest first, so that an interruption leaves no gap in the
+   * log.
+   */
   private void deleteLog(Instant backup) throws IOException {
     List<Segment> log = log(backup);
     for (int i = log.size() - 1; i >= 0; i--) {
@@ -360,8 +373,10 @@ public final class Repository implements AutoCloseable {
     return LogSegment.parseFrom(get(nameOf(backup, segment)));
   }
 
-  /**  Prunes the backups that are older than {@code keep}, both by the caller's clock and relative to the latest restorable time. A single incorrect clock therefore cannot cause a deletion.
- */
+  /**
+   * Prunes the backups that are older than {@code keep}, both by the caller's clock and relative to
+   * the latest restorable time. A single incorrect clock therefore cannot cause a deletion.
+   */
   public List<Instant> prune(Duration keep, Instant now) throws IOException {
     Instant latest = point(null).until();
     return prune((latest.isBefore(now) ? latest : now).minus(keep));

@@ -1,8 +1,17 @@
 package org.raftbroker.storage.cassandra;
 
-/**  Maps IDs to partitions. 
- * <p>A <em>bucket</em> is {@value #BUCKET_IDS} IDs of a subject: one partition of messages. Frames of more than {@value #INLINE_BYTES} bytes are stored elsewhere, so a bucket has at most 1,024 × 64 KiB = 64 MiB; Cassandra recommends partitions below about 100 MiB. Each large frame is a partition of its own. 
- * <p>An <em>epoch</em> is {@value #EPOCH_BUCKETS} buckets, 16,777,216 IDs. One index records which buckets have rows: it has one partition per epoch. Another index records which epochs have rows: it has one row per epoch. IDs can have enormous gaps, and two index queries are enough to skip any gap.
+/**
+ * Maps IDs to partitions.
+ *
+ * <p>A <em>bucket</em> is {@value #BUCKET_IDS} IDs of a subject: one partition of messages. Frames
+ * of more than {@value #INLINE_BYTES} bytes are stored elsewhere, so a bucket has at most 1,024 ×
+ * 64 KiB = 64 MiB; Cassandra recommends partitions below about 100 MiB. Each large frame is a
+ * partition of its own.
+ *
+ * <p>An <em>epoch</em> is {@value #EPOCH_BUCKETS} buckets, 16,777,216 IDs. One index records which
+ * buckets have rows: it has one partition per epoch. Another index records which epochs have rows:
+ * it has one row per epoch. IDs can have enormous gaps, and two index queries are enough to skip
+ * any gap.
  */
 final class Buckets {
   static final int BUCKET_IDS = 1024;

@@ -20,9 +20,24 @@ import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.StorageCheck;
 import org.raftbroker.time.Scheduler;
 
-/**  The archive in Apache Cassandra, 4.0 or newer. 
- * <p>Tables, in the keyspace of {@link CassandraConfig}; {@link Schema} creates them: <ul> <li>{@code messages}: one row per message, and one partition per 1,024 IDs of a subject, of at most 64 MiB; {@link Buckets} has the arithmetic <li>{@code large_frames}: frames of more than 64 KiB, in parts of at most 1 MiB; a partition is one message. The row in {@code messages} says how many parts there are <li>{@code buckets} and {@code epochs}: which partitions of {@code messages} have rows <li>{@code owner}: the archive ID of the cluster <li>{@code checkpoints}: the log index up to which each shard was written </ul> 
- * <p>Rows of messages that expire have a TTL; {@link Lifetime} computes it. An expired message may still be returned briefly, so readers must compare the expiration time in the frame with their own clock.
+/**
+ * The archive in Apache Cassandra, 4.0 or newer.
+ *
+ * <p>Tables, in the keyspace of {@link CassandraConfig}; {@link Schema} creates them:
+ *
+ * <ul>
+ *   <li>{@code messages}: one row per message, and one partition per 1,024 IDs of a subject, of at
+ *       most 64 MiB; {@link Buckets} has the arithmetic
+ *   <li>{@code large_frames}: frames of more than 64 KiB, in parts of at most 1 MiB; a partition is
+ *       one message. The row in {@code messages} says how many parts there are
+ *   <li>{@code buckets} and {@code epochs}: which partitions of {@code messages} have rows
+ *   <li>{@code owner}: the archive ID of the cluster
+ *   <li>{@code checkpoints}: the log index up to which each shard was written
+ * </ul>
+ *
+ * <p>Rows of messages that expire have a TTL; {@link Lifetime} computes it. An expired message may
+ * still be returned briefly, so readers must compare the expiration time in the frame with their
+ * own clock.
  */
 public final class CassandraArchive implements Archive {
   private final CassandraConfig config;
@@ -49,9 +64,14 @@ public final class CassandraArchive implements Archive {
     this.removals = new Removals(requests, reads);
   }
 
-  /**  Starts connecting, and returns immediately. Client reads wait for the first attempt. All other requests fail with the connection error while there is no connection; connecting is retried until {@link #close()}.
- * @param owner supplies the expected keyspace owner; called before each check of the keyspace, on any thread; must not block
- */
+  /**
+   * Starts connecting, and returns immediately. Client reads wait for the first attempt. All other
+   * requests fail with the connection error while there is no connection; connecting is retried
+   * until {@link #close()}.
+   *
+   * @param owner supplies the expected keyspace owner; called before each check of the keyspace, on
+   *     any thread; must not block
+   */
   public static CassandraArchive connect(
       CassandraConfig config, Supplier<KeyspaceOwner> owner, Scheduler scheduler) {
     CassandraArchive archive = new CassandraArchive(config, owner, scheduler);
@@ -82,14 +102,15 @@ public final class CassandraArchive implements Archive {
     return change(schema -> schema.claim(archiveId, isNew));
   }
 
-  /**  Fails unless the keyspace's recorded owner is the given archive ID.
- */
+  /** Fails unless the keyspace's recorded owner is the given archive ID. */
   public CompletableFuture<Void> requireOwner(String archiveId) {
     return change(schema -> schema.requireOwner(archiveId, false));
   }
 
-  /**  Rechecks the keyspace without waiting for the periodic check. Used after the expected owner has changed.
- */
+  /**
+   * Rechecks the keyspace without waiting for the periodic check. Used after the expected owner has
+   * changed.
+   */
   public CompletableFuture<Void> refresh() {
     return connection.refresh();
   }

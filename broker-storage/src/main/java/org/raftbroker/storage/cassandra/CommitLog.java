@@ -32,8 +32,10 @@ final class CommitLog extends NodeStateListenerBase {
 
   private static final long DEFAULT_NANOS = TimeUnit.SECONDS.toNanos(10);
 
-  /**  The number of commit log sync periods after which a write is durable. Two are enough, because Cassandra delays writes when an fsync is late by half a period.
- */
+  /**
+   * The number of commit log sync periods after which a write is durable. Two are enough, because
+   * Cassandra delays writes when an fsync is late by half a period.
+   */
   private static final int PERIODS = 2;
 
   private static final String SETTINGS =

@@ -83,8 +83,7 @@ final class Connection implements AutoCloseable {
     connecting.repeat("cassandra-connection", Duration.ZERO, CHECK_PERIOD, this::check);
   }
 
-  /**  Runs a schema operation on the connecting thread, even if the keyspace is not usable yet.
- */
+  /** Runs a schema operation on the connecting thread, even if the keyspace is not usable yet. */
   <T> CompletableFuture<T> administer(Function<Schema, T> step) {
     return CompletableFuture.supplyAsync(() -> withSchema(step), connecting);
   }
@@ -94,8 +93,10 @@ final class Connection implements AutoCloseable {
     return CompletableFuture.runAsync(this::check, connecting);
   }
 
-  /**  Starts a request once the first attempt to connect has succeeded or failed. The broker reports readiness earlier, so its clients would otherwise see errors after every restart.
- */
+  /**
+   * Starts a request once the first attempt to connect has succeeded or failed. The broker reports
+   * readiness earlier, so its clients would otherwise see errors after every restart.
+   */
   <T extends @Nullable Object> CompletableFuture<T> afterFirstAttempt(
       Supplier<CompletableFuture<T>> request) {
     if (!isStarting) {

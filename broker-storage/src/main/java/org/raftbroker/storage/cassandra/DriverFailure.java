@@ -21,9 +21,12 @@ import org.raftbroker.storage.ArchiveException;
 
 /** Translates driver exceptions into operator-facing errors. */
 record DriverFailure(CassandraConfig config) {
-  /**  Translates a request failure. The same problem always produces the same message, so that log messages can be deduplicated.
- * @param what a description of the request, such as {@code a read of messages}
- */
+  /**
+   * Translates a request failure. The same problem always produces the same message, so that log
+   * messages can be deduplicated.
+   *
+   * @param what a description of the request, such as {@code a read of messages}
+   */
   ArchiveException of(String what, Throwable thrown) {
     Throwable cause = mostSpecificCause(thrown);
     for (Throwable inner = cause; inner != null; inner = inner.getCause()) {

@@ -4,13 +4,14 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import org.raftbroker.message.Subject;
 
-/**  The sizes of recently read frames, by subject. They are used to estimate how many rows the next read should request, because Cassandra limits responses by rows, not by bytes. Thread-safe.
+/**
+ * The sizes of recently read frames, by subject. They are used to estimate how many rows the next
+ * read should request, because Cassandra limits responses by rows, not by bytes. Thread-safe.
  */
 final class FrameSizes {
   private static final int MAX_SUBJECTS = 10_000;
 
-  /**  Frame size estimates by subject, in LRU order. Guarded by its own monitor.
- */
+  /** Frame size estimates by subject, in LRU order. Guarded by its own monitor. */
   private final Map<Subject, Integer> bytesBySubject = new LinkedHashMap<>(128, 0.75f, true);
 
   /**

@@ -9,23 +9,24 @@ import org.raftbroker.message.Subject;
  * written again; a cache miss only costs an extra write. Thread-safe.
  */
 final class IndexRows {
-  /**  Maximum number of cached index rows, at about 150 bytes each. Enough for 20,000 concurrently active subjects.
- */
+  /**
+   * Maximum number of cached index rows, at about 150 bytes each. Enough for 20,000 concurrently
+   * active subjects.
+   */
   private static final int MAX_KNOWN = 40_000;
 
-  /**  The cached index rows, in LRU order. Guarded by its own monitor.
- */
+  /** The cached index rows, in LRU order. Guarded by its own monitor. */
   private final Map<Key, Life> knownByKey = new LinkedHashMap<>(1024, 0.75f, true);
 
   /** An index row key. The number identifies the bucket or the epoch. */
   record Key(Subject subject, boolean isEpoch, long number) {}
 
-  /**  The first and the latest expiry written for an index row, in microseconds since the Unix epoch.
- */
+  /**
+   * The first and the latest expiry written for an index row, in microseconds since the Unix epoch.
+   */
   private record Life(long firstMicros, long untilMicros) {}
 
-  /**  Clears the cache, because Cassandra may have lost some of the index rows.
- */
+  /** Clears the cache, because Cassandra may have lost some of the index rows. */
   void forget() {
     synchronized (knownByKey) {
       knownByKey.clear();
@@ -39,8 +40,13 @@ final class IndexRows {
     }
   }
 
-  /**  Returns the expiry with which to write a row that is needed until {@code expiryMicros}. If all messages have the same lifetime, each new message needs the row a little longer. To avoid a write per message, the expiry is extended by the time for which the bucket has been receiving messages. The number of writes then grows logarithmically with that time, and the row outlives the messages by no more than it took to fill the bucket.
- */
+  /**
+   * Returns the expiry with which to write a row that is needed until {@code expiryMicros}. If all
+   * messages have the same lifetime, each new message needs the row a little longer. To avoid a
+   * write per message, the expiry is extended by the time for which the bucket has been receiving
+   * messages. The number of writes then grows logarithmically with that time, and the row outlives
+   * the messages by no more than it took to fill the bucket.
+   */
   long lifetime(Key key, long expiryMicros) {
     synchronized (knownByKey) {
       Life lifetime = knownByKey.get(key);

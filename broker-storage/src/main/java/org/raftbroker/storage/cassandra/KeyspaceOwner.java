@@ -1,6 +1,8 @@
 package org.raftbroker.storage.cassandra;
 
-/**  The expected ownership and replication of the cluster's keyspace.
+/**
+ * The expected ownership and replication of the cluster's keyspace.
+ *
  * @param archiveId the ID shared by the cluster's log, keyspace and catalog
  * @param localCopies how many replicas each shard has
  */
@@ -9,11 +11,9 @@ public record KeyspaceOwner(String archiveId, Claim claim, int localCopies) {
   public enum Claim {
     /** The node has not yet confirmed that its cluster owns the keyspace, and must not use it. */
     PENDING,
-    /**  The keyspace may have no recorded owner, which is allowed below feature level 3.
- */
+    /** The keyspace may have no recorded owner, which is allowed below feature level 3. */
     OPTIONAL,
-    /**  This cluster must be recorded as the keyspace's owner.
- */
+    /** This cluster must be recorded as the keyspace's owner. */
     RECORDED
   }
 }

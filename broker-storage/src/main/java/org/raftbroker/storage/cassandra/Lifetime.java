@@ -10,20 +10,31 @@ final class Lifetime {
   /** Cassandra's maximum TTL: 20 years. */
   private static final long MAX_TTL_SECONDS = 630_720_000;
 
-  /**  The latest row expiration time to use. Cassandra stores expiration times as 32-bit seconds and rejects later times (in 5.0, unless {@code storage_compatibility_mode} was changed). This value is one day before that limit, to allow for clock skew.
- */
+  /**
+   * The latest row expiration time to use. Cassandra stores expiration times as 32-bit seconds and
+   * rejects later times (in 5.0, unless {@code storage_compatibility_mode} was changed). This value
+   * is one day before that limit, to allow for clock skew.
+   */
   private static final long LAST_END_MILLIS = Instant.parse("2038-01-18T03:14:06Z").toEpochMilli();
 
-  /**  The write timestamp of an index row that never expires. It is later than any message's expiration time.
- */
+  /**
+   * The write timestamp of an index row that never expires. It is later than any message's
+   * expiration time.
+   */
   static final long NEVER_MICROS = Instant.parse("9999-12-31T00:00:00Z").toEpochMilli() * 1000;
 
   private Lifetime() {}
 
-  /**  Returns the TTL in seconds that keeps a row until {@code expiresAtMillis}. The TTL is rounded up and increased by one, because Cassandra rounds the time of the write down. 
- * <p>Returns {@link #NO_TTL} for a row that never expires, or that lives longer than Cassandra supports. A shorter TTL would lose a message too early; without a TTL, the row only takes space, because readers check the time in the frame.
- * @param expiresAtMillis 0 for no expiration
- */
+  /**
+   * Returns the TTL in seconds that keeps a row until {@code expiresAtMillis}. The TTL is rounded
+   * up and increased by one, because Cassandra rounds the time of the write down.
+   *
+   * <p>Returns {@link #NO_TTL} for a row that never expires, or that lives longer than Cassandra
+   * supports. A shorter TTL would lose a message too early; without a TTL, the row only takes
+   * space, because readers check the time in the frame.
+   *
+   * @param expiresAtMillis 0 for no expiration
+   */
   static int ttlSeconds(long expiresAtMillis, long nowMillis) {
     if (expiresAtMillis == 0 || expiresAtMillis > LAST_END_MILLIS) {
       return NO_TTL;

@@ -8,8 +8,10 @@ import org.slf4j.LoggerFactory;
 
 /** Logs the start and end of a Cassandra outage instead of every failed request. Thread-safe. */
 final class Outage {
-  /**  The minimum time since the last failure before a successful request ends an outage. Some requests succeed even during an outage.
- */
+  /**
+   * The minimum time since the last failure before a successful request ends an outage. Some
+   * requests succeed even during an outage.
+   */
   private static final Duration QUIET = Duration.ofSeconds(5);
 
   private static final Logger log = LoggerFactory.getLogger(CassandraArchive.class);

@@ -60,8 +60,11 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
             });
   }
 
-  /**  Returns up to {@code limit} buckets between {@code from} and {@code to} that may contain rows, in ascending order. All results come from the first epoch that has such buckets. A returned bucket may be empty, because its rows can expire shortly before its index row.
- */
+  /**
+   * Returns up to {@code limit} buckets between {@code from} and {@code to} that may contain rows,
+   * in ascending order. All results come from the first epoch that has such buckets. A returned
+   * bucket may be empty, because its rows can expire shortly before its index row.
+   */
   CompletableFuture<List<Long>> nextBuckets(Subject subject, long from, long to, int limit) {
     if (from > to) {
       return CompletableFuture.completedFuture(List.of());
@@ -161,8 +164,11 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
     return bytes;
   }
 
-  /**  The state of one range read. It proceeds from bucket to bucket, and queries the index only after an empty bucket, because consecutive buckets normally all have rows. Only one request at a time is in progress, so no two threads use this object at once.
- */
+  /**
+   * The state of one range read. It proceeds from bucket to bucket, and queries the index only
+   * after an empty bucket, because consecutive buckets normally all have rows. Only one request at
+   * a time is in progress, so no two threads use this object at once.
+   */
   private final class Run {
     private final Subject subject;
     private final long toId;
@@ -236,8 +242,10 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
       return !found.isEmpty() && bytes >= maxBytes;
     }
 
-    /**  Adds the page's rows to the result, starting at index {@code from}, until the size limit is reached.
- */
+    /**
+     * Adds the page's rows to the result, starting at index {@code from}, until the size limit is
+     * reached.
+     */
     private CompletableFuture<Void> take(List<Row> page, int from) {
       for (int i = from; i < page.size() && !isFull(); i++) {
         CompletableFuture<StoredMessage> message = message(subject, page.get(i));

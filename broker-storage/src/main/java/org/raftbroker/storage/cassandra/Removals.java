@@ -17,8 +17,10 @@ import org.raftbroker.message.Subject;
  * cross long gaps.
  */
 record Removals(Requests requests, Reads reads) {
-  /**  Maximum number of buckets removed per call, so that removals do not starve the archiver's other work.
- */
+  /**
+   * Maximum number of buckets removed per call, so that removals do not starve the archiver's other
+   * work.
+   */
   private static final int MAX_BUCKETS = 16;
 
   private static final String REMOVAL = "a message deletion";
@@ -62,11 +64,12 @@ record Removals(Requests requests, Reads reads) {
             next -> Math.max(from, next.isEmpty() ? last - MAX_BUCKETS + 1 : next.get(0) - 1));
   }
 
-  /** 
- * @param micros the deletion timestamp, which must not precede any row's timestamp; see {@link Writes}
- * @param indexed the buckets that have an index row
- * @param dropsIndex whether all of the subject's index rows can be deleted
- */
+  /**
+   * @param micros the deletion timestamp, which must not precede any row's timestamp; see {@link
+   *     Writes}
+   * @param indexed the buckets that have an index row
+   * @param dropsIndex whether all of the subject's index rows can be deleted
+   */
   private record Removal(
       Requests requests,
       Subject subject,
@@ -83,8 +86,10 @@ record Removals(Requests requests, Reads reads) {
       return removed;
     }
 
-    /**  Removes a bucket. If the bucket is expected to have rows, a tombstone is written even if it appears empty, because a delayed write may still arrive.
- */
+    /**
+     * Removes a bucket. If the bucket is expected to have rows, a tombstone is written even if it
+     * appears empty, because a delayed write may still arrive.
+     */
     private CompletableFuture<Void> removeBucket(long bucket, boolean isExpected) {
       return requests
           .send(REMOVAL, Cql.SELECT_PARTS, subject.name(), bucket, toId)

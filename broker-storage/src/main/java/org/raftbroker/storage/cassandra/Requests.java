@@ -53,10 +53,15 @@ final class Requests {
     return connection.version() >= FeatureLevel.ISOLATION;
   }
 
-  /**  Sends one statement.
- * @param what a description of the request for error messages, such as {@code a read of messages}. It must not name a subject, because {@code /readyz} shows failures without authentication
- * @return a future that fails only with {@link ArchiveException}, and completes within the request timeout, including the wait in the queue
- */
+  /**
+   * Sends one statement.
+   *
+   * @param what a description of the request for error messages, such as {@code a read of
+   *     messages}. It must not name a subject, because {@code /readyz} shows failures without
+   *     authentication
+   * @return a future that fails only with {@link ArchiveException}, and completes within the
+   *     request timeout, including the wait in the queue
+   */
   CompletableFuture<AsyncResultSet> send(String what, Cql statement, Object... values) {
     return send(what, connected -> connected.bind(statement, values));
   }

@@ -29,8 +29,10 @@ import org.slf4j.LoggerFactory;
  * do so concurrently. The version of the tables is the feature level for which they were created.
  */
 record Schema(CassandraConfig config, CqlSession session) {
-  /**  The schema change timeout. It is long, because a schema change must reach all Cassandra nodes, including busy nodes.
- */
+  /**
+   * The schema change timeout. It is long, because a schema change must reach all Cassandra nodes,
+   * including busy nodes.
+   */
   private static final Duration CHANGE_LIMIT = Duration.ofSeconds(30);
 
   private static final Logger log = LoggerFactory.getLogger(CassandraArchive.class);
@@ -106,9 +108,12 @@ record Schema(CassandraConfig config, CqlSession session) {
     return row == null ? null : row.getString(0);
   }
 
-  /**  Records the owner, and migrates the tables to feature level 3. Blocks; idempotent.
- * @param isNew whether the cluster has archived nothing yet, in which case any existing message belongs to another cluster
- */
+  /**
+   * Records the owner, and migrates the tables to feature level 3. Blocks; idempotent.
+   *
+   * @param isNew whether the cluster has archived nothing yet, in which case any existing message
+   *     belongs to another cluster
+   */
   void claim(String archiveId, boolean isNew) {
     var unused = requireTables();
     requireOwner(archiveId, true);
@@ -129,8 +134,10 @@ record Schema(CassandraConfig config, CqlSession session) {
     }
   }
 
-  /**  Returns an explanation if the keyspace's replication factor is too low to allow evicting local copies, or null if it is sufficient. Blocks.
- */
+  /**
+   * Returns an explanation if the keyspace's replication factor is too low to allow evicting local
+   * copies, or null if it is sufficient. Blocks.
+   */
   @Nullable String replicationShortfall(int localCopies) {
     int copies = copies();
     int required = config.requiredCopies(localCopies);
@@ -165,8 +172,10 @@ record Schema(CassandraConfig config, CqlSession session) {
             .count();
   }
 
-  /**  Checks that the user may read and write the tables. The probe requests cannot affect real messages, because they use a subject with a space, which is invalid.
- */
+  /**
+   * Checks that the user may read and write the tables. The probe requests cannot affect real
+   * messages, because they use a subject with a space, which is invalid.
+   */
   void requirePrivileges() {
     Map<String, String> keys =
         new TreeMap<>(
@@ -240,8 +249,10 @@ record Schema(CassandraConfig config, CqlSession session) {
         .log("archive tables are ready");
   }
 
-  /**  Replaces time-window compaction in tables created by version 1.1, unless an operator has chosen another compaction strategy.
- */
+  /**
+   * Replaces time-window compaction in tables created by version 1.1, unless an operator has chosen
+   * another compaction strategy.
+   */
   private void replaceTimeWindowCompaction() {
     String cql =
         "SELECT table_name, compaction FROM system_schema.tables WHERE keyspace_name = ? AND"

@@ -26,8 +26,10 @@ record SchemaStatements(CassandraConfig config) {
   /** A table with its columns and options, and the first feature level that has it. */
   record Table(int level, String name, String definition) {}
 
-  /**  The tables in creation order. The version table is created first, but its row is written only after all tables exist.
- */
+  /**
+   * The tables in creation order. The version table is created first, but its row is written only
+   * after all tables exist.
+   */
   static final List<Table> TABLES =
       List.of(
           new Table(1, VERSION_TABLE, "(name text PRIMARY KEY, version int) WITH"),

@@ -28,12 +28,16 @@ import org.slf4j.LoggerFactory;
 
 /** Opens driver sessions. Passwords and certificates are reloaded for each connection. */
 record SessionFactory(CassandraConfig config, CommitLog commitLog) {
-  /**  Maximum reconnect backoff. The driver retries after 1, 2 and 4 seconds, and then every 5 seconds.
- */
+  /**
+   * Maximum reconnect backoff. The driver retries after 1, 2 and 4 seconds, and then every 5
+   * seconds.
+   */
   private static final Duration MAX_RECONNECT = Duration.ofSeconds(5);
 
-  /**  The heartbeat interval. An unresponsive Cassandra node is detected after this interval plus the request timeout.
- */
+  /**
+   * The heartbeat interval. An unresponsive Cassandra node is detected after this interval plus the
+   * request timeout.
+   */
   private static final Duration HEARTBEAT = Duration.ofSeconds(5);
 
   private static final Logger log = LoggerFactory.getLogger(CassandraArchive.class);

@@ -17,20 +17,33 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.cassandra.Connection.Connected;
 
-/**  Writes messages: first the index rows, without which the messages could not be found, then the parts of large frames, then the messages. So a message that can be read is complete, even if a write fails partway. 
- * <p>A row's timestamp is the time at which its message was published. A message never changes, so writing it again changes nothing. A deletion has its own time as the timestamp, so it wins over a stale leader that writes the messages again. An index row's timestamp is the time until which it is needed, so the write with the longest lifetime wins. 
- * <p>Reads and removals go directly to the bucket in which they start. So from feature level 3 on, a subject's first bucket has no index rows, and a subject with one message costs one write.
- * @param minTimestampMicros the minimum write timestamp; positive only for a repair, which must override an accidental deletion
+/**
+ * Writes messages: first the index rows, without which the messages could not be found, then the
+ * parts of large frames, then the messages. So a message that can be read is complete, even if a
+ * write fails partway.
+ *
+ * <p>A row's timestamp is the time at which its message was published. A message never changes, so
+ * writing it again changes nothing. A deletion has its own time as the timestamp, so it wins over a
+ * stale leader that writes the messages again. An index row's timestamp is the time until which it
+ * is needed, so the write with the longest lifetime wins.
+ *
+ * <p>Reads and removals go directly to the bucket in which they start. So from feature level 3 on,
+ * a subject's first bucket has no index rows, and a subject with one message costs one write.
+ *
+ * @param minTimestampMicros the minimum write timestamp; positive only for a repair, which must
+ *     override an accidental deletion
  */
 record Writes(Requests requests, IndexRows index, long minTimestampMicros) {
-  /**  Maximum number of rows per batch; batches of larger messages reach the byte limit first. On two cores, batches of 200 rows of 256 bytes were written 1.1 to 1.5 times as fast as batches of 100 or 50.
- */
+  /**
+   * Maximum number of rows per batch; batches of larger messages reach the byte limit first. On two
+   * cores, batches of 200 rows of 256 bytes were written 1.1 to 1.5 times as fast as batches of 100
+   * or 50.
+   */
   private static final int BATCH_ROWS = 200;
 
   private static final int BATCH_BYTES = 64 * 1024;
 
-  /**  The margin by which index rows and large-frame parts outlive their message.
- */
+  /** The margin by which index rows and large-frame parts outlive their message. */
   private static final long SLACK_MILLIS = 2_000;
 
   CompletableFuture<Void> write(
@@ -72,8 +85,10 @@ record Writes(Requests requests, IndexRows index, long minTimestampMicros) {
     }
   }
 
-  /**  Returns the index rows that must be written because they may be missing or may expire before the messages.
- */
+  /**
+   * Returns the index rows that must be written because they may be missing or may expire before
+   * the messages.
+   */
   private List<Needed> missing(
       Map<Partition, List<StoredMessage>> byPartition, ToLongFunction<Subject> startIds) {
     boolean indexesAll = !requests.omitsFirstBuckets();
@@ -142,8 +157,7 @@ record Writes(Requests requests, IndexRows index, long minTimestampMicros) {
         });
   }
 
-  /**  Groups the messages into single-partition batches, preserving message order.
- */
+  /** Groups the messages into single-partition batches, preserving message order. */
   private static List<List<StoredMessage>> batches(
       Map<Partition, List<StoredMessage>> byPartition) {
     List<List<StoredMessage>> batches = new ArrayList<>();

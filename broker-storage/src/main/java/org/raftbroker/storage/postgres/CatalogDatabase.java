@@ -26,8 +26,11 @@ import org.slf4j.LoggerFactory;
 final class CatalogDatabase implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(CatalogDatabase.class);
 
-  /**  Maximum number of connections per node. Each shard's archiver runs one short transaction per second, so four connections serve many shards. By default, PostgreSQL allows only 100 connections in total.
- */
+  /**
+   * Maximum number of connections per node. Each shard's archiver runs one short transaction per
+   * second, so four connections serve many shards. By default, PostgreSQL allows only 100
+   * connections in total.
+   */
   static final int MAX_CONNECTIONS = 4;
 
   // SQLSTATEs
@@ -217,8 +220,10 @@ final class CatalogDatabase implements AutoCloseable {
     }
   }
 
-  /**  Converts a timeout to whole seconds for the driver. Rounds up, because 0 would disable the timeout.
- */
+  /**
+   * Converts a timeout to whole seconds for the driver. Rounds up, because 0 would disable the
+   * timeout.
+   */
   private static int seconds(long millis) {
     return Math.toIntExact((millis + 999) / 1000);
   }

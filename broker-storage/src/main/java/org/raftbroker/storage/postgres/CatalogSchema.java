@@ -37,10 +37,14 @@ record CatalogSchema(PostgresConfig config, String clusterName, int shards) {
    */
   private static final int LOCK_RETRIES = 30;
 
-  /**  Prepares the schema for the first feature level, unless it is already at a higher level. Safe when several nodes run it concurrently: Flyway holds a lock in the database, and one row decides which cluster owns the catalog.
- * @throws org.flywaydb.core.api.FlywayException if a migration fails
- * @throws ArchiveException if the schema is newer, or belongs to another cluster
- */
+  /**
+   * Prepares the schema for the first feature level, unless it is already at a higher level. Safe
+   * when several nodes run it concurrently: Flyway holds a lock in the database, and one row
+   * decides which cluster owns the catalog.
+   *
+   * @throws org.flywaydb.core.api.FlywayException if a migration fails
+   * @throws ArchiveException if the schema is newer, or belongs to another cluster
+   */
   void prepare(DataSource database) throws SQLException {
     try (Connection connection = database.getConnection()) {
       connection.setAutoCommit(true);
@@ -54,8 +58,11 @@ record CatalogSchema(PostgresConfig config, String clusterName, int shards) {
     }
   }
 
-  /**  Applies the session settings at the start of each transaction, because a pooler such as PgBouncer may run each transaction in another session. The timeouts make the server release the locks of a node that hangs.
- */
+  /**
+   * Applies the session settings at the start of each transaction, because a pooler such as
+   * PgBouncer may run each transaction in another session. The timeouts make the server release the
+   * locks of a node that hangs.
+   */
   void beginTransaction(Connection connection) throws SQLException {
     Sql.update(
         connection,

@@ -97,8 +97,7 @@ public final class PostgresCatalog implements Catalog {
       VALUES (?, ?, ?, -1, 0) ON CONFLICT (shard) DO NOTHING\
       """;
 
-  /**  Fences the archivers of child shards, because a recovery may undo splits.
- */
+  /** Fences the archivers of child shards, because a recovery may undo splits. */
   private static final String END_CHILDREN =
       """
       UPDATE shards SET incarnation = ?, log_id = ?, archived_index = -1, archived_at = NULL,
@@ -106,8 +105,10 @@ public final class PostgresCatalog implements Catalog {
       WHERE shard % ? = ? AND incarnation < ?\
       """;
 
-  /**  Upserts reserved ranges. The input may contain a range twice if the range was extended within one archiver step.
- */
+  /**
+   * Upserts reserved ranges. The input may contain a range twice if the range was extended within
+   * one archiver step.
+   */
   private static final String UPSERT_RESERVED =
       """
       INSERT INTO reserved_ids AS known (subject, from_id, to_id)
@@ -181,10 +182,12 @@ public final class PostgresCatalog implements Catalog {
     }
   }
 
-  /**  Fails unless a restored cluster may use this catalog. Blocks.
- * @param archiveId the restored cluster's archive ID; empty if it had none
- * @param takesOver whether the restored cluster replaces the original; false for a recovery drill
- */
+  /**
+   * Fails unless a restored cluster may use this catalog. Blocks.
+   *
+   * @param archiveId the restored cluster's archive ID; empty if it had none
+   * @param takesOver whether the restored cluster replaces the original; false for a recovery drill
+   */
   public void requireRestorable(String archiveId, boolean takesOver) {
     if (archiveId.isEmpty() && !archiveId().isEmpty()) {
       throw new ArchiveException(
@@ -252,8 +255,10 @@ public final class PostgresCatalog implements Catalog {
         });
   }
 
-  /**  Records the start of an incarnation. Returns false if the same or a later incarnation has already started.
- */
+  /**
+   * Records the start of an incarnation. Returns false if the same or a later incarnation has
+   * already started.
+   */
   private static boolean begin(Connection connection, HashRange range, Incarnation incarnation)
       throws SQLException {
     boolean isNew =
@@ -349,8 +354,7 @@ public final class PostgresCatalog implements Catalog {
         });
   }
 
-  /**  Deletes obsolete subject rows among those that the resynchronization did not write.
- */
+  /** Deletes obsolete subject rows among those that the resynchronization did not write. */
   private void deleteUnwritten(
       Connection connection, ArchiveStep all, Predicate<Subject> isObsolete) throws SQLException {
     String sql =
@@ -515,9 +519,12 @@ public final class PostgresCatalog implements Catalog {
     return Instant.ofEpochMilli(millis).atOffset(ZoneOffset.UTC);
   }
 
-  /**  Returns a page of an initial shard's subjects in name order, including subjects that splits have moved to other shards.
- * @param afterName the last name of the previous page; empty for the first page
- */
+  /**
+   * Returns a page of an initial shard's subjects in name order, including subjects that splits
+   * have moved to other shards.
+   *
+   * @param afterName the last name of the previous page; empty for the first page
+   */
   public List<ArchivedSubject> subjects(int shard, String afterName, int limit) {
     String sql =
         "SELECT name, last_id, archived_id, archived_message_id, archived_checksum,"

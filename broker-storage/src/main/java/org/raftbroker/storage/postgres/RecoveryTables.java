@@ -16,8 +16,10 @@ import org.raftbroker.storage.Incarnation;
  * throws {@link ArchiveException} if the database fails.
  */
 public final class RecoveryTables {
-  /**  Deletes superseded snapshots. A snapshot from before a split is kept until the new shard has its own snapshot.
- */
+  /**
+   * Deletes superseded snapshots. A snapshot from before a split is kept until the new shard has
+   * its own snapshot.
+   */
   private static final String DELETE_SUPERSEDED =
       """
       WITH superseded AS (
@@ -31,8 +33,10 @@ public final class RecoveryTables {
       DELETE FROM snapshot_pages WHERE (shard, modulus) IN (SELECT * FROM superseded)\
       """;
 
-  /**  Deletes unreferenced pages. The previous snapshot's pages are kept, because a recovery drill may be reading them.
- */
+  /**
+   * Deletes unreferenced pages. The previous snapshot's pages are kept, because a recovery drill
+   * may be reading them.
+   */
   private static final String DELETE_UNUSED =
       """
       DELETE FROM snapshot_pages AS page USING snapshots AS previous
@@ -90,8 +94,7 @@ public final class RecoveryTables {
     return !query(sql, row -> row.getInt(1), period.toSeconds()).isEmpty();
   }
 
-  /**  Returns the hashes of the snapshot pages that are already stored.
- */
+  /** Returns the hashes of the snapshot pages that are already stored. */
   public Set<String> pageHashes(HashRange range) {
     return database.call(connection -> pageHashes(connection, range));
   }
@@ -139,8 +142,10 @@ public final class RecoveryTables {
                 List.of((String[]) row.getArray(4).getArray())));
   }
 
-  /**  Returns a snapshot page. Fails if the page was deleted, which can happen once two newer snapshots have been saved.
- */
+  /**
+   * Returns a snapshot page. Fails if the page was deleted, which can happen once two newer
+   * snapshots have been saved.
+   */
   public byte[] page(HashRange range, String sha256) {
     String sql =
         "SELECT content FROM snapshot_pages WHERE shard = ? AND modulus = ? AND sha256 = ?";
@@ -159,8 +164,10 @@ public final class RecoveryTables {
     database.call(connection -> Sql.update(connection, sql, timeMillis, skippedIds));
   }
 
-  /**  Returns the largest number of IDs skipped in total by any recovery since the given time, or 0 if there was no recovery.
- */
+  /**
+   * Returns the largest number of IDs skipped in total by any recovery since the given time, or 0
+   * if there was no recovery.
+   */
   public long skippedIdsSince(long timeMillis) {
     return query(
             "SELECT skipped_ids FROM recoveries WHERE time_millis >= ?",

@@ -29,8 +29,7 @@ final class Sql {
     }
   }
 
-  /**  Executes an update, and returns the number of affected rows.
- */
+  /** Executes an update, and returns the number of affected rows. */
   static int update(Connection connection, String sql, Object... values) throws SQLException {
     try (PreparedStatement statement = connection.prepareStatement(sql)) {
       bind(statement, values);

@@ -46,8 +46,7 @@ final class Database implements AutoCloseable {
    */
   private static final long ROOM_POLL_NANOS = 1_000_000;
 
-  /**  Maximum delay before a throttled write is retried, because throttling may end at any time.
- */
+  /** Maximum delay before a throttled write is retried, because throttling may end at any time. */
   private static final long MAX_DELAY_NANOS = 1_000_000_000;
 
   /** Returned by {@link #messageInMemory} if a disk read is required. */
@@ -111,8 +110,10 @@ final class Database implements AutoCloseable {
     return whileOpen("read", () -> db.get(family, key));
   }
 
-  /**  Returns a message frame without reading the disk. Returns null if the message does not exist, or {@link #NOT_IN_MEMORY} if a disk read is required.
- */
+  /**
+   * Returns a message frame without reading the disk. Returns null if the message does not exist,
+   * or {@link #NOT_IN_MEMORY} if a disk read is required.
+   */
   byte @Nullable [] messageInMemory(byte[] key) {
     return whileOpen(
         "read",
@@ -417,9 +418,9 @@ final class Database implements AutoCloseable {
     }
   }
 
-  /** 
- * @param what the end of the error message, for example "has no name for subject 7"
- */
+  /**
+   * @param what the end of the error message, for example "has no name for subject 7"
+   */
   StoreException problem(String what) {
     return new StoreException("the store in " + directory + " " + what);
   }

@@ -20,7 +20,12 @@ import org.raftbroker.storage.GroupChanges.CursorKey;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
-/**  A table with one value per group and subject. All values changed by a log entry share one row, a <em>delta</em>, and the values of all deltas are also kept in memory. When the oldest delta is retired, only those of its values that have not changed since are written as individual rows. A busy subject therefore needs no per-message row read or write. Only the apply thread writes; any thread may read.
+/**
+ * A table with one value per group and subject. All values changed by a log entry share one row, a
+ * <em>delta</em>, and the values of all deltas are also kept in memory. When the oldest delta is
+ * retired, only those of its values that have not changed since are written as individual rows. A
+ * busy subject therefore needs no per-message row read or write. Only the apply thread writes; any
+ * thread may read.
  */
 final class DeltaRows {
   /** The value that deletes a row. */
@@ -34,8 +39,10 @@ final class DeltaRows {
     /** Called when an in-memory value changes. Null means that there is no value in memory. */
     default void replaced(CursorKey key, byte @Nullable [] before, byte @Nullable [] after) {}
 
-    /**  Called when a value's delta is retired. Returns whether the value must be written as an individual row.
- */
+    /**
+     * Called when a value's delta is retired. Returns whether the value must be written as an
+     * individual row.
+     */
     default boolean retiring(WriteBatch batch, CursorKey key, byte[] rowKey, byte[] value)
         throws RocksDBException {
       return true;
@@ -53,8 +60,7 @@ final class DeltaRows {
   private final Deque<Delta> deltas = new ArrayDeque<>();
   private long bytes;
 
-  /**  The in-memory copy of a value that is stored in a delta.
- */
+  /** The in-memory copy of a value that is stored in a delta. */
   private static final class Recent {
     final CursorKey key;
     // The current value, which is null only before initialization.
@@ -72,9 +78,10 @@ final class DeltaRows {
    */
   private record Delta(long logIndex, List<Recent> values, long bytes) {}
 
-  /** 
- * @param maxBytes the maximum heap memory for delta values; the latest delta may exceed this limit
- */
+  /**
+   * @param maxBytes the maximum heap memory for delta values; the latest delta may exceed this
+   *     limit
+   */
   DeltaRows(Database db, byte rowTag, byte deltaTag, LongSupplier maxBytes, Observer observer) {
     this.db = db;
     this.rowTag = rowTag;
@@ -145,8 +152,10 @@ final class DeltaRows {
     };
   }
 
-  /**  Retires the oldest deltas until {@code excessBytes} have been freed, and returns the number of retired deltas.
- */
+  /**
+   * Retires the oldest deltas until {@code excessBytes} have been freed, and returns the number of
+   * retired deltas.
+   */
   private int retire(WriteBatch batch, long excessBytes) throws RocksDBException {
     int retired = 0;
     long left = excessBytes;

@@ -31,8 +31,10 @@ final class GarbageTracker {
 
   private static final long MAX_REWRITTEN_IF_URGENT = 256;
 
-  /**  The number of consecutive checks in which the store must be smaller before it is compacted. One check is not enough, because deletions come in bursts.
- */
+  /**
+   * The number of consecutive checks in which the store must be smaller before it is compacted. One
+   * check is not enough, because deletions come in bursts.
+   */
   static final int CHECKS = 5;
 
   /** The approximate size of an idempotency key or an expiry index row. */
@@ -153,8 +155,9 @@ final class GarbageTracker {
     }
   }
 
-  /**  Plans compactions where they would reclaim enough space. Returns whether there is new garbage.
- */
+  /**
+   * Plans compactions where they would reclaim enough space. Returns whether there is new garbage.
+   */
   private boolean plan(boolean urgent) {
     List<Range> ranges;
     long worthBytes;

@@ -38,8 +38,7 @@ import org.rocksdb.WriteBatch;
  * memory, because each publish needs them. Only the apply thread writes; any thread may read.
  */
 final class GroupRows {
-  /**  The number of pattern comparisons that cost about as much as one group update.
- */
+  /** The number of pattern comparisons that cost about as much as one group update. */
   private static final int COMPARISONS_PER_UPDATE = 16;
 
   /** Maximum number of dead-letter bytes to measure exactly. The rest is estimated. */

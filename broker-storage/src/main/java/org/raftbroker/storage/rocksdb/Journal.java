@@ -20,12 +20,18 @@ import org.raftbroker.storage.ShardReader;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
-/**  The IDs of a shard's newest messages in publish order, one row per log entry. Messages are stored by subject, so the journal is needed to find new messages without scanning every subject. 
- * <p>The journal has two halves; when the newer half is full, the older half is dropped. Replicas may differ in how much history they retain. Only the apply thread writes; any thread may read.
+/**
+ * The IDs of a shard's newest messages in publish order, one row per log entry. Messages are stored
+ * by subject, so the journal is needed to find new messages without scanning every subject.
+ *
+ * <p>The journal has two halves; when the newer half is full, the older half is dropped. Replicas
+ * may differ in how much history they retain. Only the apply thread writes; any thread may read.
  */
 final class Journal {
-  /**  The default journal size. It holds five million messages on distinct subjects, or more if messages share subjects.
- */
+  /**
+   * The default journal size. It holds five million messages on distinct subjects, or more if
+   * messages share subjects.
+   */
   static final long DEFAULT_BYTES = 256L << 20;
 
   /** Maximum number of bytes scanned per read, so that other reads are not starved. */

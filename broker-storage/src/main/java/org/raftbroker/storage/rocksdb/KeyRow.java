@@ -22,8 +22,10 @@ import org.raftbroker.storage.KeyState;
 final class KeyRow {
   private static final int ALONE = 128;
 
-  /**  The suffix that identifies the spill marker. The marker records until when keys that collided in this row are stored in other rows.
- */
+  /**
+   * The suffix that identifies the spill marker. The marker records until when keys that collided
+   * in this row are stored in other rows.
+   */
   private static final int SPILLED = ALONE + 1;
 
   /** Maximum entry size: a suffix, three varints of up to ten bytes, and a hash. */
@@ -75,8 +77,10 @@ final class KeyRow {
     replace(new Known(end(key), subjectNumber, state));
   }
 
-  /**  Records that a key collided with another subject's key in this row, and is stored in a different row until the given log time.
- */
+  /**
+   * Records that a key collided with another subject's key in this row, and is stored in a
+   * different row until the given log time.
+   */
   void spill(long forgottenAtMillis) {
     Known before = find(SPILLED);
     if (before == null || before.state.forgottenAtMillis() < forgottenAtMillis) {

@@ -13,12 +13,22 @@ import org.raftbroker.storage.ShardView.ExpiringKeys;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
-/**  The idempotency keys of a shard. Keys that differ only in their last character share a row. The row belongs to one subject or, if the keys begin with {@value #OF_ALL_SUBJECTS}, to all subjects. So a client that numbers its keys, as the official clients do, reads and writes one row for dozens of messages. With one row per key, storing the keys cost several times as much as storing the messages. 
- * <p>Each row is indexed by the time at which some of its keys expire. Confined to the apply thread.
+/**
+ * The idempotency keys of a shard. Keys that differ only in their last character share a row. The
+ * row belongs to one subject or, if the keys begin with {@value #OF_ALL_SUBJECTS}, to all subjects.
+ * So a client that numbers its keys, as the official clients do, reads and writes one row for
+ * dozens of messages. With one row per key, storing the keys cost several times as much as storing
+ * the messages.
+ *
+ * <p>Each row is indexed by the time at which some of its keys expire. Confined to the apply
+ * thread.
  */
 final class KeyRows {
-  /**  The prefix of keys whose rows are shared by all subjects. If several subjects use the same such key, the first subject stores it in the shared row, and the others in their own rows. The shared row records the collision, so that other keys need no second read.
- */
+  /**
+   * The prefix of keys whose rows are shared by all subjects. If several subjects use the same such
+   * key, the first subject stores it in the shared row, and the others in their own rows. The
+   * shared row records the collision, so that other keys need no second read.
+   */
   private static final char OF_ALL_SUBJECTS = '#';
 
   /** Heap usage of an empty row and its map entry. */
@@ -45,9 +55,9 @@ final class KeyRows {
     }
   }
 
-  /** 
- * @param maxBytes the maximum heap memory for caching recently used rows
- */
+  /**
+   * @param maxBytes the maximum heap memory for caching recently used rows
+   */
   KeyRows(RocksShardStore store, LongSupplier maxBytes) {
     this.store = store;
     this.maxBytes = maxBytes;

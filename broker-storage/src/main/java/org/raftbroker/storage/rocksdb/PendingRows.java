@@ -27,9 +27,9 @@ final class PendingRows {
   private final NavigableSet<Pending> recent = new ConcurrentSkipListSet<>();
   private final DeltaRows bySubject;
 
-  /** 
- * @param maxBytes the maximum heap memory used by delta entries
- */
+  /**
+   * @param maxBytes the maximum heap memory used by delta entries
+   */
   PendingRows(Database db, LongSupplier maxBytes) {
     this.db = db;
     this.bySubject = new DeltaRows(db, Rows.PENDING, Rows.PENDING_DELTA, maxBytes, new ByTime());

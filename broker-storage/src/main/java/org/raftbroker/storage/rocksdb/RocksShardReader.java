@@ -38,8 +38,10 @@ import org.raftbroker.storage.rocksdb.Database.Row;
 
 /** Reads a replica's applied state. Thread-safe. */
 class RocksShardReader implements ShardReader {
-  /**  Maximum number of messages to read with point lookups, which use the Bloom filters. An iterator loads a block from every uncompacted file, even for a short read.
- */
+  /**
+   * Maximum number of messages to read with point lookups, which use the Bloom filters. An iterator
+   * loads a block from every uncompacted file, even for a short read.
+   */
   private static final int MAX_POINT_READS = 64;
 
   final RocksShardStore store;

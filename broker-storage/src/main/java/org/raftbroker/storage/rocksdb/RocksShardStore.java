@@ -53,8 +53,10 @@ public final class RocksShardStore implements AutoCloseable {
   /** Minimum size of removed messages for which their size marks are also range-deleted. */
   private static final long MIN_RANGE_MARKED_BYTES = 64L << 20;
 
-  /**  With an archive, only messages that expire this soon get a row in the expiry index. Other messages are evicted before they expire, and would leave stale index rows.
- */
+  /**
+   * With an archive, only messages that expire this soon get a row in the expiry index. Other
+   * messages are evicted before they expire, and would leave stale index rows.
+   */
   private static final long MAX_LOCAL_EXPIRY_MILLIS = TimeUnit.DAYS.toMillis(1);
 
   final Database db;
@@ -320,8 +322,10 @@ public final class RocksShardStore implements AutoCloseable {
     }
   }
 
-  /**  Returns whether a subject existed before the current log entry. This can usually be derived from the subject's new state.
- */
+  /**
+   * Returns whether a subject existed before the current log entry. This can usually be derived
+   * from the subject's new state.
+   */
   private boolean existed(Subject subject, SubjectState changed, long nowMillis) {
     if (changed.number() > position.lastSubjectNumber()) {
       return false;
@@ -535,17 +539,26 @@ public final class RocksShardStore implements AutoCloseable {
         });
   }
 
-  /**  Copies the whole store to {@code directory}, which must not exist and must be on the same file system (files are hard links). The copy is durable, and contains only complete log entries: all entries applied before the call, and perhaps later ones; see {@link RocksStores#lastEntry}.
- */
+  /**
+   * Copies the whole store to {@code directory}, which must not exist and must be on the same file
+   * system (files are hard links). The copy is durable, and contains only complete log entries: all
+   * entries applied before the call, and perhaps later ones; see {@link RocksStores#lastEntry}.
+   */
   public void checkpoint(Path directory) {
     db.checkpoint(directory);
   }
 
-  /**  Reclaims the disk space of deleted data, if the store has stayed a few megabytes below its peak size for the last few calls. Must be called every second, on one thread. Blocks while it rewrites files; entries are applied meanwhile. A checkpoint keeps the files that it links to.
- * @param urgent whether the disk is short of space, in which case compaction starts immediately, even if the store has not shrunk, and at a higher cost
- * @param roomBytes the approximate maximum number of bytes to write; the next call resumes the remaining work
- * @return whether there was anything to compact
- */
+  /**
+   * Reclaims the disk space of deleted data, if the store has stayed a few megabytes below its peak
+   * size for the last few calls. Must be called every second, on one thread. Blocks while it
+   * rewrites files; entries are applied meanwhile. A checkpoint keeps the files that it links to.
+   *
+   * @param urgent whether the disk is short of space, in which case compaction starts immediately,
+   *     even if the store has not shrunk, and at a higher cost
+   * @param roomBytes the approximate maximum number of bytes to write; the next call resumes the
+   *     remaining work
+   * @return whether there was anything to compact
+   */
   public boolean compact(boolean urgent, long roomBytes) {
     return garbage.compact(urgent, roomBytes);
   }
@@ -585,8 +598,7 @@ public final class RocksShardStore implements AutoCloseable {
     return name;
   }
 
-  /**  Returns the subject with the given number, or null if its rows were deleted.
- */
+  /** Returns the subject with the given number, or null if its rows were deleted. */
   @Nullable Subject nameIfKnown(long number) {
     byte[] name = db.get(Rows.numbers(Rows.NAME, number));
     return name == null ? null : Subject.accepted(new String(name, StandardCharsets.UTF_8));

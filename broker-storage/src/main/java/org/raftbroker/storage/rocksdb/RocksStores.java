@@ -56,8 +56,10 @@ public final class RocksStores implements AutoCloseable {
    */
   private static final int LEVEL0_FILES = 16;
 
-  /**  The number of level-0 files that are compacted together for non-message rows. It is low, because each new idempotency key is looked up in every level-0 file.
- */
+  /**
+   * The number of level-0 files that are compacted together for non-message rows. It is low,
+   * because each new idempotency key is looked up in every level-0 file.
+   */
   private static final int ROW_LEVEL0_FILES = 4;
 
   /**
@@ -68,8 +70,10 @@ public final class RocksStores implements AutoCloseable {
   private static final int BACKGROUND_THREADS =
       Math.max(2, Math.min(Runtime.getRuntime().availableProcessors() / 2, 8));
 
-  /**  The fraction of the block cache reserved for index and filter blocks, which are read more often than messages.
- */
+  /**
+   * The fraction of the block cache reserved for index and filter blocks, which are read more often
+   * than messages.
+   */
   private static final double INDEX_SHARE = 0.25;
 
   private final Cache blockCache;
@@ -194,9 +198,14 @@ public final class RocksStores implements AutoCloseable {
     return hints;
   }
 
-  /**  Loads RocksDB's native library from a file in {@code directory}, overwriting the file on every start. Without this call, RocksDB extracts the library into the temporary directory under a new name each time, and a process that is killed leaves it there. The environment variable ROCKSDB_SHAREDLIB_DIR overrides the directory.
- * @throws IOException if the library cannot be written there or loaded from there
- */
+  /**
+   * Loads RocksDB's native library from a file in {@code directory}, overwriting the file on every
+   * start. Without this call, RocksDB extracts the library into the temporary directory under a new
+   * name each time, and a process that is killed leaves it there. The environment variable
+   * ROCKSDB_SHAREDLIB_DIR overrides the directory.
+   *
+   * @throws IOException if the library cannot be written there or loaded from there
+   */
   public static void loadLibrary(Path directory) throws IOException {
     String override = System.getenv("ROCKSDB_SHAREDLIB_DIR");
     String where = override == null ? directory.toString() : override;
@@ -275,10 +284,15 @@ public final class RocksStores implements AutoCloseable {
     return Files.exists(directory.resolve("CURRENT"));
   }
 
-  /**  Creates a store at {@code directory} from a checkpoint ({@link RocksShardStore#checkpoint}). Hard-links the immutable SST files, and copies the others. The directory appears complete and durable, or not at all.
- * @param directory must not exist, and must be on the checkpoint's file system
- * @throws IOException if the store cannot be created; the partial copy remains in a sibling directory until the next call
- */
+  /**
+   * Creates a store at {@code directory} from a checkpoint ({@link RocksShardStore#checkpoint}).
+   * Hard-links the immutable SST files, and copies the others. The directory appears complete and
+   * durable, or not at all.
+   *
+   * @param directory must not exist, and must be on the checkpoint's file system
+   * @throws IOException if the store cannot be created; the partial copy remains in a sibling
+   *     directory until the next call
+   */
   public void restore(Path checkpoint, Path directory) throws IOException {
     Path parent = directory.toAbsolutePath().getParent();
     if (parent == null || Files.exists(directory)) {

@@ -152,10 +152,11 @@ final class Rows {
         names.length == 2 ? new SplitState.Pruned(names[0], names[1], id) : null);
   }
 
-  /** 
- * @param level the feature level; encoded first, because it determines the format of the other fields
- * @param subjects the number of existing subjects
- */
+  /**
+   * @param level the feature level; encoded first, because it determines the format of the other
+   *     fields
+   * @param subjects the number of existing subjects
+   */
   record Position(
       int level,
       long term,
@@ -260,8 +261,10 @@ final class Rows {
     return out.array();
   }
 
-  /**  Decodes a subject's state. A row that includes recovery gaps has an odd length, and its last byte indicates whether tier data precedes the gaps.
- */
+  /**
+   * Decodes a subject's state. A row that includes recovery gaps has an odd length, and its last
+   * byte indicates whether tier data precedes the gaps.
+   */
   static SubjectState subjectState(byte[] value) {
     ByteBuffer in = ByteBuffer.wrap(value);
     SubjectState state =
@@ -303,14 +306,12 @@ final class Rows {
     return new SubjectSettings(in.getInt(), in.getInt(), in.getLong(), in.getInt(), in.getLong());
   }
 
-  /**  Encodes a single number as a row value.
- */
+  /** Encodes a single number as a row value. */
   static byte[] value(long number) {
     return ByteBuffer.allocate(8).putLong(number).array();
   }
 
-  /**  Decodes a row value that consists of a single number.
- */
+  /** Decodes a row value that consists of a single number. */
   static long valueOf(byte[] value) {
     return ByteBuffer.wrap(value).getLong();
   }
@@ -440,14 +441,12 @@ final class Rows {
     return ByteBuffer.allocate(beginning.length + end.length).put(beginning).put(end).array();
   }
 
-  /**  Returns a key's numeric component at the given zero-based position.
- */
+  /** Returns a key's numeric component at the given zero-based position. */
   static long number(byte[] key, int position) {
     return ByteBuffer.wrap(key).getLong(1 + 8 * position);
   }
 
-  /**  Returns the text that follows the given count of numeric components in a key.
- */
+  /** Returns the text that follows the given count of numeric components in a key. */
   static String text(byte[] key, int numbers) {
     int from = 1 + 8 * numbers;
     return new String(key, from, key.length - from, StandardCharsets.UTF_8);

@@ -28,9 +28,9 @@ final class SettingsRows {
   // Confined to the apply thread.
   private long bytes;
 
-  /** 
- * @param maxBytes the maximum heap memory for cached settings
- */
+  /**
+   * @param maxBytes the maximum heap memory for cached settings
+   */
   SettingsRows(SubjectRows subjects, LongSupplier maxBytes) {
     this.subjects = subjects;
     this.maxBytes = maxBytes;

@@ -2,9 +2,12 @@ package org.raftbroker.storage.rocksdb;
 
 import org.raftbroker.message.HashRange;
 
-/**  One store's share of the node's storage budgets. Immutable.
+/**
+ * One store's share of the node's storage budgets. Immutable.
+ *
  * @param shares the number of shares into which the node's budgets are divided
- * @param heapBytes the maximum heap memory for subject states in all stores; settings get the same amount
+ * @param heapBytes the maximum heap memory for subject states in all stores; settings get the same
+ *     amount
  * @param bufferBytes the maximum memory for the write buffers of all stores
  * @param journalBytes the maximum disk space for this store's journal
  */
@@ -37,8 +40,11 @@ record StoreBudget(int shares, long heapBytes, long bufferBytes, long journalByt
     return Math.max(MIN_WRITE_BUFFER_BYTES, bufferBytes / (FAMILIES * shares));
   }
 
-  /**  Returns the arena block size of a write buffer. Blocks must be small: if the first blocks of all stores filled the shared memory, every write would have to flush, and nothing would progress.
- */
+  /**
+   * Returns the arena block size of a write buffer. Blocks must be small: if the first blocks of
+   * all stores filled the shared memory, every write would have to flush, and nothing would
+   * progress.
+   */
   long blockBytes() {
     return Math.min(writeBufferBytes() / BLOCKS, bufferBytes / (BLOCKS * FAMILIES * shares));
   }

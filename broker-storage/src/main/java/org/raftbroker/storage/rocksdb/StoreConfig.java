@@ -5,9 +5,15 @@ import static org.raftbroker.config.ConfigSection.MIB;
 
 import org.raftbroker.config.ConfigSection;
 
-/**  Memory settings of the embedded store. YAML section {@code store}; all sizes are for the node, shared by its shards.
- * @param blockCacheBytes the size of the cache for data read from disk; 4 MiB to 64 GiB, default a seventh of the heap's size, but at least 32 MiB. The operating system's page cache serves the remaining data
- * @param writeBufferBytes memory for the newest messages before they are flushed; 8 MiB to 16 GiB, default 40 MiB. Larger buffers produce fewer, larger files
+/**
+ * Memory settings of the embedded store. YAML section {@code store}; all sizes are for the node,
+ * shared by its shards.
+ *
+ * @param blockCacheBytes the size of the cache for data read from disk; 4 MiB to 64 GiB, default a
+ *     seventh of the heap's size, but at least 32 MiB. The operating system's page cache serves the
+ *     remaining data
+ * @param writeBufferBytes memory for the newest messages before they are flushed; 8 MiB to 16 GiB,
+ *     default 40 MiB. Larger buffers produce fewer, larger files
  */
 public record StoreConfig(long blockCacheBytes, long writeBufferBytes) {
   public static final StoreConfig DEFAULT = new StoreConfig(32L * MIB, 40L * MIB);

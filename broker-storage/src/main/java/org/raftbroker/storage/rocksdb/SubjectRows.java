@@ -7,11 +7,16 @@ import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.SubjectState;
 
-/**  Stores subject states. The row of a busy subject lags a few messages behind, and a read adds the missing messages to the state. Otherwise, a workload with many subjects would write two rows per message. Thread-safe.
+/**
+ * Stores subject states. The row of a busy subject lags a few messages behind, and a read adds the
+ * missing messages to the state. Otherwise, a workload with many subjects would write two rows per
+ * message. Thread-safe.
  */
 record SubjectRows(Database db, RecentSubjects recent) {
-  /**  A subject's stored row lags its actual state by fewer than this many messages. If the subject has fewer IDs than this, its row is always current, so one read is enough.
- */
+  /**
+   * A subject's stored row lags its actual state by fewer than this many messages. If the subject
+   * has fewer IDs than this, its row is always current, so one read is enough.
+   */
   private static final int LAG_MESSAGES = 16;
 
   private static final int LAG_BYTES = 32 * 1024;
@@ -36,16 +41,17 @@ record SubjectRows(Database db, RecentSubjects recent) {
     return row == null ? null : complete(subject, row);
   }
 
-  /**  Returns a subject's state using at most one read, or null if the subject has no state. The result may not reflect the latest messages.
- */
+  /**
+   * Returns a subject's state using at most one read, or null if the subject has no state. The
+   * result may not reflect the latest messages.
+   */
   @Nullable SubjectState lagging(Subject subject) {
     SubjectState known = recent.get(subject);
     byte[] row = known == null ? db.get(Rows.subjectKey(subject.name())) : null;
     return row == null ? known : Rows.subjectState(row);
   }
 
-  /**  Reconstructs a subject's current state from its stored row, which may lag behind.
- */
+  /** Reconstructs a subject's current state from its stored row, which may lag behind. */
   SubjectState complete(Subject subject, byte[] row) {
     SubjectState state = Rows.subjectState(row);
     if (state.lastId() < LAG_MESSAGES) {

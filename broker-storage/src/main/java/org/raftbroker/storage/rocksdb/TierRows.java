@@ -18,8 +18,10 @@ record TierRows(Database db) {
   /** Minimum number of IDs for a range delete, because there may be one row per ID. */
   private static final long MIN_RANGE_IDS = 65_536;
 
-  /**  Returns a subject's evicted ranges, starting with the first range that ends at or after {@code fromId}. Thread-safe.
- */
+  /**
+   * Returns a subject's evicted ranges, starting with the first range that ends at or after {@code
+   * fromId}. Thread-safe.
+   */
   List<EvictedRange> ranges(long number, long fromId, int limit) {
     byte[] from = Rows.numbers(Rows.EVICTED, number, fromId);
     Row before = db.last(Rows.numbers(Rows.EVICTED, number, 0), from);
@@ -97,8 +99,10 @@ record TierRows(Database db) {
     }
   }
 
-  /**  Returns the first ID of the evicted range that contains {@code id}, or {@code id} itself if there is no such range.
- */
+  /**
+   * Returns the first ID of the evicted range that contains {@code id}, or {@code id} itself if
+   * there is no such range.
+   */
   private long rangeStart(long number, long id) {
     return ranges(number, id, 1).stream().mapToLong(EvictedRange::fromId).reduce(id, Math::min);
   }

@@ -28,8 +28,7 @@ import org.raftbroker.testservers.NeedsCassandra;
 final class CassandraOutageTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(2);
 
-  /**  Extra timeout margin for slow test machines.
- */
+  /** Extra timeout margin for slow test machines. */
   private static final Duration LATE = Duration.ofSeconds(5);
 
   private static final Subject ORDERS = new Subject("orders");

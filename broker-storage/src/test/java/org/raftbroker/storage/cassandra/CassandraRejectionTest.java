@@ -239,8 +239,7 @@ final class CassandraRejectionTest {
     assertThat(failure(archive.message(ORDERS, 1))).isEqualTo("the archive is closed");
   }
 
-  /**  Tries to create the archive for a new cluster, and returns the error message.
- */
+  /** Tries to create the archive for a new cluster, and returns the error message. */
   private static String awaitRejection(CassandraConfig config) {
     try (CassandraArchive archive = CassandraServer.connect(config)) {
       return failure(archive.create());

@@ -26,17 +26,14 @@ import org.raftbroker.testservers.TestServers;
 import org.raftbroker.time.SystemScheduler;
 import org.raftbroker.tls.SelfSigned;
 
-/**  A real Cassandra server with password authentication, and a factory for archives.
- */
+/** A real Cassandra server with password authentication, and a factory for archives. */
 final class CassandraServer implements AutoCloseable {
   static final Credentials LOGIN = new Credentials("cassandra", Password.of("cassandra"));
 
-  /**  The keyspace owner for a single-node cluster below feature level 3.
- */
+  /** The keyspace owner for a single-node cluster below feature level 3. */
   static final KeyspaceOwner UNCLAIMED = new KeyspaceOwner("ours", KeyspaceOwner.Claim.OPTIONAL, 1);
 
-  /**  A generous timeout, so that the tests pass on a busy machine.
- */
+  /** A generous timeout, so that the tests pass on a busy machine. */
   private static final Duration SLOW = Duration.ofSeconds(60);
 
   private final Path directory;

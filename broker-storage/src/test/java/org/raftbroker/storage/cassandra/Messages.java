@@ -16,8 +16,7 @@ final class Messages {
 
   private Messages() {}
 
-  /**  Returns a small, non-expiring message whose timestamp in milliseconds equals its ID.
- */
+  /** Returns a small, non-expiring message whose timestamp in milliseconds equals its ID. */
   static StoredMessage message(Subject subject, long id) {
     return message(subject, id, id, NEVER, 100);
   }

@@ -538,8 +538,7 @@ final class PostgresCatalogTest {
     return catalog.reserved(List.of(subject)).getOrDefault(subject, List.of());
   }
 
-  /**  Returns an incarnation with the given number and a fixed log ID.
- */
+  /** Returns an incarnation with the given number and a fixed log ID. */
   private static Incarnation lifetime(long number) {
     return new Incarnation(number, 77);
   }

@@ -30,8 +30,7 @@ final class CrashTest {
   private static final int ENTRIES = 400;
   private static final int PER_ENTRY = 20;
 
-  /**  Uses small buffers, so that flushes and compactions run during the writes.
- */
+  /** Uses small buffers, so that flushes and compactions run during the writes. */
   private static final StoreConfig SMALL = new StoreConfig(4 << 20, 8 << 20);
 
   @TempDir Path directory;

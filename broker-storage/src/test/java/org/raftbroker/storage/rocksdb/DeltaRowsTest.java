@@ -134,8 +134,7 @@ final class DeltaRowsTest {
         store.db, Rows.CURSOR, Rows.DELTA, () -> maxBytes, new DeltaRows.Observer() {});
   }
 
-  /**  Writes numeric values as one log entry. A value of 0 deletes the key.
- */
+  /** Writes numeric values as one log entry. A value of 0 deletes the key. */
   private void write(DeltaRows rows, Map<CursorKey, Long> values, List<Long> endedEpochs)
       throws RocksDBException {
     try (WriteBatch batch = new WriteBatch()) {

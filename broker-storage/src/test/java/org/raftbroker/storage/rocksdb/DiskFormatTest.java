@@ -69,8 +69,7 @@ final class DiskFormatTest {
     assertBytes(letter.toByteArray(), "0a0161100218032201722a0177300638074201624a060a016b120176");
   }
 
-  /**  Messages are stored in wire format, so that reads need no re-encoding.
- */
+  /** Messages are stored in wire format, so that reads need no re-encoding. */
   @Test
   void messageEncodingIsStable() {
     NewMessage message = new NewMessage(new Subject("a"), BODY, 0, Map.of("k", "v"), null, 0, 6);

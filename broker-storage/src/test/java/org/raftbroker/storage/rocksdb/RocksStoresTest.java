@@ -42,8 +42,7 @@ final class RocksStoresTest {
     stores.close();
   }
 
-  /**  The minimum write buffers of all stores must fit in the shared memory budget.
- */
+  /** The minimum write buffers of all stores must fit in the shared memory budget. */
   @Test
   void smallWritesToManyStoresDoNotTriggerFlush() throws IOException {
     int many = 64;

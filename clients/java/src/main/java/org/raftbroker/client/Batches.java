@@ -27,14 +27,18 @@ import org.raftbroker.proto.Settlement.Action;
  * nanoseconds on a monotonic clock. Not thread-safe.
  */
 final class Batches {
-  /**  Maximum number of settlements per frame. Keeps a frame within a node's maximum request size, even with the longest subjects and reasons.
- */
+  /**
+   * Maximum number of settlements per frame. Keeps a frame within a node's maximum request size,
+   * even with the longest subjects and reasons.
+   */
   private static final int MAX_FRAME_SETTLEMENTS = 1000;
 
   private static final long MAX_TICK = TimeUnit.MILLISECONDS.toNanos(250);
 
-  /**  How long before its session deadline the worker starts to fail over. Each node is tried for {@link #MOVE_ATTEMPT}.
- */
+  /**
+   * How long before its session deadline the worker starts to fail over. Each node is tried for
+   * {@link #MOVE_ATTEMPT}.
+   */
   private static final long MOVE_BEFORE = TimeUnit.SECONDS.toNanos(3);
 
   private static final long MOVE_ATTEMPT = TimeUnit.SECONDS.toNanos(2);
@@ -121,8 +125,11 @@ final class Batches {
       return lost || message == null ? null : message.getLease();
     }
 
-    /**  Returns whether work on this batch would be lost if its lease expired. Ignores resent settlements: on a slow link, their results may be queued behind a large message on every new stream.
- */
+    /**
+     * Returns whether work on this batch would be lost if its lease expired. Ignores resent
+     * settlements: on a slow link, their results may be queued behind a large message on every new
+     * stream.
+     */
     boolean isAtRisk() {
       return current() != null || (!lost && inFlight.stream().anyMatch(next -> next.sends <= 1));
     }
@@ -162,8 +169,10 @@ final class Batches {
     }
   }
 
-  /**  Marks a batch as lost. A final settlement is still required to free the batch's concurrency slot on the node.
- */
+  /**
+   * Marks a batch as lost. A final settlement is still required to free the batch's concurrency
+   * slot on the node.
+   */
   private void lose(Held batch, long now) {
     Lease current = batch.current();
     batch.lost = true;
@@ -178,8 +187,7 @@ final class Batches {
     }
   }
 
-  /**  Processes a settlement result, and returns the matching in-flight settlement, if any.
- */
+  /** Processes a settlement result, and returns the matching in-flight settlement, if any. */
   @Nullable InFlight response(SettleResult result, long now) {
     Held batch = byToken.get(result.getToken());
     InFlight sent = batch == null ? null : remove(batch.inFlight, result.getId());
@@ -280,16 +288,20 @@ final class Batches {
     }
   }
 
-  /**  Returns whether the worker holds unexpired leases on unfinished work, and so must reconnect quickly.
- */
+  /**
+   * Returns whether the worker holds unexpired leases on unfinished work, and so must reconnect
+   * quickly.
+   */
   boolean isUrgent(long now) {
     return deadline.isPresent()
         && !isOverdue(now)
         && byToken.values().stream().anyMatch(Held::isAtRisk);
   }
 
-  /**  Returns whether the worker must fail over because the current node is not extending the session deadline.
- */
+  /**
+   * Returns whether the worker must fail over because the current node is not extending the session
+   * deadline.
+   */
   boolean mustMove(long now) {
     return isOverdue(now + MOVE_BEFORE) && now - openedAt >= MOVE_ATTEMPT && isUrgent(now);
   }

@@ -18,8 +18,10 @@ public final class BearerToken extends CallCredentials implements ClientIntercep
 
   private final Supplier<String> token;
 
-  /**  Creates credentials that invoke {@code token} for each call. The supplier runs on the calling thread to avoid the cost of a thread handoff.
- */
+  /**
+   * Creates credentials that invoke {@code token} for each call. The supplier runs on the calling
+   * thread to avoid the cost of a thread handoff.
+   */
   public BearerToken(Supplier<String> token) {
     this.token = token;
   }

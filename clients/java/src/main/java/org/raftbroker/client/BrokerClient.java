@@ -67,8 +67,10 @@ public final class BrokerClient implements AutoCloseable {
 
   private static final Duration KEEPALIVE_TIMEOUT = Duration.ofSeconds(3);
 
-  /**  A service config that shuffles a host name's addresses, so that new connections do not always pick the same address.
- */
+  /**
+   * A service config that shuffles a host name's addresses, so that new connections do not always
+   * pick the same address.
+   */
   private static final Map<String, ?> ANY_ADDRESS =
       Map.of(
           "loadBalancingConfig", List.of(Map.of("pick_first", Map.of("shuffleAddressList", true))));
@@ -310,8 +312,11 @@ public final class BrokerClient implements AutoCloseable {
     return nodes.channel(node);
   }
 
-  /**  Drains all workers, waits for them to terminate, and then cancels all calls. Close publishers first, so that their in-flight messages can complete. Must not be called from a handler, because that would deadlock.
- */
+  /**
+   * Drains all workers, waits for them to terminate, and then cancels all calls. Close publishers
+   * first, so that their in-flight messages can complete. Must not be called from a handler,
+   * because that would deadlock.
+   */
   @Override
   public void close() {
     workers.forEach(Worker::drain);

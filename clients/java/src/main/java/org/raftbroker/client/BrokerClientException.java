@@ -138,8 +138,7 @@ public final class BrokerClientException extends RuntimeException {
     };
   }
 
-  /**  Returns whether the request definitely did not reach a node.
- */
+  /** Returns whether the request definitely did not reach a node. */
   public boolean neverSent() {
     for (Throwable cause = getCause(); cause != null; cause = cause.getCause()) {
       if (cause instanceof ConnectException

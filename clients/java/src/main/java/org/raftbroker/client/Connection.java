@@ -11,12 +11,16 @@ import java.util.concurrent.TimeUnit;
  * reconnecting may reach a healthy node. Thread-safe.
  */
 final class Connection {
-  /**  Minimum age of a connection before it may be replaced, so that many simultaneous call failures cause only one reconnect.
- */
+  /**
+   * Minimum age of a connection before it may be replaced, so that many simultaneous call failures
+   * cause only one reconnect.
+   */
   private static final Duration SHORTEST_LIFE = Duration.ofSeconds(1);
 
-  /**  Maximum number of handshake attempts per reconnect. Stalled handshakes are retried because a frozen node accepts connections but never responds, and gRPC would wait forever.
- */
+  /**
+   * Maximum number of handshake attempts per reconnect. Stalled handshakes are retried because a
+   * frozen node accepts connections but never responds, and gRPC would wait forever.
+   */
   private static final int MAX_HANDSHAKES = 4;
 
   private final ManagedChannel channel;

@@ -16,8 +16,10 @@ import org.raftbroker.proto.ConsumeResponse;
  * Reads need no flow control, because the worker's concurrency limits how much the node sends.
  */
 final class ConsumeCall {
-  /**  The stream idle timeout. It is well above the 2 s status interval, to allow for large messages on slow links. Keepalive pings detect a dead connection sooner.
- */
+  /**
+   * The stream idle timeout. It is well above the 2 s status interval, to allow for large messages
+   * on slow links. Keepalive pings detect a dead connection sooner.
+   */
   private static final Duration MAX_SILENCE = Duration.ofSeconds(25);
 
   private final String node;
@@ -62,8 +64,10 @@ final class ConsumeCall {
     return node;
   }
 
-  /**  Restarts the idle timer after a frame has arrived. The idle timeout is at least {@code timeout}.
- */
+  /**
+   * Restarts the idle timer after a frame has arrived. The idle timeout is at least {@code
+   * timeout}.
+   */
   void heard(Duration timeout) {
     deadlineNanos = System.nanoTime() + Math.max(MAX_SILENCE.toNanos(), timeout.toNanos());
   }

@@ -5,7 +5,10 @@ import java.util.Base64;
 import java.util.concurrent.atomic.AtomicLong;
 import org.raftbroker.proto.PublishRequest;
 
-/**  Generates unique idempotency keys. The keys start with {@code #} and are sequential, so nodes can store dozens of keys in one row, which is several times cheaper than storing random keys. Thread-safe.
+/**
+ * Generates unique idempotency keys. The keys start with {@code #} and are sequential, so nodes can
+ * store dozens of keys in one row, which is several times cheaper than storing random keys.
+ * Thread-safe.
  */
 final class IdempotencyKeyGenerator {
   private static final SecureRandom RANDOM = new SecureRandom();

@@ -27,8 +27,10 @@ public final class MessageStream implements AutoCloseable {
   /** The flow-control window, in frames. A frame holds up to 64 KiB, or one larger message. */
   private static final int WINDOW_FRAMES = 16;
 
-  /**  The number of frames to request at once. Requests are batched because each schedules a task on the transport thread.
- */
+  /**
+   * The number of frames to request at once. Requests are batched because each schedules a task on
+   * the transport thread.
+   */
   private static final int REFILL_FRAMES = 4;
 
   private final ClientCall<SubscribeRequest, MessageBatch> call;

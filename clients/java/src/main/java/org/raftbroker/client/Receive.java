@@ -33,8 +33,9 @@ final class Receive {
   /** How long to wait for more messages after the first has arrived. */
   private static final Duration LINGER = Duration.ofMillis(50);
 
-  /**  The stream idle timeout. It is well above the 2 s status interval, to allow for large messages.
- */
+  /**
+   * The stream idle timeout. It is well above the 2 s status interval, to allow for large messages.
+   */
   private static final Duration MAX_SILENCE = Duration.ofSeconds(25);
 
   private static final Duration RELEASE_TIMEOUT = Duration.ofSeconds(3);
@@ -131,8 +132,11 @@ final class Receive {
     frame.getBatchesList().forEach(batch -> messages.addAll(batch.getMessagesList()));
   }
 
-  /**  Releases the messages that were in flight when the call ended, by opening a new stream for the session. To avoid receiving more messages, the new stream either declares no free capacity or drains and closes.
- */
+  /**
+   * Releases the messages that were in flight when the call ended, by opening a new stream for the
+   * session. To avoid receiving more messages, the new stream either declares no free capacity or
+   * drains and closes.
+   */
   private void releaseUnread() throws InterruptedException {
     String node = nodes.current();
     messages.forEach(message -> self.addHeld(message.getLease()));
@@ -158,8 +162,10 @@ final class Receive {
     return next;
   }
 
-  /**  The response stream of one request. It needs no flow control, because the requested concurrency limits how much the node sends.
- */
+  /**
+   * The response stream of one request. It needs no flow control, because the requested concurrency
+   * limits how much the node sends.
+   */
   private final class Frames extends ClientCall.Listener<ConsumeResponse> implements AutoCloseable {
     private final String node;
     private final ClientCall<?, ConsumeResponse> call;
@@ -178,8 +184,7 @@ final class Receive {
       started.halfClose();
     }
 
-    /**  Returns the next frame, or null on timeout. Throws if the call has terminated.
- */
+    /** Returns the next frame, or null on timeout. Throws if the call has terminated. */
     @Nullable ConsumeResponse next(Duration limit) throws InterruptedException {
       Object event = events.poll(limit.toNanos(), TimeUnit.NANOSECONDS);
       if (event instanceof BrokerClientException end) {

@@ -75,8 +75,7 @@ final class RetryRounds {
     return !nodes.haveResponded() && timeouts == 0;
   }
 
-  /**  Resets the retry state after a successful call.
- */
+  /** Resets the retry state after a successful call. */
   void reset() {
     failed = 0;
     timeouts = 0;

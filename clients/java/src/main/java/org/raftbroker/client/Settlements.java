@@ -9,8 +9,10 @@ import org.raftbroker.proto.Settlement.Action;
 final class Settlements {
   private static final Duration LONGEST = Duration.ofDays(366);
 
-  /**  Maximum length of a failure reason. Nodes truncate longer reasons anyway, and sending them in full could exceed the frame size limit.
- */
+  /**
+   * Maximum length of a failure reason. Nodes truncate longer reasons anyway, and sending them in
+   * full could exceed the frame size limit.
+   */
   private static final int MAX_REASON_CHARS = 256;
 
   private Settlements() {}

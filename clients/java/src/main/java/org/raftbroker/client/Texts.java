@@ -2,7 +2,9 @@ package org.raftbroker.client;
 
 import org.raftbroker.proto.PublishRequest;
 
-/**  Rejects messages whose strings contain an unpaired surrogate, which protobuf would silently encode as "?".
+/**
+ * Rejects messages whose strings contain an unpaired surrogate, which protobuf would silently
+ * encode as "?".
  */
 final class Texts {
   private Texts() {}

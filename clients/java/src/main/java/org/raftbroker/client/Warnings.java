@@ -4,7 +4,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.raftbroker.proto.Lease;
 
-/**  Reports messages that a worker had to abandon. Thousands may be lost together, so warnings are rate-limited, and the next warning includes the number of suppressed warnings. Not thread-safe.
+/**
+ * Reports messages that a worker had to abandon. Thousands may be lost together, so warnings are
+ * rate-limited, and the next warning includes the number of suppressed warnings. Not thread-safe.
  */
 final class Warnings {
   static final String TIMED_OUT =

@@ -43,8 +43,7 @@ public final class Worker implements AutoCloseable {
    */
   private static final Duration LINGER = Duration.ofMillis(1);
 
-  /**  Maximum reconnect delay while the worker holds leases on unfinished work.
- */
+  /** Maximum reconnect delay while the worker holds leases on unfinished work. */
   private static final Duration URGENT_PAUSE = Duration.ofMillis(250);
 
   private final Nodes nodes;
@@ -144,8 +143,11 @@ public final class Worker implements AutoCloseable {
     throwFailure();
   }
 
-  /**  Drains the worker and waits for it to terminate; {@link #await} reports the outcome. An interrupt terminates the worker immediately. A handler must call {@link #drain} instead, to avoid a deadlock.
- */
+  /**
+   * Drains the worker and waits for it to terminate; {@link #await} reports the outcome. An
+   * interrupt terminates the worker immediately. A handler must call {@link #drain} instead, to
+   * avoid a deadlock.
+   */
   @Override
   public void close() {
     drain();
@@ -258,8 +260,7 @@ public final class Worker implements AutoCloseable {
     }
   }
 
-  /**  Starts the lease timer, or shortens its interval to renew a shorter lease in time.
- */
+  /** Starts the lease timer, or shortens its interval to renew a shorter lease in time. */
   private synchronized void adjustTicks() {
     if (tickNanos != batches.tickNanos()) {
       tickNanos = batches.tickNanos();
@@ -292,8 +293,10 @@ public final class Worker implements AutoCloseable {
     }
   }
 
-  /**  Wakes one handler thread, which in turn wakes another thread if messages are still waiting. Fast handlers therefore need few threads, regardless of the concurrency.
- */
+  /**
+   * Wakes one handler thread, which in turn wakes another thread if messages are still waiting.
+   * Fast handlers therefore need few threads, regardless of the concurrency.
+   */
   private void addThreadIfNeeded(long now) {
     if (!threadDue && batches.canStart(now)) {
       threadDue = true;
@@ -325,8 +328,9 @@ public final class Worker implements AutoCloseable {
     return start(System.nanoTime(), interrupt);
   }
 
-  /**  Settles the message that this thread just processed, and returns the next message to process.
- */
+  /**
+   * Settles the message that this thread just processed, and returns the next message to process.
+   */
   private synchronized Batches.@Nullable Run next(
       Batches.Run previous, Settlement outcome, Runnable interrupt) {
     var unused = Thread.interrupted(); // clear an interrupt meant for the previous message
@@ -362,8 +366,7 @@ public final class Worker implements AutoCloseable {
     flush();
   }
 
-  /**  Sends the pending settlements, and leaves the group once the worker has drained.
- */
+  /** Sends the pending settlements, and leaves the group once the worker has drained. */
   private void flush() {
     ConsumeCall current = call;
     if (current == null) {

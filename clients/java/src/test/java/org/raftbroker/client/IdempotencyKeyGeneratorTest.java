@@ -7,8 +7,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class IdempotencyKeyGeneratorTest {
-  /**  Nodes store keys compactly only if the keys differ in just the last character.
- */
+  /** Nodes store keys compactly only if the keys differ in just the last character. */
   @Test
   void consecutiveKeysDifferInTheLastCharacterAcrossSubjects() {
     List<String> keys = Stream.generate(new IdempotencyKeyGenerator()::next).limit(35).toList();

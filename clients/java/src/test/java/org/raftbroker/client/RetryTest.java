@@ -19,13 +19,14 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/**  Tests failover order and retry duration; see {@link BrokerClient.Builder#retryFor}.
- */
+/** Tests failover order and retry duration; see {@link BrokerClient.Builder#retryFor}. */
 class RetryTest {
   private static final ByteString BODY = ByteString.copyFromUtf8("hello");
 
-  /**  A call timeout far above {@link #WAIT_LIMIT}, so that a test fails if a call waits for the timeout.
- */
+  /**
+   * A call timeout far above {@link #WAIT_LIMIT}, so that a test fails if a call waits for the
+   * timeout.
+   */
   private static final Duration TIMEOUT = Duration.ofMinutes(5);
 
   private static final Duration WAIT_LIMIT = Duration.ofSeconds(30);

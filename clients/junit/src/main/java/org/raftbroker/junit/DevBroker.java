@@ -34,8 +34,10 @@ public final class DevBroker implements BeforeAllCallback, TestInstancePreConstr
   private static final String READY = "RaftBroker is ready at ";
   private static final int START_SECONDS = 120;
 
-  /**  A shell script that stops the server when stdin is closed, which happens after all of this JVM's shutdown hooks have run.
- */
+  /**
+   * A shell script that stops the server when stdin is closed, which happens after all of this
+   * JVM's shutdown hooks have run.
+   */
   private static final String UNTIL_END_OF_INPUT =
       "exec 3<&0; (read -r _ <&3; kill $$) >/dev/null 2>&1 & exec \"$@\"";
 

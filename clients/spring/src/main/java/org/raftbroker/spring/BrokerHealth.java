@@ -16,8 +16,10 @@ import org.springframework.boot.health.contributor.HealthIndicator;
  * Reports UP while the client can reach a ready node and no listener has terminated unexpectedly.
  */
 final class BrokerHealth implements HealthIndicator {
-  /**  The gRPC health check, which requires no permission. Empty and Int32Value are wire-compatible with its request and response.
- */
+  /**
+   * The gRPC health check, which requires no permission. Empty and Int32Value are wire-compatible
+   * with its request and response.
+   */
   private static final MethodDescriptor<Empty, Int32Value> CHECK =
       MethodDescriptor.newBuilder(
               ProtoUtils.marshaller(Empty.getDefaultInstance()),

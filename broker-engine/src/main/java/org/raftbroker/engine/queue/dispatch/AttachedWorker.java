@@ -210,8 +210,7 @@ final class AttachedWorker {
     draining |= request.getDrain() || leaving;
   }
 
-  /**  Occupies one of the worker's slots with a batch.
- */
+  /** Occupies one of the worker's slots with a batch. */
   void hold(long token, int messageCount) {
     tokens.add(token);
     messages += messageCount;

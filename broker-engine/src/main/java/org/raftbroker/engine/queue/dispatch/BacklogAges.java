@@ -64,15 +64,19 @@ final class BacklogAges {
     threads.schedule(PERIOD, this::measureAll);
   }
 
-  /**  Returns the group's oldest message as last measured. The result is empty if the group has no backlog.
- */
+  /**
+   * Returns the group's oldest message as last measured. The result is empty if the group has no
+   * backlog.
+   */
   OldestMessage last(Group group) {
     OldestMessage oldest = group.progress().backlog() == 0 ? null : byEpoch.get(group.epoch());
     return oldest == null ? OldestMessage.getDefaultInstance() : oldest;
   }
 
-  /**  Requests a new measurement of the group's oldest message. The future completes once a measurement that started after this call has finished.
- */
+  /**
+   * Requests a new measurement of the group's oldest message. The future completes once a
+   * measurement that started after this call has finished.
+   */
   CompletableFuture<Void> measureNow(Group group) {
     CompletableFuture<Void> own = new CompletableFuture<>();
     CompletableFuture<Void> shared = wanted.putIfAbsent(group.epoch(), own);
@@ -128,8 +132,10 @@ final class BacklogAges {
     }
   }
 
-  /**  Finds a group's oldest due message. The index stores only lower bounds on due times, so the scan continues until no remaining entry can be older than the oldest message found.
- */
+  /**
+   * Finds a group's oldest due message. The index stores only lower bounds on due times, so the
+   * scan continues until no remaining entry can be older than the oldest message found.
+   */
   private CompletableFuture<Void> measure(Group group) {
     long nowMillis = clock.millis();
     CompletableFuture<Due> oldest = CompletableFuture.completedFuture(new Due("", nowMillis));

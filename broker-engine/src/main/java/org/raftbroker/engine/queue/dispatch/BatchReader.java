@@ -86,8 +86,7 @@ final class BatchReader {
         && (!archiveReads.isFull() || term.shard.isStoredLocally(queue.subject, id));
   }
 
-  /**  Charges a read to the memory budget until the dispatcher's thread consumes the result.
- */
+  /** Charges a read to the memory budget until the dispatcher's thread consumes the result. */
   private CompletableFuture<MessageRange> counted(CompletableFuture<MessageRange> read) {
     boolean isLocal = read.isDone() && !read.isCompletedExceptionally();
     MemoryBudget.Account account = isLocal ? payloads : archiveReads;
@@ -119,8 +118,10 @@ final class BatchReader {
     return reads == 0;
   }
 
-  /**  Returns the messages of the next batch, which have consecutive IDs, or an empty list if no message can be delivered now.
- */
+  /**
+   * Returns the messages of the next batch, which have consecutive IDs, or an empty list if no
+   * message can be delivered now.
+   */
   List<StoredMessage> read(SubjectQueue queue, int maxSize, long nowMillis) {
     List<StoredMessage> batch = nextBatch(queue, maxSize, nowMillis);
     StoredMessage following = queue.ahead.first();
@@ -237,8 +238,10 @@ final class BatchReader {
     return Math.min(MessageFrame.publishedAtMillis(message.frame()), nowMillis);
   }
 
-  /**  Returns when to recheck a delayed message. The time is capped at the message's expiration, so that an expired message does not block its subject.
- */
+  /**
+   * Returns when to recheck a delayed message. The time is capped at the message's expiration, so
+   * that an expired message does not block its subject.
+   */
   static long beforeExpiry(long dueMillis, long expiresAtMillis) {
     return expiresAtMillis == 0 ? dueMillis : Math.min(dueMillis, expiresAtMillis);
   }

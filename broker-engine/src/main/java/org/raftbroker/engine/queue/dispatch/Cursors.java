@@ -68,8 +68,7 @@ final class Cursors {
     return closed;
   }
 
-  /**  Runs an action on a subject's queue when a worker claims a lease in that subject.
- */
+  /** Runs an action on a subject's queue when a worker claims a lease in that subject. */
   void claim(Subject name, Consumer<SubjectQueue> action) {
     SubjectQueue subject = scheduler.load(name, term.millis());
     action.accept(subject);

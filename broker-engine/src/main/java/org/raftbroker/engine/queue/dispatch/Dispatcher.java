@@ -44,11 +44,15 @@ public final class Dispatcher {
   // The queues of the current or last term. Written only on the dispatcher's thread.
   private volatile @Nullable GroupQueues queues;
 
-  /**  Creates the dispatcher without starting it.
- * @param clock the cluster clock, used for delays
- * @param scheduler the scheduler for long reads, from which the dispatcher's thread is also forked
- * @param heapBytes the approximate heap budget for the subjects and leases of all groups in all shards
- */
+  /**
+   * Creates the dispatcher without starting it.
+   *
+   * @param clock the cluster clock, used for delays
+   * @param scheduler the scheduler for long reads, from which the dispatcher's thread is also
+   *     forked
+   * @param heapBytes the approximate heap budget for the subjects and leases of all groups in all
+   *     shards
+   */
   Dispatcher(
       ReplicatedShard shard,
       InstantSource clock,
@@ -86,8 +90,7 @@ public final class Dispatcher {
     thread.execute(this::current);
   }
 
-  /**  Notifies the dispatcher that a log entry has published or removed messages.
- */
+  /** Notifies the dispatcher that a log entry has published or removed messages. */
   void onApplied(List<Wakeup> wakeups) {
     GroupQueues served = queues;
     if (served != null) {

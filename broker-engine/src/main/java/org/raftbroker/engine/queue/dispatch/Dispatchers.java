@@ -17,8 +17,7 @@ import org.raftbroker.time.Scheduler;
 
 /** This node's dispatchers, one per shard. Thread-safe and non-blocking. */
 public final class Dispatchers implements ApplyListener, AutoCloseable {
-  /**  Runs long reads. Uses two threads, so that one slow read does not delay all other reads.
- */
+  /** Runs long reads. Uses two threads, so that one slow read does not delay all other reads. */
   private final Scheduler reads;
 
   private final ReplicatedShards shards;

@@ -33,8 +33,10 @@ import org.raftbroker.storage.SubjectState;
  * dispatcher's thread.
  */
 final class GroupQueue {
-  /**  Limits on the turns and bytes in one dispatch round. When either limit is reached, the dispatcher sends the frames and serves other groups.
- */
+  /**
+   * Limits on the turns and bytes in one dispatch round. When either limit is reached, the
+   * dispatcher sends the frames and serves other groups.
+   */
   private static final int MAX_TURNS = 512;
 
   private static final int MAX_TURN_BYTES = 4 << 20;
@@ -47,8 +49,7 @@ final class GroupQueue {
   /** The time allowed for a leader to be confirmed by a majority. */
   private static final long CONFIRMATION_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-  /**  Maximum number of workers and of leased messages that a description lists.
- */
+  /** Maximum number of workers and of leased messages that a description lists. */
   private static final int MAX_DESCRIBED = 1_000;
 
   final String tenant;
@@ -120,8 +121,7 @@ final class GroupQueue {
     }
   }
 
-  /**  Reloads the group's subjects from the store after change notifications were dropped.
- */
+  /** Reloads the group's subjects from the store after change notifications were dropped. */
   void refresh() {
     scheduler.refresh(term.millis());
     wake.run();
@@ -155,8 +155,7 @@ final class GroupQueue {
     workers.changed(worker);
   }
 
-  /**  Applies the settlements of one call, and returns a future for their results.
- */
+  /** Applies the settlements of one call, and returns a future for their results. */
   CompletableFuture<List<SettleStatus>> settle(List<Settlement> settlements) {
     requireRoom();
     proposer.expedite();
@@ -262,9 +261,11 @@ final class GroupQueue {
     return true;
   }
 
-  /**  Performs periodic work. Returns false if the queue is no longer needed.
- * @param pausedNanos the duration of the process pause that just ended
- */
+  /**
+   * Performs periodic work. Returns false if the queue is no longer needed.
+   *
+   * @param pausedNanos the duration of the process pause that just ended
+   */
   boolean tick(long pausedNanos) {
     long nowNanos = term.nanos();
     workers.tick(pausedNanos);

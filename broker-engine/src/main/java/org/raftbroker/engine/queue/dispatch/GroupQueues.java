@@ -55,8 +55,10 @@ final class GroupQueues {
   /** Interleaves requests with dispatching, which runs on the same thread. */
   final FairLimiter queries;
 
-  /**  Serializes group changes, so that limits are enforced exactly and the changes do not crowd publishes out of the log.
- */
+  /**
+   * Serializes group changes, so that limits are enforced exactly and the changes do not crowd
+   * publishes out of the log.
+   */
   final FairLimiter changes;
 
   /** Limits retention previews, which run for seconds on other threads. */
@@ -89,8 +91,7 @@ final class GroupQueues {
     this.memory = new MemoryBudget(heapBytes, MIN_ACCOUNT_BYTES);
   }
 
-  /**  Returns the group with the given name and ID, or throws {@link Reason#GROUP_NOT_FOUND}.
- */
+  /** Returns the group with the given name and ID, or throws {@link Reason#GROUP_NOT_FOUND}. */
   Group group(String name, long id) {
     Group group = term.reader.group(name);
     if (group == null || group.id() != id) {
@@ -161,8 +162,10 @@ final class GroupQueues {
     return applied;
   }
 
-  /**  Schedules a queue to be served after the pending tasks, so that the output of those tasks is batched into the same frames and log entries.
- */
+  /**
+   * Schedules a queue to be served after the pending tasks, so that the output of those tasks is
+   * batched into the same frames and log entries.
+   */
   private void wake(GroupQueue queue) {
     if (awake.add(queue)) {
       awakeByTenant.add(queue.tenant, queue);
@@ -196,8 +199,7 @@ final class GroupQueues {
     }
   }
 
-  /**  Notifies the group queues that a log entry has published or removed messages. Thread-safe.
- */
+  /** Notifies the group queues that a log entry has published or removed messages. Thread-safe. */
   void onApplied(List<Wakeup> all) {
     List<Wakeup> wanted =
         all.stream().filter(wakeup -> queuesByEpoch.containsKey(wakeup.key().epoch())).toList();

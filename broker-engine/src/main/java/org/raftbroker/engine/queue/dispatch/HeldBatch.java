@@ -19,12 +19,12 @@ final class HeldBatch {
   // slot indefinitely, and must not keep the queue in memory.
   private @Nullable SubjectQueue queue;
 
-  /**  The worker that holds the batch, or null if a {@code Settle} call has claimed the batch.
- */
+  /** The worker that holds the batch, or null if a {@code Settle} call has claimed the batch. */
   @Nullable AttachedWorker worker;
 
-  /**  The lease deadline on the monotonic clock, so that a wall-clock change cannot expire a lease.
- */
+  /**
+   * The lease deadline on the monotonic clock, so that a wall-clock change cannot expire a lease.
+   */
   long deadlineNanos;
 
   /** When the batch was granted or claimed, or its previous message was settled. */

@@ -45,8 +45,7 @@ final class LeaderTerm {
   private static final long CONFIRMED_NANOS = TimeUnit.SECONDS.toNanos(4);
   private static final long CONFIRM_EVERY_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-  /**  The number of token bits that hold the batch number. They follow a random per-term prefix.
- */
+  /** The number of token bits that hold the batch number. They follow a random per-term prefix. */
   private static final int BATCH_BITS = 38;
 
   final ReplicatedShard shard;
@@ -99,8 +98,10 @@ final class LeaderTerm {
     return keepsItsSubjects();
   }
 
-  /**  Returns whether the shard still owns the same subjects, and ends the term if the shard was split. The node may learn of a split before its replica applies the split.
- */
+  /**
+   * Returns whether the shard still owns the same subjects, and ends the term if the shard was
+   * split. The node may learn of a split before its replica applies the split.
+   */
   private boolean keepsItsSubjects() {
     try {
       if (!over && !(shard.range().equals(range) && reader.split().range().equals(storedRange))) {
@@ -157,8 +158,10 @@ final class LeaderTerm {
     }
   }
 
-  /**  Runs a task once a majority has confirmed this leader, so that the task sees all previously acknowledged changes in the store.
- */
+  /**
+   * Runs a task once a majority has confirmed this leader, so that the task sees all previously
+   * acknowledged changes in the store.
+   */
   void confirm(Runnable then, Consumer<Throwable> otherwise) {
     long askedNanos = nanos();
     when(
@@ -246,8 +249,10 @@ final class LeaderTerm {
 
   // -- ending the term
 
-  /**  Registers a listener that is called with the reason when the term ends. Listeners run in reverse registration order.
- */
+  /**
+   * Registers a listener that is called with the reason when the term ends. Listeners run in
+   * reverse registration order.
+   */
   void onEnd(Consumer<BrokerException> listener) {
     endListeners.add(listener);
   }

@@ -45,8 +45,10 @@ final class Leases {
 
   private static final int BATCH_BYTES = 250;
 
-  /**  Maximum redelivery delay for suspect messages. The delays vary, so that a crashed worker's messages are not delivered together again.
- */
+  /**
+   * Maximum redelivery delay for suspect messages. The delays vary, so that a crashed worker's
+   * messages are not delivered together again.
+   */
   private static final long MAX_SUSPECT_DELAY_MILLIS = 1_000;
 
   /** The minimum delay of a message whose dead letter exceeds its tenant's quota. */
@@ -204,9 +206,13 @@ final class Leases {
                 millis == 0 ? cursors.group().settings().getLeaseMillis() : millis);
   }
 
-  /**  Assigns a worker the batches that it claims to hold, and releases the other batches sent on its previous link, because the worker never received them.
- * @param mayClaim whether the worker may hold leases from a previous leader that are not recorded in the log
- */
+  /**
+   * Assigns a worker the batches that it claims to hold, and releases the other batches sent on its
+   * previous link, because the worker never received them.
+   *
+   * @param mayClaim whether the worker may hold leases from a previous leader that are not recorded
+   *     in the log
+   */
   void adopt(
       AttachedWorker worker,
       List<Lease> stated,
@@ -442,8 +448,10 @@ final class Leases {
     return LEASE_BYTES + Character.BYTES * letter.getReason().length();
   }
 
-  /**  Proposes storing the next pending dead letter. Rereads the message first, because batches do not retain message content.
- */
+  /**
+   * Proposes storing the next pending dead letter. Rereads the message first, because batches do
+   * not retain message content.
+   */
   void storeNextDeadLetter() {
     PendingLetter next = readsContent ? null : pendingLetters.peek();
     if (next == null || !reader.mayRead(next.queue, next.letter.getId())) {
@@ -469,8 +477,10 @@ final class Leases {
         });
   }
 
-  /**  Proposes a dead letter, or schedules a retry of the message if the tenant is over quota. Waiting for quota would block the group's other tenants.
- */
+  /**
+   * Proposes a dead letter, or schedules a retry of the message if the tenant is over quota.
+   * Waiting for quota would block the group's other tenants.
+   */
   private void proposeWithinQuota(PendingLetter pending, Step step) {
     if (step.deadLetter() == null
         || resources.deadLetterQuota.test(step.subject(), step.estimatedBytes())) {
@@ -594,9 +604,12 @@ final class Leases {
     }
   }
 
-  /**  Revokes each batch whose lease has expired, or whose worker has timed out.
- * @param pausedNanos the duration of the process pause that just ended, during which workers could not settle
- */
+  /**
+   * Revokes each batch whose lease has expired, or whose worker has timed out.
+   *
+   * @param pausedNanos the duration of the process pause that just ended, during which workers
+   *     could not settle
+   */
   void expire(long pausedNanos) {
     long nowNanos = term.nanos();
     for (HeldBatch batch : List.copyOf(batches.values())) {

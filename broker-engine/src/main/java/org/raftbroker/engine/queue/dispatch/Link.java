@@ -8,8 +8,10 @@ import org.raftbroker.proto.peer.DispatchRequest;
  * any thread; a frame with an error is the last frame. Thread-safe and non-blocking.
  */
 public interface Link {
-  /**  The relay sends a flow-control acknowledgement each time the worker's connection has accepted this many bytes. The leader's send window is larger.
- */
+  /**
+   * The relay sends a flow-control acknowledgement each time the worker's connection has accepted
+   * this many bytes. The leader's send window is larger.
+   */
   long CONFIRMED_BYTES = 128 * 1024;
 
   /**

@@ -3,11 +3,18 @@ package org.raftbroker.engine.queue.dispatch;
 import java.util.HashMap;
 import java.util.Map;
 
-/**  Divides heap among groups and their tenants. An account may take up to twice the remaining free memory, so a busy group gets most of the budget while others are idle, and a large backlog always leaves room for others (Choudhury and Hahne, Dynamic Queue Length Thresholds, 1998). The tenant's other accounts lower that limit, so that a tenant with any number of groups leaves a fifth of the budget free. Thread-safe.
+/**
+ * Divides heap among groups and their tenants. An account may take up to twice the remaining free
+ * memory, so a busy group gets most of the budget while others are idle, and a large backlog always
+ * leaves room for others (Choudhury and Hahne, Dynamic Queue Length Thresholds, 1998). The tenant's
+ * other accounts lower that limit, so that a tenant with any number of groups leaves a fifth of the
+ * budget free. Thread-safe.
  */
 final class MemoryBudget {
-  /**  Maximum number of accounts per tenant that are guaranteed the full minimum allocation. If a tenant has more accounts, they share the same guaranteed total.
- */
+  /**
+   * Maximum number of accounts per tenant that are guaranteed the full minimum allocation. If a
+   * tenant has more accounts, they share the same guaranteed total.
+   */
   private static final int GUARANTEED_ACCOUNTS = 64;
 
   private final long heapBytes;

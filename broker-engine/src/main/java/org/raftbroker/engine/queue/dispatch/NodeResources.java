@@ -11,12 +11,16 @@ final class NodeResources {
    */
   static final long ARCHIVE_READ_BYTES = 4 << 20;
 
-  /**  The budget for messages in transit to workers or, as dead letters, to the log. A single group can use up to 16 MiB.
- */
+  /**
+   * The budget for messages in transit to workers or, as dead letters, to the log. A single group
+   * can use up to 16 MiB.
+   */
   final MemoryBudget payloads = new MemoryBudget(24 << 20, 0);
 
-  /**  The budget for archive reads. It is separate from the payload budget, so that an unresponsive archive does not delay other messages.
- */
+  /**
+   * The budget for archive reads. It is separate from the payload budget, so that an unresponsive
+   * archive does not delay other messages.
+   */
   final MemoryBudget archiveReads = new MemoryBudget(16 * ARCHIVE_READ_BYTES, 0);
 
   /** Charges the size of a new dead letter, or returns false if its tenant is over quota. */

@@ -14,12 +14,16 @@ import org.raftbroker.raft.command.Command.AdvanceGroup;
  * order. Confined to the dispatcher's thread.
  */
 final class Proposer {
-  /**  Maximum command size, which is half the default log entry size. A dead letter with a larger body is proposed alone.
- */
+  /**
+   * Maximum command size, which is half the default log entry size. A dead letter with a larger
+   * body is proposed alone.
+   */
   private static final int MAX_COMMAND_BYTES = 512 * 1024;
 
-  /**  Maximum size of uncommitted cursor updates. Dispatch pauses above this limit, because skips and fast workers could otherwise produce updates faster than the log commits them.
- */
+  /**
+   * Maximum size of uncommitted cursor updates. Dispatch pauses above this limit, because skips and
+   * fast workers could otherwise produce updates faster than the log commits them.
+   */
   private static final long MAX_UNCOMMITTED_BYTES = 4 << 20;
 
   /**
@@ -68,10 +72,14 @@ final class Proposer {
     isUrgent = true;
   }
 
-  /**  Proposes the pending cursor updates if they are due. Updates are batched, because a log entry costs far more than an update. They are held back while more subjects are ready than a commit could unblock, and briefly to collect a busy group's settlements.
- * @param ready the number of subjects waiting for a worker
- * @param inFlight the number of messages held by workers
- */
+  /**
+   * Proposes the pending cursor updates if they are due. Updates are batched, because a log entry
+   * costs far more than an update. They are held back while more subjects are ready than a commit
+   * could unblock, and briefly to collect a busy group's settlements.
+   *
+   * @param ready the number of subjects waiting for a worker
+   * @param inFlight the number of messages held by workers
+   */
   void flushIfDue(int ready, int inFlight) {
     int count = steps.size();
     if (isUrgent || count >= ready + (inFlight >= BUSY_MESSAGES ? inFlight : 0)) {

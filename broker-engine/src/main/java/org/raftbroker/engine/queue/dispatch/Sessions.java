@@ -5,7 +5,12 @@ import java.util.TreeMap;
 import org.raftbroker.group.Group;
 import org.raftbroker.raft.command.Command.RegisterWorker;
 
-/**  Tracks the workers that are registered in the log as possible lease holders in a group. A worker is registered before its first lease, and a new leader grants no leases until all registered workers have reported their leases, or have timed out. An election therefore pauses delivery only for as long as the workers take to reconnect (Burrows, The Chubby Lock Service, 2006, section 2.9). Confined to the dispatcher's thread.
+/**
+ * Tracks the workers that are registered in the log as possible lease holders in a group. A worker
+ * is registered before its first lease, and a new leader grants no leases until all registered
+ * workers have reported their leases, or have timed out. An election therefore pauses delivery only
+ * for as long as the workers take to reconnect (Burrows, The Chubby Lock Service, 2006, section
+ * 2.9). Confined to the dispatcher's thread.
  */
 final class Sessions {
   private final LeaderTerm term;
@@ -28,8 +33,11 @@ final class Sessions {
     return awaited.isEmpty();
   }
 
-  /**  Returns whether a worker can claim leases without taking them from a worker that has not reconnected yet. The check is needed because an expired lease cannot be distinguished from the lease that replaced it.
- */
+  /**
+   * Returns whether a worker can claim leases without taking them from a worker that has not
+   * reconnected yet. The check is needed because an expired lease cannot be distinguished from the
+   * lease that replaced it.
+   */
   boolean mayClaim(AttachedWorker worker) {
     return awaited.containsKey(worker.session()) || areComplete();
   }
@@ -47,8 +55,7 @@ final class Sessions {
     return true;
   }
 
-  /**  Unregisters a worker that has disconnected and holds no leases.
- */
+  /** Unregisters a worker that has disconnected and holds no leases. */
   void unregister(AttachedWorker worker) {
     if (!awaited.containsKey(worker.session())) {
       propose(worker.session(), RegisterWorker.LEFT, () -> {});

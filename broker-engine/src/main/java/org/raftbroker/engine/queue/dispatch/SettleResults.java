@@ -5,7 +5,9 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.raftbroker.proto.peer.SettleStatus;
 
-/**  Collects the settlement results for one request as they arrive. Confined to the dispatcher's thread.
+/**
+ * Collects the settlement results for one request as they arrive. Confined to the dispatcher's
+ * thread.
  */
 final class SettleResults {
   /** Completes when all results are known. */

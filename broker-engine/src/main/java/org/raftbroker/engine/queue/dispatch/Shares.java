@@ -10,7 +10,9 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Group;
 import org.raftbroker.message.Subject;
 
-/**  Orders a fair group's due subjects by tenant share. The share with the fewest batches in flight is served first, starting with its oldest subject. Confined to the dispatcher's thread.
+/**
+ * Orders a fair group's due subjects by tenant share. The share with the fewest batches in flight
+ * is served first, starting with its oldest subject. Confined to the dispatcher's thread.
  */
 final class Shares {
   private final Group group;

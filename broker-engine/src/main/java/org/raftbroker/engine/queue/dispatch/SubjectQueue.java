@@ -76,8 +76,7 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
    */
   abstract @Nullable Next next(long nowMillis);
 
-  /**  Returns the best estimate of when the message returned by {@link #next} became due.
- */
+  /** Returns the best estimate of when the message returned by {@link #next} became due. */
   long dueSince(Next next) {
     return Math.max(next.dueMillis, sinceMillis);
   }
@@ -100,8 +99,7 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
     ahead.dropBefore(firstKeptId);
   }
 
-  /**  Returns the highest message ID in this subject that the dispatcher has seen for the group.
- */
+  /** Returns the highest message ID in this subject that the dispatcher has seen for the group. */
   long head() {
     return cursor.head(lastMessageId);
   }
@@ -125,8 +123,7 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
    */
   abstract void delay(long id, long dueMillis);
 
-  /**  Marks an ID as taken, which excludes it from other batches until it is requeued.
- */
+  /** Marks an ID as taken, which excludes it from other batches until it is requeued. */
   void take(long id) {
     taken.add(id);
   }

@@ -33,8 +33,10 @@ import org.raftbroker.storage.SubjectState;
  * is evicted.
  */
 final class SubjectScheduler {
-  /**  The resolution of lease timeouts and delays, and the maximum time that a cursor update waits to be batched.
- */
+  /**
+   * The resolution of lease timeouts and delays, and the maximum time that a cursor update waits to
+   * be batched.
+   */
   static final Duration TICK = Duration.ofMillis(50);
 
   static final Comparator<SubjectQueue> OLDEST_FIRST =
@@ -48,8 +50,7 @@ final class SubjectScheduler {
 
   private static final int MIN_PAGE = 4;
 
-  /**  Subjects that are due further in the future than this are not kept in memory.
- */
+  /** Subjects that are due further in the future than this are not kept in memory. */
   private static final long NEAR_MILLIS = 5_000;
 
   /** Proposes a step that does not change the queue's cursor. */
@@ -90,9 +91,9 @@ final class SubjectScheduler {
     }
   }
 
-  /** 
- * @param group the group to schedule; only its immutable settings are used
- */
+  /**
+   * @param group the group to schedule; only its immutable settings are used
+   */
   SubjectScheduler(
       Group group, ShardReader reader, MemoryBudget memory, String tenant, Steps steps) {
     this.group = group;
@@ -111,8 +112,7 @@ final class SubjectScheduler {
     }
   }
 
-  /**  Reloads all state from the store after change notifications were dropped.
- */
+  /** Reloads all state from the store after change notifications were dropped. */
   void refresh(long nowMillis) {
     rewind();
     for (SubjectQueue queue : List.copyOf(queues.values())) {
@@ -150,8 +150,10 @@ final class SubjectScheduler {
         && dueMillis > horizonMillis(nowMillis) + NEAR_MILLIS;
   }
 
-  /**  Returns the latest due time for which subjects are kept in memory. Takes the log time into account, so that messages are not delayed if a fast clock has advanced the log time.
- */
+  /**
+   * Returns the latest due time for which subjects are kept in memory. Takes the log time into
+   * account, so that messages are not delayed if a fast clock has advanced the log time.
+   */
   private long horizonMillis(long nowMillis) {
     // Do not look ahead if the delayed queues do not fit in memory, because they would be loaded
     // and evicted endlessly.
@@ -373,8 +375,10 @@ final class SubjectScheduler {
     }
   }
 
-  /**  Returns the next queue to serve, or null if no queue is due or the index must be read first. The caller must {@link #place} the queue afterwards.
- */
+  /**
+   * Returns the next queue to serve, or null if no queue is due or the index must be read first.
+   * The caller must {@link #place} the queue afterwards.
+   */
   @Nullable SubjectQueue poll(long nowMillis) {
     NavigableSet<SubjectQueue> all = buckets.get(0).due;
     SubjectQueue queue = shares != null ? shares.first() : all.isEmpty() ? null : all.first();
@@ -415,8 +419,7 @@ final class SubjectScheduler {
     return busy.isFull();
   }
 
-  /**  Returns whether workers have claimed more leases than an earlier leader could have granted.
- */
+  /** Returns whether workers have claimed more leases than an earlier leader could have granted. */
   boolean isOverdrawn() {
     return busy.isOverdrawn();
   }
@@ -443,8 +446,7 @@ final class SubjectScheduler {
     }
   }
 
-  /**  Returns the reason why an idle worker would receive no messages now.
- */
+  /** Returns the reason why an idle worker would receive no messages now. */
   GroupStatus.Idle idle() {
     if (queues.size() > waiting.size()) {
       return GroupStatus.Idle.SUBJECTS_BUSY;

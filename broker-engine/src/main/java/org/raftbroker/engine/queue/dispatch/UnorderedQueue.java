@@ -68,8 +68,11 @@ final class UnorderedQueue extends SubjectQueue {
     return super.heapBytes() + NEXT_BYTES * returned.size();
   }
 
-  /**  Returns the due time used for scheduling. For a large cursor, all messages that were due when the cursor was loaded are prioritized, to avoid loading and storing the cursor once per message.
- */
+  /**
+   * Returns the due time used for scheduling. For a large cursor, all messages that were due when
+   * the cursor was loaded are prioritized, to avoid loading and storing the cursor once per
+   * message.
+   */
   @Override
   long dueSince(Next next) {
     boolean goesFirst =
@@ -90,8 +93,10 @@ final class UnorderedQueue extends SubjectQueue {
     }
   }
 
-  /**  Returns the highest known message ID. Also considers the cursor, which may refer to a message that the dispatcher has not been notified of yet.
- */
+  /**
+   * Returns the highest known message ID. Also considers the cursor, which may refer to a message
+   * that the dispatcher has not been notified of yet.
+   */
   @Override
   long head() {
     return Math.max(super.head(), cursor.passedId());

@@ -64,8 +64,10 @@ final class Workers {
     return previous;
   }
 
-  /**  Registers a worker in the log. The worker may receive batches once the registration is committed, which guarantees that the next leader will wait for the worker.
- */
+  /**
+   * Registers a worker in the log. The worker may receive batches once the registration is
+   * committed, which guarantees that the next leader will wait for the worker.
+   */
   void register(AttachedWorker worker) {
     if (worker.registration == Registration.NONE
         && sessions.register(

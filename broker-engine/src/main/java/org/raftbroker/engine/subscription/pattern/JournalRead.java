@@ -10,8 +10,7 @@ import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.storage.JournalPage;
 import org.raftbroker.storage.MessageRange;
 
-/**  Reads one page of messages that match a pattern, in journal order.
- */
+/** Reads one page of messages that match a pattern, in journal order. */
 record JournalRead(ReplicatedShard shard, JournalPage page) {
   static final int MAX_RANGES = 256;
 

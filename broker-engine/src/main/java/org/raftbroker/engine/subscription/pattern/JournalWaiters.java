@@ -23,8 +23,10 @@ final class JournalWaiters {
    */
   private static final int MAX_COMPARISONS = 250_000;
 
-  /**  A waiting journal reader. Tracks the position up to which no message has matched the reader's pattern.
- */
+  /**
+   * A waiting journal reader. Tracks the position up to which no message has matched the reader's
+   * pattern.
+   */
   final class Waiter implements AutoCloseable {
     private final SubjectPattern pattern;
     private final CompletableFuture<JournalPosition> position = new CompletableFuture<>();
@@ -33,8 +35,10 @@ final class JournalWaiters {
       this.pattern = pattern;
     }
 
-    /**  Returns the position from which to resume reading. The future completes on the apply thread, or when the waiter is closed.
- */
+    /**
+     * Returns the position from which to resume reading. The future completes on the apply thread,
+     * or when the waiter is closed.
+     */
     CompletableFuture<JournalPosition> position() {
       return position;
     }
@@ -58,9 +62,10 @@ final class JournalWaiters {
     return waiter;
   }
 
-  /** 
- * @param journalEnd supplies the journal position after the log entry that contains these messages
- */
+  /**
+   * @param journalEnd supplies the journal position after the log entry that contains these
+   *     messages
+   */
   synchronized void applied(List<StoredMessage> messages, Supplier<JournalPosition> journalEnd) {
     if (waiting.isEmpty()) {
       return;
@@ -84,8 +89,10 @@ final class JournalWaiters {
     end = after;
   }
 
-  /**  Wakes all waiting readers at their previous positions. Called when messages were added to the store without a notification.
- */
+  /**
+   * Wakes all waiting readers at their previous positions. Called when messages were added to the
+   * store without a notification.
+   */
   synchronized void skippedAhead() {
     end = JournalPosition.at(0);
     waiting.values().forEach(Waiter::close);

@@ -40,8 +40,10 @@ import org.raftbroker.time.Scheduler;
 
 /** This node's pattern subscriptions. Thread-safe and non-blocking. */
 public final class PatternDelivery {
-  /**  The timeout for retrying reads across a shard's replicas, which is longer than a leader election.
- */
+  /**
+   * The timeout for retrying reads across a shard's replicas, which is longer than a leader
+   * election.
+   */
   private static final long TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(5);
 
   private static final Duration RETRY = Duration.ofMillis(100);
@@ -49,12 +51,10 @@ public final class PatternDelivery {
   /** Maximum size of broadcasts queued for event loops, counted once per subscription. */
   private static final long MAX_WAITING_BROADCAST_BYTES = 32 << 20;
 
-  /**  Maximum number of reads per limiter that may be in flight or waiting for an event loop.
- */
+  /** Maximum number of reads per limiter that may be in flight or waiting for an event loop. */
   static final int MAX_READS = 4;
 
-  /**  A client for the replicas on other nodes.
- */
+  /** A client for the replicas on other nodes. */
   public interface RemoteReplicas {
     /** Returns the other members that have a replica of a shard. */
     List<String> members(int shard);
@@ -104,9 +104,13 @@ public final class PatternDelivery {
     this.observer = observer;
   }
 
-  /**  Starts a subscription as {@link Delivery#subscribe} does. Nothing is sent until {@link PatternSubscription#onReady} is called.
- * @throws BrokerException {@link Reason#START_INVALID} if the start is a message ID, or a position that this cluster did not issue
- */
+  /**
+   * Starts a subscription as {@link Delivery#subscribe} does. Nothing is sent until {@link
+   * PatternSubscription#onReady} is called.
+   *
+   * @throws BrokerException {@link Reason#START_INVALID} if the start is a message ID, or a
+   *     position that this cluster did not issue
+   */
   public CompletableFuture<PatternSubscription> subscribe(
       SubjectPattern pattern, Start start, boolean progress, Outbound outbound) {
     return position(start)
@@ -143,8 +147,10 @@ public final class PatternDelivery {
             .build());
   }
 
-  /**  Adapts a position after a restore has undone splits. Each child shard's position is merged into its parent's position, using the earlier of the two times.
- */
+  /**
+   * Adapts a position after a restore has undone splits. Each child shard's position is merged into
+   * its parent's position, using the earlier of the two times.
+   */
   private PatternPosition withoutUndoneSplits(PatternPosition position, int count) {
     PatternPosition.Builder merged = position.toBuilder();
     for (int child = position.getShardsCount() - 1; child >= count; child--) {
@@ -216,8 +222,7 @@ public final class PatternDelivery {
         && part.getSubjectBytes().size() <= Subject.MAX_BYTES;
   }
 
-  /**  Runs a read and delivers its result. All reads except polls first wait for a permit.
- */
+  /** Runs a read and delivers its result. All reads except polls first wait for a permit. */
   CompletableFuture<Void> limit(
       SubjectPattern pattern, MatchRequest request, Supplier<CompletableFuture<Void>> delivery) {
     if (!PatternReader.isRead(request.getMode())) {
@@ -259,9 +264,9 @@ public final class PatternDelivery {
     return retry(attempt, 0);
   }
 
-  /** 
- * @param failedNanos the time of the first failure, or 0 if no attempt has failed
- */
+  /**
+   * @param failedNanos the time of the first failure, or 0 if no attempt has failed
+   */
   private <T extends @Nullable Object> CompletableFuture<T> retry(
       Supplier<CompletableFuture<T>> attempt, long failedNanos) {
     return attempt

@@ -39,8 +39,10 @@ import org.slf4j.LoggerFactory;
 public final class PatternReader implements ApplyListener, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(PatternReader.class);
 
-  /**  A read stops once its messages reach this size, which is about the amount that a client connection accepts at once.
- */
+  /**
+   * A read stops once its messages reach this size, which is about the amount that a client
+   * connection accepts at once.
+   */
   static final int MAX_BYTES = 64 * 1024;
 
   /**
@@ -49,8 +51,10 @@ public final class PatternReader implements ApplyListener, AutoCloseable {
    */
   private static final int MAX_POLL_BYTES = 4 * 1024;
 
-  /**  The long-poll timeout. A read that finds no messages returns after this time, so that the subscription can report progress.
- */
+  /**
+   * The long-poll timeout. A read that finds no messages returns after this time, so that the
+   * subscription can report progress.
+   */
   static final Duration WAIT = Duration.ofSeconds(3);
 
   private final ReplicatedShards all;
@@ -58,8 +62,7 @@ public final class PatternReader implements ApplyListener, AutoCloseable {
   private final List<JournalWaiters> waiters;
   private final Scheduler reads;
 
-  /**  Runs scans on dedicated threads, because scans block on archive reads.
- */
+  /** Runs scans on dedicated threads, because scans block on archive reads. */
   private final Scheduler scans;
 
   // Limits concurrent reads. The wait queue needs no bound, because each subscription has at most
@@ -91,8 +94,10 @@ public final class PatternReader implements ApplyListener, AutoCloseable {
         .thenApply(reply -> missesASplit(request) ? shardCount() : reply);
   }
 
-  /**  Sets the mode of the caller's next request. While responses are large, the caller continues reading without polling in between.
- */
+  /**
+   * Sets the mode of the caller's next request. While responses are large, the caller continues
+   * reading without polling in between.
+   */
   private static MatchResponse withNextMode(MatchResponse response, MatchMode mode) {
     return isRead(mode) && response.getSerializedSize() > MAX_POLL_BYTES
         ? response.toBuilder().setNextMode(mode).build()
@@ -249,8 +254,10 @@ public final class PatternReader implements ApplyListener, AutoCloseable {
     }
   }
 
-  /**  Waits for this replica to catch up, which is necessary if the scan started on a replica that was further ahead.
- */
+  /**
+   * Waits for this replica to catch up, which is necessary if the scan started on a replica that
+   * was further ahead.
+   */
   private static CompletableFuture<Void> reach(ReplicatedShard shard, long timeMillis) {
     return shard.reader().lastTimeMillis() < timeMillis
         ? shard.local().readBarrier()

@@ -208,8 +208,10 @@ public final class PatternSubscription {
     onReady();
   }
 
-  /**  Sends a rollback notice, unless an earlier notice already covers this rollback. If the transport is not ready, the next read repeats the check.
- */
+  /**
+   * Sends a rollback notice, unless an earlier notice already covers this rollback. If the
+   * transport is not ready, the next read repeats the check.
+   */
   private void reportRollback(int shard, long pointMillis) {
     if (isReady()) {
       position.setShards(shard, withReceived(position.getShards(shard), pointMillis));

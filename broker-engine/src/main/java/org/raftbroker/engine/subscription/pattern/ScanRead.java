@@ -14,7 +14,10 @@ import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 
-/**  Reads the messages that match a pattern in a time range that the journal no longer covers. Scans the range subject by subject, after which reading continues from the journal. Blocks, including on archive reads.
+/**
+ * Reads the messages that match a pattern in a time range that the journal no longer covers. Scans
+ * the range subject by subject, after which reading continues from the journal. Blocks, including
+ * on archive reads.
  */
 final class ScanRead {
   private static final int PAGE = 256;
@@ -47,8 +50,10 @@ final class ScanRead {
         .build();
   }
 
-  /**  Returns the journal position at which reading continues after the scan. Later log entries may have the same timestamp as the end of the scan.
- */
+  /**
+   * Returns the journal position at which reading continues after the scan. Later log entries may
+   * have the same timestamp as the end of the scan.
+   */
   private JournalPosition end() {
     return position.getLogIndex() == 0
         ? JournalPosition.at(position.getUntilMillis())

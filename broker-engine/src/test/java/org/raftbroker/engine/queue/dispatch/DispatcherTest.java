@@ -322,8 +322,7 @@ final class DispatcherTest {
     }
   }
 
-  /**  Regression test: a subject stayed blocked until the due time of a removed message.
- */
+  /** Regression test: a subject stayed blocked until the due time of a removed message. */
   @Test
   void removingMessageCancelsItsDelayOrRetry() {
     create(settings().setRetryMinMillis(3_600_000).setRetryMaxMillis(3_600_000));
@@ -489,8 +488,7 @@ final class DispatcherTest {
     assertThat(other.settle(current, ACK)).isEqualTo(SettleStatus.SETTLED);
   }
 
-  /**  Regression test: reattaching to release unread messages cleared a message's suspect status.
- */
+  /** Regression test: reattaching to release unread messages cleared a message's suspect status. */
   @Test
   void deadLettersMessageThatIsNeverSettled() {
     create(settings().setLeaseMillis(500).setMaxAttempts(1));

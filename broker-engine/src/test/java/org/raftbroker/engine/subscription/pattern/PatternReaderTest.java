@@ -30,8 +30,7 @@ import org.raftbroker.proto.peer.ShardPosition;
 import org.raftbroker.storage.JournalPage;
 import org.raftbroker.storage.JournalPosition;
 
-/**  Tests pattern reads on a real store with a journal small enough to overflow.
- */
+/** Tests pattern reads on a real store with a journal small enough to overflow. */
 final class PatternReaderTest {
   private static final int JOURNAL_BYTES = 32 << 10;
 

@@ -73,8 +73,7 @@ final class PatternSubscriptionTest {
     }
   }
 
-  /**  Regression test: a position with more shards than the restored cluster was rejected.
- */
+  /** Regression test: a position with more shards than the restored cluster was rejected. */
   @Test
   void resumesFromEarlierPositionAfterSplitIsUndone(@TempDir Path directory) {
     try (TestShard leader = new TestShard(directory);

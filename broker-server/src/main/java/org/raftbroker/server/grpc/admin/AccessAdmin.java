@@ -24,8 +24,7 @@ import org.raftbroker.server.peer.PeerConnections;
 
 /** Administration of keys, permissions and tenants. Runs on event loops and never blocks. */
 public record AccessAdmin(CurrentPolicy policy, PeerConnections peers) {
-  /**  How long a policy change waits for an unresponsive node to apply it.
- */
+  /** How long a policy change waits for an unresponsive node to apply it. */
   private static final long TIMEOUT_SECONDS = 2;
 
   ServiceBinding bindTo(ServiceBinding admin) {

@@ -7,7 +7,10 @@ import org.raftbroker.proto.admin.DeadLetter;
 import org.raftbroker.proto.admin.ListDeadLettersRequest;
 import org.raftbroker.proto.admin.SubjectId;
 
-/**  The filter for listing dead letters. Dead letters are sorted by subject, so only those with the pattern's prefix need to be read.
+/**
+ * The filter for listing dead letters. Dead letters are sorted by subject, so only those with the
+ * pattern's prefix need to be read.
+ *
  * @param reason the failure reason to search for, in lower case
  */
 record DeadLetterFilter(SubjectPattern subjects, String reason) {

@@ -110,8 +110,10 @@ record GroupAdmin(GroupService groups) {
         ListGroupsResponse.newBuilder());
   }
 
-  /**  Collects one page of groups. A page never ends with a group that is hidden from the caller, because the page token would reveal that group's name.
- */
+  /**
+   * Collects one page of groups. A page never ends with a group that is hidden from the caller,
+   * because the page token would reveal that group's name.
+   */
   private CompletableFuture<ListGroupsResponse> list(
       Caller caller, String afterName, int pageSize, ListGroupsResponse.Builder page) {
     return groups

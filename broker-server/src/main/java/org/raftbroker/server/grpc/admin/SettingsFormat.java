@@ -11,8 +11,10 @@ import org.raftbroker.server.grpc.call.ErrorStatus;
 
 /** Converts and validates subject settings. */
 final class SettingsFormat {
-  /**  The lowest allowed subject size limit. The store tracks sizes in 64 KiB increments, so a much lower limit would be too inaccurate.
- */
+  /**
+   * The lowest allowed subject size limit. The store tracks sizes in 64 KiB increments, so a much
+   * lower limit would be too inaccurate.
+   */
   static final long MIN_MAX_BYTES = MIB;
 
   private SettingsFormat() {}

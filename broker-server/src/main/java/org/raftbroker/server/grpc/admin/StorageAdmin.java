@@ -27,7 +27,9 @@ import org.raftbroker.storage.Archive;
 import org.raftbroker.storage.LostRange;
 import org.raftbroker.storage.StorageCheck;
 
-/**  Administration of Cassandra and PostgreSQL. Runs on event loops and never blocks.
+/**
+ * Administration of Cassandra and PostgreSQL. Runs on event loops and never blocks.
+ *
  * @param databases the shared databases, or null if no archive is configured
  */
 public record StorageAdmin(Shards shards, @Nullable Databases databases) {

@@ -45,8 +45,10 @@ record SubjectAdmin(Shards shards, Quotas quotas) {
 
   private static final int DEFAULT_PAGE_SIZE = 100;
 
-  /**  Sorts subjects by the UTF-8 bytes of their names, as the API requires. Java's string order differs above U+FFFF.
- */
+  /**
+   * Sorts subjects by the UTF-8 bytes of their names, as the API requires. Java's string order
+   * differs above U+FFFF.
+   */
   private static final Comparator<KnownSubject> BY_NAME =
       (a, b) -> Arrays.compareUnsigned(a.subject().utf8(), b.subject().utf8());
 

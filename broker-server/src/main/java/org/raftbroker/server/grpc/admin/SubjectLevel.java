@@ -6,7 +6,10 @@ import org.raftbroker.proto.admin.ListSubjectsRequest;
 import org.raftbroker.proto.admin.ListSubjectsResponse;
 import org.raftbroker.proto.admin.SubjectDescription;
 
-/**  Builds one page of one level of the subject tree. It reads the flat list of subjects visible to the caller, so it reveals no other names. It skips the remainder of each branch, so the cost does not depend on branch size. Not thread-safe; reads must be sequential.
+/**
+ * Builds one page of one level of the subject tree. It reads the flat list of subjects visible to
+ * the caller, so it reveals no other names. It skips the remainder of each branch, so the cost does
+ * not depend on branch size. Not thread-safe; reads must be sequential.
  */
 final class SubjectLevel {
   /**
@@ -15,8 +18,7 @@ final class SubjectLevel {
    */
   private static final int MAX_READS = 50;
 
-  /**  A sentinel that sorts after any character that a subject name may contain.
- */
+  /** A sentinel that sorts after any character that a subject name may contain. */
   private static final String AFTER_ALL = Character.toString(Character.MAX_CODE_POINT);
 
   private final Function<ListSubjectsRequest, CompletableFuture<ListSubjectsResponse>> flatList;
@@ -49,8 +51,7 @@ final class SubjectLevel {
             });
   }
 
-  /**  Adds a page of the flat subject list, and returns the page token for the next read.
- */
+  /** Adds a page of the flat subject list, and returns the page token for the next read. */
   private String add(ListSubjectsResponse found) {
     String branch = "";
     for (SubjectDescription subject : found.getSubjectsList()) {

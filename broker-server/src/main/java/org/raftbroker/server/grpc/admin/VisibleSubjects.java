@@ -20,8 +20,10 @@ record VisibleSubjects(List<SubjectPattern> patterns) {
     return patterns.stream().anyMatch(pattern -> pattern.matches(subject));
   }
 
-  /**  Returns non-overlapping prefixes that together cover all visible subjects starting with {@code wanted}.
- */
+  /**
+   * Returns non-overlapping prefixes that together cover all visible subjects starting with {@code
+   * wanted}.
+   */
   List<String> prefixesWithin(String wanted) {
     return SubjectPattern.separate(
         patterns.stream()
@@ -30,8 +32,10 @@ record VisibleSubjects(List<SubjectPattern> patterns) {
             .filter(prefix -> prefix.startsWith(wanted)));
   }
 
-  /**  Returns at least {@code limit} visible subjects, or all remaining visible subjects. A page never ends with a hidden subject, because the next page token would reveal its name.
- */
+  /**
+   * Returns at least {@code limit} visible subjects, or all remaining visible subjects. A page
+   * never ends with a hidden subject, because the next page token would reveal its name.
+   */
   CompletableFuture<List<KnownSubject>> read(Shard shard, String prefix, String after, int limit) {
     int count = Math.max(limit, MIN_READ);
     return shard

@@ -6,7 +6,9 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.server.grpc.call.ErrorStatus;
 
-/**  Converts the per-element errors of a batch request. To bound the response size, only the first errors include details; later errors share one status per reason. Not thread-safe.
+/**
+ * Converts the per-element errors of a batch request. To bound the response size, only the first
+ * errors include details; later errors share one status per reason. Not thread-safe.
  */
 public final class BatchErrors {
   /**

@@ -33,7 +33,9 @@ import org.raftbroker.server.peer.PeerBroadcast;
 import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.storage.Outcome;
 
-/**  The public gRPC service. Each handler converts the request, delegates it and converts the result. Handlers run on the connection's event loop and never block.
+/**
+ * The public gRPC service. Each handler converts the request, delegates it and converts the result.
+ * Handlers run on the connection's event loop and never block.
  */
 public final class BrokerService {
   private final Shards shards;

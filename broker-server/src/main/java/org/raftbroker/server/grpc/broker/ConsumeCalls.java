@@ -42,8 +42,10 @@ import org.raftbroker.time.SystemScheduler;
 
 /** Handles the worker RPCs. Runs on event loops and never blocks. */
 final class ConsumeCalls {
-  /**  Maximum size up to which batches are combined into one frame. A larger message is sent in its own frame.
- */
+  /**
+   * Maximum size up to which batches are combined into one frame. A larger message is sent in its
+   * own frame.
+   */
   private static final int MAX_FRAME_BYTES = 256 * 1024;
 
   private final GroupService groups;
@@ -243,8 +245,10 @@ final class ConsumeCalls {
       continueReading();
     }
 
-    /**  Updates the call's memory accounting with the worker's reported leases and in-flight settlements.
- */
+    /**
+     * Updates the call's memory accounting with the worker's reported leases and in-flight
+     * settlements.
+     */
     private void countRetained() {
       meter.spanShards(groups.shardCount());
       meter.setRetained(firstFrameBytes + (relay == null ? 0 : relay.inFlightBytes()));

@@ -12,10 +12,12 @@ public interface MessageTracer {
   /** A no-op tracer. */
   MessageTracer NONE = new MessageTracer() {};
 
-  /**  Messages that are being published to one shard.
- * @param arrivedNanos the arrival time, from {@link System#nanoTime}
- * @param submittedNanos the time at which the validated messages were submitted to the shard
- */
+  /**
+   * Messages that are being published to one shard.
+   *
+   * @param arrivedNanos the arrival time, from {@link System#nanoTime}
+   * @param submittedNanos the time at which the validated messages were submitted to the shard
+   */
   record Publish(int shard, List<NewMessage> messages, long arrivedNanos, long submittedNanos) {}
 
   /** Returns whether the tracer wants to receive {@link #onResponse} for this message. */

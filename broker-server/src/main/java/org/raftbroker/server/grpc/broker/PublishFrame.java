@@ -22,7 +22,10 @@ import org.raftbroker.server.grpc.call.RequestObserver;
 import org.raftbroker.server.grpc.call.WireFormat;
 import org.raftbroker.storage.Outcome;
 
-/**  Splits the messages of one request frame by shard, publishes them and puts their results back into request order. Created and read on one event loop; only {@link #hasResponse} may be called by any thread.
+/**
+ * Splits the messages of one request frame by shard, publishes them and puts their results back
+ * into request order. Created and read on one event loop; only {@link #hasResponse} may be called
+ * by any thread.
  */
 final class PublishFrame {
 
@@ -103,8 +106,10 @@ final class PublishFrame {
     return frame;
   }
 
-  /**  Returns whether all messages were rejected, or more than {@code BatchErrors.MAX_DETAILED}. The scheduler then counts the frame as wasted work.
- */
+  /**
+   * Returns whether all messages were rejected, or more than {@code BatchErrors.MAX_DETAILED}. The
+   * scheduler then counts the frame as wasted work.
+   */
   boolean hasManyErrors() {
     return parts.isEmpty() || rejected.count() > BatchErrors.MAX_DETAILED;
   }
@@ -210,8 +215,7 @@ final class PublishFrame {
     return errors[position];
   }
 
-  /**  Returns the frame's estimated memory usage in bytes while it is in flight.
- */
+  /** Returns the frame's estimated memory usage in bytes while it is in flight. */
   int estimatedBytes() {
     return estimatedBytes;
   }

@@ -15,8 +15,10 @@ import org.raftbroker.server.grpc.call.RequestObserver;
 final class PublishResults {
   private PublishResults() {}
 
-  /**  Encodes the results in order and reports them to the observer. An empty {@code leader} is omitted.
- */
+  /**
+   * Encodes the results in order and reports them to the observer. An empty {@code leader} is
+   * omitted.
+   */
   static Encoded encode(
       List<PublishFrame> frames,
       String leader,

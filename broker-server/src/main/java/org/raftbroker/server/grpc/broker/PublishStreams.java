@@ -100,8 +100,10 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
     private final MeteredCall meter = MeteredCall.current();
     private final Executor turns = loops.executorFor(meter.client());
 
-    /**  Whether a drain task is already scheduled. Set by the thread that completes a frame, so that one event loop task can handle many frames.
- */
+    /**
+     * Whether a drain task is already scheduled. Set by the thread that completes a frame, so that
+     * one event loop task can handle many frames.
+     */
     private final AtomicBoolean drainScheduled = new AtomicBoolean();
 
     private final Queue<PublishFrame> inFlight = new ArrayDeque<>();
@@ -182,8 +184,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
       unwatch.run();
     }
 
-    /**  Handles the completion of a frame. May be called on any thread.
- */
+    /** Handles the completion of a frame. May be called on any thread. */
     private void onResponse() {
       if (drainScheduled.compareAndSet(false, true)) {
         turns.execute(this::scheduledDrain);

@@ -25,14 +25,15 @@ import org.raftbroker.server.transport.ResponseBudget;
  * of messages. Confined to the call's event loop.
  */
 final class StreamOutbound implements Outbound {
-  /**  Maximum number of messages per batch, chosen to amortize the per-frame overhead.
- */
+  /** Maximum number of messages per batch, chosen to amortize the per-frame overhead. */
   private static final int MAX_BATCH_MESSAGES = 100;
 
   private static final int MAX_BATCH_BYTES = 64 * 1024;
 
-  /**  Maximum number of bytes buffered because of client flow control. The subscription pauses at this limit, which bounds the memory used by a slow subscriber.
- */
+  /**
+   * Maximum number of bytes buffered because of client flow control. The subscription pauses at
+   * this limit, which bounds the memory used by a slow subscriber.
+   */
   static final int MAX_UNSENT_BYTES = 64 * 1024;
 
   private final ServerCall<?, Encoded> call;
@@ -56,8 +57,11 @@ final class StreamOutbound implements Outbound {
     this.loop = handler.loops().current();
   }
 
-  /**  Tells the client that the subscription is established. Must be called before anything is sent. {@code onCapacity} is called when a message that was waiting for space in the response budget can be sent.
- */
+  /**
+   * Tells the client that the subscription is established. Must be called before anything is sent.
+   * {@code onCapacity} is called when a message that was waiting for space in the response budget
+   * can be sent.
+   */
   void open(Runnable onCapacity) {
     call.sendHeaders(new Metadata());
     this.onCapacity = onCapacity;
@@ -119,8 +123,10 @@ final class StreamOutbound implements Outbound {
     onCapacity.run();
   }
 
-  /**  Sends the broadcast that was waiting for space in the response budget, or drops it if the call is closed.
- */
+  /**
+   * Sends the broadcast that was waiting for space in the response budget, or drops it if the call
+   * is closed.
+   */
   private void sendPendingBroadcast() {
     byte[] frame = pendingBroadcast;
     if (frame != null) {
@@ -179,8 +185,7 @@ final class StreamOutbound implements Outbound {
     }
   }
 
-  /**  Closes the call with an error, whether or not the stream was opened.
- */
+  /** Closes the call with an error, whether or not the stream was opened. */
   void reject(@Nullable Throwable failure) {
     open = false;
     if (!ended) {

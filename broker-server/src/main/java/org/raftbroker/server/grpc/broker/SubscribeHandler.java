@@ -47,8 +47,7 @@ record SubscribeHandler(
   /** A subject or pattern subscription. */
   private record Placed(Runnable onReady, Runnable cancel) {}
 
-  /**  Handles a single subscribe call. Confined to its event loop.
- */
+  /** Handles a single subscribe call. Confined to its event loop. */
   private final class Call extends ServerCall.Listener<Request<SubscribeRequest>> {
     private final StreamOutbound outbound;
     private final MeteredCall meter = MeteredCall.current();
@@ -143,8 +142,10 @@ record SubscribeHandler(
       }
     }
 
-    /**  Also cleans up on completion, because a failed write can close the call without cancelling the subscription.
- */
+    /**
+     * Also cleans up on completion, because a failed write can close the call without cancelling
+     * the subscription.
+     */
     @Override
     public void onComplete() {
       onCancel();

@@ -142,8 +142,10 @@ public record Authentication(
     return direct != null && direct.kind() == PeerIdentity.Kind.PROXY;
   }
 
-  /**  Returns the client's IP address. Behind a proxy, this is the last forwarded address, because the client can forge the earlier entries.
- */
+  /**
+   * Returns the client's IP address. Behind a proxy, this is the last forwarded address, because
+   * the client can forge the earlier entries.
+   */
   private String address(ServerCall<?, ?> call, Metadata headers) {
     // Trust the header on an unsecured node too: without certificates, proxies cannot be
     // identified, and every caller is trusted anyway.

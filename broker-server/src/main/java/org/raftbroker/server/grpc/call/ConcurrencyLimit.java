@@ -7,11 +7,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
-/**  Limits each client's concurrent calls to a method, weighted by their memory usage. Excess calls are queued here in FIFO order, still encoded, so that they do not fill the queues that all clients share. Thread-safe.
+/**
+ * Limits each client's concurrent calls to a method, weighted by their memory usage. Excess calls
+ * are queued here in FIFO order, still encoded, so that they do not fill the queues that all
+ * clients share. Thread-safe.
  */
 final class ConcurrencyLimit {
-  /**  Maximum in-flight bytes per client. Additional calls are queued.
- */
+  /** Maximum in-flight bytes per client. Additional calls are queued. */
   static final long MAX_BYTES = 8 << 20;
 
   private final long callBytes;
@@ -24,8 +26,10 @@ final class ConcurrencyLimit {
     long bytes;
   }
 
-  /**  Creates a limit of {@code maxCalls} concurrent calls per client. Large requests reduce the effective limit.
- */
+  /**
+   * Creates a limit of {@code maxCalls} concurrent calls per client. Large requests reduce the
+   * effective limit.
+   */
   ConcurrencyLimit(int maxCalls) {
     this.callBytes = MAX_BYTES / maxCalls;
   }
@@ -35,8 +39,7 @@ final class ConcurrencyLimit {
     return new Permit(client, callBytes + requestBytes, onGranted);
   }
 
-  /**  A permit to run one call.
- */
+  /** A permit to run one call. */
   final class Permit {
     private final String client;
     private final long bytes;

@@ -34,8 +34,10 @@ public record ErrorStatus(Code code, String reason, com.google.rpc.Status proto)
 
   private static final Logger log = LoggerFactory.getLogger(ErrorStatus.class);
 
-  /**  Converts a future's failure. A null failure indicates a bug: the future completed with neither a value nor an exception.
- */
+  /**
+   * Converts a future's failure. A null failure indicates a bug: the future completed with neither
+   * a value nor an exception.
+   */
   public static ErrorStatus of(@Nullable Throwable failure) {
     Throwable cause =
         failure instanceof CompletionException && failure.getCause() != null
@@ -182,8 +184,10 @@ public record ErrorStatus(Code code, String reason, com.google.rpc.Status proto)
     };
   }
 
-  /**  Returns the proto name of the invalid field, or an empty string if the error applies to the whole request.
- */
+  /**
+   * Returns the proto name of the invalid field, or an empty string if the error applies to the
+   * whole request.
+   */
   private static String field(BrokerException rejection) {
     String named = rejection.metadata().get(FIELD);
     if (named != null) {

@@ -3,7 +3,10 @@ package org.raftbroker.server.grpc.call;
 import com.google.protobuf.MessageLite;
 import org.jspecify.annotations.Nullable;
 
-/**  A request frame that is decoded on first use. Until then it occupies only its size on the wire. Decoding errors are passed to the handler, because gRPC itself would report them as INTERNAL. Not thread-safe.
+/**
+ * A request frame that is decoded on first use. Until then it occupies only its size on the wire.
+ * Decoding errors are passed to the handler, because gRPC itself would report them as INTERNAL. Not
+ * thread-safe.
  */
 public final class Request<T> {
   private static final byte[] RELEASED = {};
@@ -31,8 +34,7 @@ public final class Request<T> {
     this.isCompressed = isCompressed;
   }
 
-  /**  Returns whether decoding may be expensive, on the order of milliseconds.
- */
+  /** Returns whether decoding may be expensive, on the order of milliseconds. */
   boolean mayBeExpensive() {
     return isCompressed || wireBytes > MAX_CHEAP_BYTES;
   }
@@ -41,9 +43,11 @@ public final class Request<T> {
     return wireBytes;
   }
 
-  /**  Estimates the heap size of the decoded message, without retaining the message.
- * @throws BrokerException if the request is malformed or exceeds a limit
- */
+  /**
+   * Estimates the heap size of the decoded message, without retaining the message.
+   *
+   * @throws BrokerException if the request is malformed or exceeds a limit
+   */
   public long heapBytes() {
     if (heapBytes < 0) {
       heapBytes = decoder.measure(uncompressed());

@@ -24,14 +24,19 @@ import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.admin.ChangeAccessRequest;
 import org.raftbroker.server.transport.AliasingMarshaller;
 
-/**  Decodes the requests of one method in bounded memory. As little as two encoded bytes can allocate an object, so {@link #measure} counts the objects before protobuf creates any. Thread-safe; errors are {@link BrokerException}s.
+/**
+ * Decodes the requests of one method in bounded memory. As little as two encoded bytes can allocate
+ * an object, so {@link #measure} counts the objects before protobuf creates any. Thread-safe;
+ * errors are {@link BrokerException}s.
  */
 final class RequestDecoder<T> {
   /** The size limit of requests that carry neither message bodies nor leases. */
   static final int MAX_CONTROL_BYTES = 64 << 10;
 
-  /**  Maximum number of elements in a request beyond a full batch of messages. Allows for ten headers per message.
- */
+  /**
+   * Maximum number of elements in a request beyond a full batch of messages. Allows for ten headers
+   * per message.
+   */
   private static final int MAX_EXTRA_ELEMENTS = 100_000;
 
   /**

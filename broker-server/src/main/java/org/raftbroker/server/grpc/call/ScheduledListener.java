@@ -12,7 +12,10 @@ import java.util.Queue;
 import org.raftbroker.server.transport.FairScheduler;
 import org.raftbroker.server.transport.MeteredCall;
 
-/**  Passes a call's requests to its handler when the {@link FairScheduler} schedules the client. Per-connection throttling is not enough: a small compressed request can take many milliseconds to decode, and clients behind a proxy share a connection. Confined to the call's event loop.
+/**
+ * Passes a call's requests to its handler when the {@link FairScheduler} schedules the client.
+ * Per-connection throttling is not enough: a small compressed request can take many milliseconds to
+ * decode, and clients behind a proxy share a connection. Confined to the call's event loop.
  */
 final class ScheduledListener<Q> extends ForwardingServerCallListener<Request<Q>>
     implements Runnable {
@@ -30,8 +33,7 @@ final class ScheduledListener<Q> extends ForwardingServerCallListener<Request<Q>
   private boolean isWaiting;
   private boolean ended;
 
-  /**  Starts a call with the given method handler.
- */
+  /** Starts a call with the given method handler. */
   <A> ScheduledListener(
       ServerCallHandler<Request<Q>, A> method,
       ServerCall<Request<Q>, A> call,
@@ -92,8 +94,10 @@ final class ScheduledListener<Q> extends ForwardingServerCallListener<Request<Q>
     meter.setQueued(queuedBytes);
   }
 
-  /**  Delivers the next request to the handler, followed by the half-close if this was the last request.
- */
+  /**
+   * Delivers the next request to the handler, followed by the half-close if this was the last
+   * request.
+   */
   @Override
   public void run() {
     Context previous = context.attach();

@@ -9,7 +9,10 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 
-/**  Limits the number of long-lived streams per connection. Excess streams are rejected with an error, because at the transport's own concurrency limit they would be queued silently, possibly forever.
+/**
+ * Limits the number of long-lived streams per connection. Excess streams are rejected with an
+ * error, because at the transport's own concurrency limit they would be queued silently, possibly
+ * forever.
  */
 public record StreamLimit(int maxStreams, RequestObserver observer) {
   private static final Attributes.Key<AtomicInteger> OPEN_STREAMS =
@@ -52,8 +55,10 @@ public record StreamLimit(int maxStreams, RequestObserver observer) {
         .end(call, observer);
   }
 
-  /**  Counts a stream towards the limit until it closes. gRPC calls exactly one of {@code onCancel} and {@code onComplete}, once.
- */
+  /**
+   * Counts a stream towards the limit until it closes. gRPC calls exactly one of {@code onCancel}
+   * and {@code onComplete}, once.
+   */
   private static final class Counted<Q> extends SimpleForwardingServerCallListener<Q> {
     private final AtomicInteger open;
 

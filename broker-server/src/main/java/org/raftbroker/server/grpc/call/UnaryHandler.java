@@ -22,8 +22,7 @@ import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.server.transport.MeteredCall;
 import org.raftbroker.server.transport.ResponseBudget;
 
-/**  Handles a unary call: invokes the method and sends its response or error.
- */
+/** Handles a unary call: invokes the method and sends its response or error. */
 public record UnaryHandler<Q, A>(
     Kind kind,
     Method<Q, A> method,
@@ -70,8 +69,7 @@ public record UnaryHandler<Q, A>(
     /** Reports a call that was rejected before {@link #call}. */
     default void onRejected(Caller caller, RuntimeException cause) {}
 
-    /**  Wraps a cluster-wide method so that it requires the given permission on all subjects.
- */
+    /** Wraps a cluster-wide method so that it requires the given permission on all subjects. */
     static <Q, A> Method<Q, A> requiring(Action action, Function<Q, CompletableFuture<A>> does) {
       return (caller, request) -> {
         caller.require(action, SubjectPattern.ALL);
@@ -101,8 +99,10 @@ public record UnaryHandler<Q, A>(
     return new Call(call);
   }
 
-  /**  The state of one call. To save allocations on the publish hot path, a single object acts as the call listener, the future's callback and the event loop task that sends the response.
- */
+  /**
+   * The state of one call. To save allocations on the publish hot path, a single object acts as the
+   * call listener, the future's callback and the event loop task that sends the response.
+   */
   private final class Call extends ServerCall.Listener<Request<Q>>
       implements BiConsumer<A, Throwable>, Runnable {
     private final ServerCall<Request<Q>, A> call;
@@ -218,8 +218,10 @@ public record UnaryHandler<Q, A>(
       var unused = future.whenComplete(this);
     }
 
-    /**  Sends an error shortly before the deadline. Unlike a client-side timeout, this error can tell the client that a retry is safe.
- */
+    /**
+     * Sends an error shortly before the deadline. Unlike a client-side timeout, this error can tell
+     * the client that a retry is safe.
+     */
     private void respondWithTimeout() {
       BrokerException noRoom = reservation == null ? null : reservation.waitReason();
       close(

@@ -97,8 +97,10 @@ public record WireFormat(LimitsConfig limits) {
     return toNewMessage(request);
   }
 
-  /**  Rejects a body that exceeds the subject's size limit, according to this node's view of the subject settings.
- */
+  /**
+   * Rejects a body that exceeds the subject's size limit, according to this node's view of the
+   * subject settings.
+   */
   public static void checkBody(NewMessage message, int maxBytes) {
     int bodyBytes = message.body().size();
     if (maxBytes != 0 && bodyBytes > maxBytes) {

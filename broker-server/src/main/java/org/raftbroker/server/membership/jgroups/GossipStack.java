@@ -27,18 +27,24 @@ final class GossipStack {
   /** How long a starting node waits for a response from other nodes. */
   private static final long JOIN_TIMEOUT_MILLIS = 1_000;
 
-  /**  Maximum number of join attempts. The node then forms its own JGroups cluster, which MERGE3 later merges with the other subgroups.
- */
+  /**
+   * Maximum number of join attempts. The node then forms its own JGroups cluster, which MERGE3
+   * later merges with the other subgroups.
+   */
   private static final int JOIN_ATTEMPTS = 3;
 
-  /**  The bounds of the MERGE3 discovery interval. Partitioned subgroups rediscover each other within 1.6 times the maximum interval. Nodes that start simultaneously initially form such subgroups.
- */
+  /**
+   * The bounds of the MERGE3 discovery interval. Partitioned subgroups rediscover each other within
+   * 1.6 times the maximum interval. Nodes that start simultaneously initially form such subgroups.
+   */
   private static final long MERGE_MIN_INTERVAL_MILLIS = 500;
 
   private static final long MERGE_MAX_INTERVAL_MILLIS = 1_500;
 
-  /**  The maximum MERGE3 discovery interval once a node has found other members. It is longer because each discovery round queries every known node.
- */
+  /**
+   * The maximum MERGE3 discovery interval once a node has found other members. It is longer because
+   * each discovery round queries every known node.
+   */
   private static final long MERGE_MAX_INTERVAL_TOGETHER_MILLIS = 6_000;
 
   /** How long a suspected member may take to respond before it counts as failed. */

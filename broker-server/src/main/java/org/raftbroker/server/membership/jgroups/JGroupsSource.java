@@ -52,12 +52,15 @@ public final class JGroupsSource implements MemberSource {
   private final Object lock = new Object();
   private View view = new View(new org.jgroups.util.UUID(), 0, List.of());
 
-  /**  The latest JGroups address of each member, including members that are no longer in the view.
- */
+  /**
+   * The latest JGroups address of each member, including members that are no longer in the view.
+   */
   private final Map<String, Address> addressById = new HashMap<>();
 
-  /**  Members that sent a goodbye message and are still in the view. They are tracked so that a delayed view does not mark them as up again.
- */
+  /**
+   * Members that sent a goodbye message and are still in the view. They are tracked so that a
+   * delayed view does not mark them as up again.
+   */
   private final Set<Address> gone = new HashSet<>();
 
   /** Members that have not acknowledged this node's goodbye message. */
@@ -134,8 +137,10 @@ public final class JGroupsSource implements MemberSource {
     }
   }
 
-  /**  Sends a goodbye message and waits until all members have acknowledged it. Disconnecting earlier would make them mark this node as failed.
- */
+  /**
+   * Sends a goodbye message and waits until all members have acknowledged it. Disconnecting earlier
+   * would make them mark this node as failed.
+   */
   private void sayGoodBye(JChannel opened, GoodBye word) {
     long end = System.nanoTime() + GOOD_BYE_TIMEOUT.toNanos();
     synchronized (lock) {

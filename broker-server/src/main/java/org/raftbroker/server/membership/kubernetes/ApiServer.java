@@ -17,7 +17,9 @@ import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
-/**  Sends requests to the Kubernetes API server. Thread-safe. Requests block for ten seconds at most; an {@link IOException} reports a timeout or an interrupt.
+/**
+ * Sends requests to the Kubernetes API server. Thread-safe. Requests block for ten seconds at most;
+ * an {@link IOException} reports a timeout or an interrupt.
  */
 final class ApiServer {
   private static final JsonMapper JSON = new JsonMapper();

@@ -11,8 +11,13 @@ import java.util.TreeSet;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Determines which pods have departed permanently: pods that were removed by a scale-down and have been missing for a grace period. 
- * <p>The decision requires positive evidence. The StatefulSet must exist and specify its desired replica count. A failed request restarts all grace periods. When a grace period ends, the pod is looked up by name. A pod counts as departed until it exists or is desired again. Not thread-safe.
+/**
+ * Determines which pods have departed permanently: pods that were removed by a scale-down and have
+ * been missing for a grace period.
+ *
+ * <p>The decision requires positive evidence. The StatefulSet must exist and specify its desired
+ * replica count. A failed request restarts all grace periods. When a grace period ends, the pod is
+ * looked up by name. A pod counts as departed until it exists or is desired again. Not thread-safe.
  */
 final class Departures {
   private static final Logger log = LoggerFactory.getLogger(Departures.class);
@@ -34,12 +39,15 @@ final class Departures {
     this.pods = pods;
   }
 
-  /**  Returns the pods that have departed permanently.
- * @param there the pods currently listed by the API server
- * @param wanted the StatefulSet's desired pods; empty if unknown
- * @param memberIds the member IDs to check; an ID that does not belong to a pod of the StatefulSet is ignored
- * @param nanos the current time on a monotonic clock
- */
+  /**
+   * Returns the pods that have departed permanently.
+   *
+   * @param there the pods currently listed by the API server
+   * @param wanted the StatefulSet's desired pods; empty if unknown
+   * @param memberIds the member IDs to check; an ID that does not belong to a pod of the
+   *     StatefulSet is ignored
+   * @param nanos the current time on a monotonic clock
+   */
   Set<String> update(
       Set<String> there, Optional<Ordinals> wanted, Collection<String> memberIds, long nanos)
       throws IOException {
@@ -75,8 +83,7 @@ final class Departures {
     return Set.copyOf(gone);
   }
 
-  /**  Restarts all grace periods after a failed poll, because the state of the pods is unknown.
- */
+  /** Restarts all grace periods after a failed poll, because the state of the pods is unknown. */
   void interrupted() {
     missingSinceById.clear();
   }

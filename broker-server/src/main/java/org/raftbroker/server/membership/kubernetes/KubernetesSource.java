@@ -126,8 +126,10 @@ public final class KubernetesSource implements MemberSource {
     return Optional.ofNullable(expectedIds);
   }
 
-  /**  Returns whether this node's own pod is listed. If not, the label selector may also be excluding other broker pods.
- */
+  /**
+   * Returns whether this node's own pod is listed. If not, the label selector may also be excluding
+   * other broker pods.
+   */
   private boolean isSelfAmong(Map<String, String> pods) {
     boolean isListed = pods.containsKey(self);
     if (!isListed && !warnedOfSelf) {
@@ -143,8 +145,9 @@ public final class KubernetesSource implements MemberSource {
     return isListed;
   }
 
-  /**  Returns the address of each existing pod, or an empty string for a pod that has no address yet.
- */
+  /**
+   * Returns the address of each existing pod, or an empty string for a pod that has no address yet.
+   */
   private Map<String, String> pods() throws IOException {
     Optional<JsonNode> items =
         api.find(pods("?labelSelector=" + encoded(config.labelSelector())))

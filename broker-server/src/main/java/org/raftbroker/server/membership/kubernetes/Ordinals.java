@@ -49,8 +49,10 @@ record Ordinals(int start, int replicas) {
         : OptionalInt.empty();
   }
 
-  /**  Derives the StatefulSet name from a pod name. Returns empty if the pod name has no ordinal suffix.
- */
+  /**
+   * Derives the StatefulSet name from a pod name. Returns empty if the pod name has no ordinal
+   * suffix.
+   */
   static Optional<String> statefulSet(String pod) {
     Matcher name = POD.matcher(pod);
     return name.matches() ? Optional.of(name.group(1)) : Optional.empty();

@@ -13,8 +13,9 @@ import org.raftbroker.tls.Pem;
  * use.
  */
 record ServiceAccount(Path directory) {
-  /**  Maximum size of a service account file. Real tokens and CA bundles are only a few kilobytes.
- */
+  /**
+   * Maximum size of a service account file. Real tokens and CA bundles are only a few kilobytes.
+   */
   private static final long MAX_BYTES = 1024 * 1024;
 
   /** Returns the current token. Kubernetes rotates it long before it expires. */

@@ -22,12 +22,10 @@ import org.slf4j.LoggerFactory;
  * response arrives. After an {@link IOException}, the connection cannot be used any more.
  */
 final class SerfConnection implements AutoCloseable {
-  /**  The Serf RPC protocol version. No other version exists.
- */
+  /** The Serf RPC protocol version. No other version exists. */
   private static final int VERSION = 1;
 
-  /**  The RPC timeout. It can be short, because the agent runs on the same machine.
- */
+  /** The RPC timeout. It can be short, because the agent runs on the same machine. */
   private static final int TIMEOUT_MILLIS = 3_000;
 
   private static final Logger log = LoggerFactory.getLogger(SerfConnection.class);

@@ -8,8 +8,7 @@ import org.jspecify.annotations.Nullable;
 import org.msgpack.value.Value;
 import org.msgpack.value.ValueFactory;
 
-/**  An agent in the Serf cluster. Its status is alive, leaving, left or failed.
- */
+/** An agent in the Serf cluster. Its status is alive, leaving, left or failed. */
 record SerfMember(String name, String status, Map<String, String> tags) {
   SerfMember {
     tags = Map.copyOf(tags);

@@ -91,8 +91,7 @@ public final class SerfSource implements MemberSource {
     }
   }
 
-  /**  Stops this source. Leaves the Serf agent running, because other programs may use it.
- */
+  /** Stops this source. Leaves the Serf agent running, because other programs may use it. */
   @Override
   public void close(boolean permanently) {
     isClosed = true;

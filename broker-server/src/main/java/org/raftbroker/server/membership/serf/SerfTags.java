@@ -6,11 +6,11 @@ import java.util.Map;
 import java.util.Optional;
 import org.raftbroker.server.membership.Member;
 
-/**  Converts between a member and its Serf agent tags.
- */
+/** Converts between a member and its Serf agent tags. */
 final class SerfTags {
-  /**  The tag that a node sets to {@link #STOPPED} or {@link #LEFT} when it shuts down gracefully.
- */
+  /**
+   * The tag that a node sets to {@link #STOPPED} or {@link #LEFT} when it shuts down gracefully.
+   */
   static final String STATE = "state";
 
   static final String STOPPED = "stopped";

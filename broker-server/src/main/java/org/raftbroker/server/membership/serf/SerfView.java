@@ -9,7 +9,10 @@ import org.raftbroker.server.membership.MemberView;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
 
-/**  Tracks the members advertised by Serf agents. A member may have moved to another agent, so the member is up while any live agent advertises it; otherwise the latest change wins. Not thread-safe.
+/**
+ * Tracks the members advertised by Serf agents. A member may have moved to another agent, so the
+ * member is up while any live agent advertises it; otherwise the latest change wins. Not
+ * thread-safe.
  */
 final class SerfView {
   private final String cluster;
@@ -21,8 +24,7 @@ final class SerfView {
     this.membership = membership;
   }
 
-  /**  Compares the current Serf agent list with the previous list, and reports the differences.
- */
+  /** Compares the current Serf agent list with the previous list, and reports the differences. */
   void onMembers(List<SerfMember> agents) {
     Map<String, MemberView> before = announcedByAgent;
     Map<String, MemberView> now = new HashMap<>();

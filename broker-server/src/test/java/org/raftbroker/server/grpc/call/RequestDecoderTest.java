@@ -112,8 +112,7 @@ final class RequestDecoderTest {
         .map(seed -> Arguments.of(seed.toByteArray()));
   }
 
-  /**  Fuzz test (see {@code testing/fuzz}): only a {@link BrokerException} may be thrown.
- */
+  /** Fuzz test (see {@code testing/fuzz}): only a {@link BrokerException} may be thrown. */
   @Tag("slow")
   @EnabledIfEnvironmentVariable(
       named = "JAZZER_FUZZ",

@@ -52,8 +52,7 @@ final class GossipFleet implements Fleet {
     return start(member, CLUSTER);
   }
 
-  /**  Sets the discovery contact to a member that has not been started yet.
- */
+  /** Sets the discovery contact to a member that has not been started yet. */
   void contactIs(Member member) {
     contacts.add(Objects.requireNonNull(member.gossip()));
   }
@@ -99,8 +98,7 @@ final class GossipFleet implements Fleet {
         List::of);
   }
 
-  /**  Starts the member in a separate process, so that the test can kill it abruptly.
- */
+  /** Starts the member in a separate process, so that the test can kill it abruptly. */
   @Override
   public Victim startVictim(Member member) throws IOException {
     Process process =

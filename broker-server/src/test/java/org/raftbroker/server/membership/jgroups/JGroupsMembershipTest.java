@@ -88,8 +88,7 @@ final class JGroupsMembershipTest extends DynamicMembershipTest {
     changes.expect("n3 DOWN failed", "n3 JOINED up");
   }
 
-  /**  Drops all messages that {@code at} receives from the members in {@code from}.
- */
+  /** Drops all messages that {@code at} receives from the members in {@code from}. */
   private DISCARD cut(Membership at, Membership... from) throws Exception {
     JChannel channel = gossip().channel(at);
     DISCARD discard = new DISCARD();

@@ -27,8 +27,7 @@ import org.raftbroker.server.membership.RecordedChanges;
 import org.raftbroker.time.BackgroundTasks;
 import org.raftbroker.time.SystemScheduler;
 
-/**  Tests the Kubernetes membership source against a fake API server.
- */
+/** Tests the Kubernetes membership source against a fake API server. */
 @Tag("integration")
 class KubernetesSourceTest {
   private static final Duration GONE_AFTER = Duration.ofMinutes(1);

@@ -28,8 +28,7 @@ import java.util.stream.Collectors;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 
-/**  A fake Kubernetes API server over TLS, with fault injection.
- */
+/** A fake Kubernetes API server over TLS, with fault injection. */
 final class SmallApiServer implements AutoCloseable {
   private static final String STORE = "api.p12";
   private static final String CA = "ca.crt";

@@ -11,8 +11,7 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.config.Address;
 import org.raftbroker.localservers.PortBlock;
 
-/**  A real Serf agent on this machine, which a test can restart on the same ports.
- */
+/** A real Serf agent on this machine, which a test can restart on the same ports. */
 final class SerfAgent {
   static final String AUTH_KEY = "rpc-for-tests";
 
@@ -39,9 +38,11 @@ final class SerfAgent {
     return process != null && process.isAlive();
   }
 
-  /**  Starts the agent.
- * @param contact the agent to join, or null for the first agent
- */
+  /**
+   * Starts the agent.
+   *
+   * @param contact the agent to join, or null for the first agent
+   */
   void start(@Nullable SerfAgent contact) {
     List<String> command =
         new ArrayList<>(

@@ -46,8 +46,8 @@ class DisasterTest {
 
   @ParameterizedTest
   @MethodSource("combinations")
-  void int32ClientsAndWorkersResumeAfterRecoveryWithoutIdReuse(String storage, int nodes, String disaster)
-      throws Exception {
+  void int32ClientsAndWorkersResumeAfterRecoveryWithoutIdReuse(
+      String storage, int nodes, String disaster) throws Exception {
     String printed =
         Shell.run(
             "testing/run --preset disaster --storage %s --disaster-nodes %s --disaster %s"

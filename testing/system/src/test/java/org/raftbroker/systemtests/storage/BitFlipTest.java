@@ -48,8 +48,7 @@ class BitFlipTest {
   @TempDir Path directory;
 
   @Test
-  void rebuildsCorruptReplicasWithoutDataLoss(TestReporter reporter)
-      throws InterruptedException {
+  void rebuildsCorruptReplicasWithoutDataLoss(TestReporter reporter) throws InterruptedException {
     BitFlips flips = new BitFlips(1);
     LocalCluster cluster = own.start(ClusterSpec.DEFAULT.withSettings(SETTINGS), directory);
     BrokerProcess stopped = cluster.node(1);
