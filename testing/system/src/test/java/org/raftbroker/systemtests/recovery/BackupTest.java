@@ -7,6 +7,7 @@ import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -205,6 +206,29 @@ class BackupTest {
     assertThat(fetch(restored, "orders", 1)).isEqualTo("kept");
     assertThat(restored.client(1).publish("orders", "new")).isEqualTo(100_000_002);
     assertThat(fetch(restored, "orders", 100_000_002)).isEqualTo("new");
+  }
+
+  @Test
+  void restoreSkipsTheIdsOfAnEarlierForcedRecovery() throws IOException {
+    LocalCluster cluster = clusters.start(new ClusterSpec(1, 1, ""), directory.resolve("old"));
+    Path backups = directory.resolve("backups");
+    ctl(cluster, "backup create " + backups);
+    cluster.client(1).publish("orders", "makes the replica newer than the backup");
+    cluster.killAll();
+    Files.writeString(
+        cluster.node(1).configFile(),
+        "restore: {from: " + backups + ", skipIds: 500000000}\n",
+        StandardOpenOption.APPEND);
+    assertThat(forceNewCluster(cluster)).contains("the replica on n1");
+    cluster.restart(1);
+    long usedId = cluster.client(1).publish("orders", "lost");
+    cluster.killAll();
+
+    LocalCluster restored =
+        clusters.start(
+            new ClusterSpec(1, 1, "restore: {from: " + backups + "}\n"), directory.resolve("new"));
+
+    assertThat(restored.client(1).publish("orders", "new")).isGreaterThan(usedId);
   }
 
   private static String forceNewCluster(LocalCluster cluster) {
