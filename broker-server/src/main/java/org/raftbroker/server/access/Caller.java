@@ -41,9 +41,9 @@ public record Caller(
       throw new BrokerException(
           Reason.NOT_PERMITTED,
           who
-              + " has no permission to "
+              + " does not have the "
               + verb
-              + " on \""
+              + " permission on \""
               + subjects
               + "\"; an administrator can grant it with \"brokerctl permissions grant\"",
           Map.of("principal", who, "action", verb, "subject", subjects.toString()));

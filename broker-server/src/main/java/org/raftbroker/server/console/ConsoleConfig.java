@@ -36,10 +36,10 @@ public record ConsoleConfig(boolean enabled, Oidc oidc, int threads, int watcher
         }
         if (!Address.isProtectedUrl(oidc.authorizationUrl)) {
           yaml.problem(
-              "authorizationUrl", "must be the provider's authorization_endpoint, with https");
+              "authorizationUrl", "must be the provider's authorization_endpoint and use HTTPS");
         }
         if (!Address.isProtectedUrl(oidc.tokenUrl)) {
-          yaml.problem("tokenUrl", "must be the provider's token_endpoint, with https");
+          yaml.problem("tokenUrl", "must be the provider's token_endpoint and use HTTPS");
         }
       }
       return oidc;

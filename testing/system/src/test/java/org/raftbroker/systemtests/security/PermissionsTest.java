@@ -288,7 +288,7 @@ class PermissionsTest {
     cluster.administer("permissions revoke key:worker consume worker.>");
 
     assertThatThrownBy(() -> frames.forEachRemaining(frame -> {}))
-        .hasMessageContaining("no permission to consume");
+        .hasMessageContaining("the consume permission");
   }
 
   @Test
@@ -302,9 +302,9 @@ class PermissionsTest {
       cluster.administer("permissions revoke key:revoked subscribe news");
       cluster.nodes.client(1).publish("news", "secret");
 
-      assertThatThrownBy(news::next).hasMessageContaining("no permission to subscribe");
+      assertThatThrownBy(news::next).hasMessageContaining("the subscribe permission");
       assertThatThrownBy(publisher.publish("news", ByteString.EMPTY)::join)
-          .hasMessageContaining("no permission to publish");
+          .hasMessageContaining("the publish permission");
       assertThat(publisher.publish("revoked.a", ByteString.EMPTY).get())
           .isEqualTo(own.next().getId());
 
