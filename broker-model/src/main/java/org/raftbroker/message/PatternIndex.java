@@ -7,9 +7,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
 
-/**
- * Finds the values whose pattern matches a subject, with one lookup per subject token. Only
- * patterns with the same text before their first wildcard are compared one by one. Not thread-safe.
+/**  Finds the values whose pattern matches a subject, with one lookup per subject token. Patterns are indexed by the literal prefix before their first wildcard, so only patterns that share a prefix are scanned linearly. Not thread-safe.
  */
 public final class PatternIndex<T> {
   private final Map<String, Set<Item<T>>> itemsByPrefix = new HashMap<>();
@@ -45,11 +43,9 @@ public final class PatternIndex<T> {
     return itemsByPrefix.isEmpty();
   }
 
-  /**
-   * Invokes the action on a value once per matching pattern. The action must not change the index.
-   *
-   * @return the number of patterns that were compared
-   */
+  /**  For each pattern that matches the subject, invokes the action on the associated value. The action must not change the index.
+ * @return the number of patterns that were compared
+ */
   public int forEachMatch(Subject subject, Consumer<T> action) {
     int compared = 0;
     String name = subject.name();

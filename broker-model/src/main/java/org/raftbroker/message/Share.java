@@ -2,12 +2,8 @@ package org.raftbroker.message;
 
 import java.util.List;
 
-/**
- * A caller's share of a cluster-wide table, such as groups or retention policies: a quarter of the
- * capacity not used by other callers. No caller can therefore fill the table, and the number of
- * callers does not have to be known.
- *
- * @param patterns entries within these patterns count against the share; empty for no limit
+/**  A caller's quota in a cluster-wide table, such as the groups or the retention policies. The quota is a quarter of the capacity not used by other callers. This prevents any single caller from filling the table, regardless of the number of callers.
+ * @param patterns the subject patterns whose table entries count against the quota; empty for no limit
  */
 public record Share(List<SubjectPattern> patterns) {
   public static final Share UNLIMITED = new Share(List.of());

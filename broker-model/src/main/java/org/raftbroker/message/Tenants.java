@@ -33,7 +33,8 @@ public final class Tenants {
     return nameByPrefix.getOrDefault(prefixOf(subject), "");
   }
 
-  /** Returns the name of the tenant that owns all subjects of a pattern, or the empty name. */
+  /**  Returns the name of the tenant that owns every subject matching a pattern, or an empty string if there is no such tenant.
+ */
   public String nameOf(SubjectPattern pattern) {
     return nameOf(Subject.accepted(pattern.prefix()));
   }

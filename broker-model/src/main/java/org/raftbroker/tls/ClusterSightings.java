@@ -43,7 +43,8 @@ public final class ClusterSightings {
     }
   }
 
-  /** Returns the recent cluster IDs by node ID. */
+  /**  Returns the recently seen cluster IDs, keyed by node ID.
+ */
   public SortedMap<String, String> recent() {
     byNode.values().removeIf(seen -> nanoClock.getAsLong() - seen.nanos > LIFETIME.toNanos());
     SortedMap<String, String> recent = new TreeMap<>();

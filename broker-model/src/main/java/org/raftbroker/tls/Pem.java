@@ -54,7 +54,8 @@ public record Pem(Path file, Secret text) {
     return found;
   }
 
-  /** Returns the private key, which must belong to {@code certificate}: RSA or EC, as PKCS#8. */
+  /**  Returns the private key, which must be an RSA or EC key in PKCS#8 format and must match {@code certificate}.
+ */
   public PrivateKey keyOf(X509Certificate certificate) throws IOException {
     Matcher found = KEY.matcher(text.reveal());
     if (!found.find()) {

@@ -103,10 +103,8 @@ final class MessageFrameTest {
         ByteBuffer.allocate(12 + text.length).putInt(previous).putLong(id).put(text).array());
   }
 
-  /**
-   * Computes a CRC with Castagnoli's polynomial, reflected. RFC 3720, appendix B.4, also has the
-   * check value.
-   */
+  /**  Computes a CRC-32C (reflected Castagnoli polynomial). See RFC 3720, appendix B.4, for test vectors.
+ */
   private static int crc(byte[] bytes) {
     int crc = -1;
     for (byte b : bytes) {
