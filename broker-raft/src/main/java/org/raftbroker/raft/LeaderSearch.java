@@ -44,7 +44,7 @@ final class LeaderSearch {
   // Guarded by "this".
   private @Nullable String leader;
 
-  // Members that have rejected a submission since the last accepted submission. Leader hints that
+  // Members that have rejected a submission since a submission was last accepted. Leader hints that
   // point to these members are ignored, because two members without a replica could redirect to
   // each other forever.
   private final Set<String> denied = new HashSet<>();
@@ -181,10 +181,8 @@ final class LeaderSearch {
     return contact.silentMillis();
   }
 
-  /**
-   * Adopts the leader known to the local replica, as the starting point for a search once the
-   * replica stops serving. Returns whether the leader has changed.
-   */
+  /**  Copies the local replica's view of the leader. If the replica later stops serving, the search starts with that leader. Returns whether the leader has changed.
+ */
   private synchronized boolean adopt(@Nullable String ownLeader) {
     boolean isNew = !Objects.equals(ownLeader, adopted);
     adopted = ownLeader;

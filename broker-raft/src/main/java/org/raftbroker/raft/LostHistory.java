@@ -73,7 +73,7 @@ public record LostHistory(long pointMillis, long untilMillis, Gap ids, long rese
           floor -= recovery.skippedIds();
         }
       }
-      // The subject's IDs started at this ID floor, so any lower ID must belong to the lost
+      // The subject's IDs started just above this ID floor, so any lower ID must belong to the lost
       // history.
       if (state == null || state.firstId() == floor + 1) {
         gaps.add(new Gap(1, floor));
@@ -103,10 +103,8 @@ public record LostHistory(long pointMillis, long untilMillis, Gap ids, long rese
     return UNKNOWN;
   }
 
-  /**
-   * Returns whether an ID lies in the skipped range. The last skipped ID is excluded, because a
-   * subscriber that starts at the first new message has lost nothing.
-   */
+  /**  Returns whether an ID lies in the skipped range. The last skipped ID is excluded, because resuming after it means starting at the first new message, which loses nothing.
+ */
   boolean containsId(long id) {
     return ids.fromId() <= id && id < ids.toId();
   }

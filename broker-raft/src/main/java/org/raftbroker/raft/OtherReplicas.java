@@ -58,7 +58,8 @@ final class OtherReplicas {
   private final class Asking<T extends @Nullable Object> {
     private final Function<ShardQueries, CompletableFuture<T>> query;
 
-    // The deadline for starting another round over the replicas. The last query may finish later.
+    // The deadline for starting another pass over the replicas. A query that is in flight may
+    // finish after this deadline.
     private final long deadlineNanos =
         shared.timer().nanoTime() + TimeUnit.MILLISECONDS.toNanos(shared.leaderlessTimeoutMillis());
 

@@ -47,9 +47,8 @@ public final class ReplicatedShard implements Shard {
    */
   private static final ArchiveState UNKNOWN = new ArchiveState(Incarnation.NONE, true);
 
-  /**
-   * Maximum number of subjects whose settings are cached when no local replica has them in memory.
-   */
+  /**  Maximum number of subjects in the settings cache, which is used when the settings are not in a local replica's memory.
+ */
   private static final int MAX_SETTINGS = 10_000;
 
   /**
@@ -205,9 +204,8 @@ public final class ReplicatedShard implements Shard {
     return shared.directory.rejection(level) == null;
   }
 
-  /**
-   * Returns how many leading subjects of a non-empty list fit into one command's apply cost budget.
-   */
+  /**  Returns the length of the longest prefix of a non-empty subject list that fits within one command's apply cost budget.
+ */
   public int subjectsPerEntry(List<Subject> subjects) {
     return Math.max(1, cost.meter().add(subjects, cost.budget()));
   }
@@ -220,10 +218,8 @@ public final class ReplicatedShard implements Shard {
     }
   }
 
-  /**
-   * Transfers half of the subjects to the child shard. The transfer takes effect after their
-   * in-flight requests have completed.
-   */
+  /**  Transfers half of the subjects to the child shard. The transfer takes effect after the in-flight requests for those subjects have completed.
+ */
   void splitInto(ReplicatedShard child) {
     groupCommit.splitInto(child.groupCommit);
     children.add(new Child(range.child(), child));
@@ -348,12 +344,8 @@ public final class ReplicatedShard implements Shard {
     return submit(new ReplaceClusterMap(noVersion, ByteString.EMPTY));
   }
 
-  /**
-   * Returns an error if the shard is not yet open for writes, or null otherwise. The check uses the
-   * local replica's applied state: a log entry initializes the archive and opens the shard, so any
-   * later submission follows that entry in the log. Without a serving replica, the check uses the
-   * state last reported by a remote replica, and the leader has the final say.
-   */
+  /**  Returns an error if the shard is not yet open for writes, or null otherwise. A shard is opened by the log entry that initializes its archive. Checking the local replica's applied state is sufficient, because any later submission follows that entry in the log. Without a serving replica, the check uses the state last reported by a remote replica, and the leader has the final say.
+ */
   private @Nullable BrokerException notOpen() {
     return archive == null || leaders.problem() != null || isPastOpening()
         ? null
@@ -387,7 +379,8 @@ public final class ReplicatedShard implements Shard {
     return local.archive.takeLoss();
   }
 
-  /** Returns whether the cluster is being raised to a feature level that it has not reached yet. */
+  /**  Returns whether an upgrade to the given feature level has started but not yet finished.
+ */
   public boolean isRaisingTo(int level) {
     BrokerException rejection = shared.directory.rejection(level);
     return rejection != null && rejection.reason() != Reason.LEVEL_TOO_LOW;
@@ -429,8 +422,8 @@ public final class ReplicatedShard implements Shard {
   }
 
   private RuntimeException notLeading() {
-    // Return a leader hint even if it may be stale, as it can be without a local replica, because
-    // the caller may have no hint at all.
+    // Without a local replica, the leader hint may be stale. Return it anyway, because the caller
+    // may have no hint at all.
     String leader = leaders.leaderHint();
     return leader == null || leader.equals(shared.selfId)
         ? new IllegalStateException("this node is not the leader of shard " + number)
@@ -484,8 +477,8 @@ public final class ReplicatedShard implements Shard {
     if (!elsewhere || replica.serves()) {
       try {
         CompletableFuture<MessageRange> here = local.readNow(subject, fromId, maxBytes);
-        // Use the local result unless it ends before the head that the caller knows. In that case
-        // the local replica may be rebuilding, so query another replica instead of waiting.
+        // Use the local result unless it ends before the highest ID known to the caller. In that
+        // case the local replica may be rebuilding, so query another replica instead of waiting.
         if (!elsewhere
             || !here.isDone()
             || here.isCompletedExceptionally()

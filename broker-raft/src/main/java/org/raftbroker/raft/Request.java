@@ -54,7 +54,8 @@ record Request(
             leaving.outcome, (first, second) -> Outcome.merged(first, second, moves)));
   }
 
-  /** Returns the number of IDs in the request's outcome. */
+  /**  Returns the number of IDs that the response to this request contains.
+ */
   int size() {
     return command == null ? messages.size() : 1;
   }

@@ -121,13 +121,9 @@ final class RequestQueue {
     add(reassigned, false);
   }
 
-  /**
-   * Returns whether a request's tenant may enqueue more bytes. The tenant's own backlog counts
-   * twice against the limit, so some capacity always remains for other tenants (Choudhury and
-   * Hahne, Dynamic Queue Length Thresholds, 1998).
-   *
-   * @param inFlight the selections that have been sent but not applied
-   */
+  /**  Returns whether a request's tenant may enqueue more bytes. The tenant's own backlog counts twice against the limit, so some capacity always remains for other tenants (Choudhury and Hahne, Dynamic Queue Length Thresholds, 1998).
+ * @param inFlight the batches that have been sent but not applied
+ */
   boolean admits(Request request, long moreBytes, Collection<Selection> inFlight, long limit) {
     long inFlightBytes = inFlight.stream().mapToLong(sent -> sent.bytes).sum();
     if (tenants.isEmpty()) {
@@ -144,8 +140,8 @@ final class RequestQueue {
     inFlight.forEach(
         flight ->
             flight.bytesByTenant.forEach((name, sent) -> pending.merge(name, sent, Long::sum)));
-    // Count each other tenant as at most half of the limit. A tenant's first request may be of any
-    // size, and must not lock out the other tenants.
+    // Cap the usage counted for any other tenant at half of the limit. A tenant's first request may
+    // be of any size, and must not lock out the other tenants.
     long own = Objects.requireNonNullElse(pending.remove(tenant), 0L);
     long others =
         pending.values().stream().mapToLong(each -> Math.min(each, (limit + 1) / 2)).sum();

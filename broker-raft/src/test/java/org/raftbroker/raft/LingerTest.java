@@ -32,10 +32,8 @@ class LingerTest {
     assertThat(over.await(30, TimeUnit.SECONDS)).as("the timer sends what waits").isTrue();
   }
 
-  /**
-   * Regression test: every round waited for callers that were not coming, which doubled the
-   * latency.
-   */
+  /**  Regression test: every batch waited for requests that never arrived, which doubled the latency.
+ */
   @Test
   void rarelyLingersForAsynchronousTraffic() {
     int waits = 0;

@@ -73,14 +73,9 @@ import org.raftbroker.storage.SubjectState;
 import org.raftbroker.storage.SubjectState.Gap;
 import org.raftbroker.storage.VersionedMap;
 
-/**
- * Computes the changes of one committed entry. It is a pure function: the same view and entry give
- * the same result, on every node and in every replay. Only this class assigns IDs.
- *
- * <p>Each instance processes one entry, and overlays the entry's changes so far on the view.
- *
- * <p>A released rule never changes, because replicas run different versions during an upgrade. A
- * new rule must depend on {@link ShardView#level}.
+/**  Computes the changes of one committed entry. It is a pure function: the same view and entry give the same result, on every node and in every replay. Only this class assigns IDs. 
+ * <p>Each instance processes one entry, and layers that entry's pending changes over the view. 
+ * <p>The apply logic must never change once released, because replicas run different versions during an upgrade. New behavior must be gated on {@link ShardView#level}.
  */
 public final class Applier {
   /**
@@ -96,15 +91,12 @@ public final class Applier {
    */
   private static final long MAX_REMOVED_BYTES = 8 * 1024 * 1024;
 
-  /**
-   * Maximum number of IDs in the outcomes retained for deduplication: enough for the full
-   * deduplication windows of 16 nodes (4 MiB).
-   */
+  /**  Maximum total number of message IDs (4 MiB) in the results that are cached to respond to duplicate submissions. This is enough for 16 nodes to fill their deduplication windows.
+ */
   private static final long MAX_ORIGIN_IDS = 512 * 1024;
 
-  /**
-   * Maximum amount by which a subject without a tenant may raise the ID floor of other subjects.
-   */
+  /**  Maximum amount by which deleting a subject without a tenant may raise the starting ID (ID floor) of other subjects.
+ */
   private static final long MAX_SHARED_FLOOR_STEP = 100_000;
 
   private static final long MICROS_PER_MILLI = 1_000;
@@ -324,8 +316,8 @@ public final class Applier {
     if (submission.sequence() > origin.lastSequence() + 1) {
       return Outcome.OUT_OF_ORDER;
     }
-    // Check the hash range after deduplication, because a submission that was applied before the
-    // split must keep its outcome.
+    // Check the hash range after deduplication, because a retry of a submission that was applied
+    // before the split must return the original result.
     if (!submission.command().isWithin(range)) {
       return Outcome.MOVED;
     }
@@ -543,10 +535,8 @@ public final class Applier {
     return id;
   }
 
-  /**
-   * Returns whether the maximum age is enforced by purges rather than by per-message expiration
-   * times, so that raising it also affects existing messages.
-   */
+  /**  Returns whether the maximum age is enforced by purges rather than by per-message expiration times. With purges, raising the maximum age also affects existing messages.
+ */
   private boolean sweepsMaxAge() {
     return view.level() >= FeatureLevel.ISOLATION;
   }
@@ -567,8 +557,8 @@ public final class Applier {
   }
 
   private Outcome reserve(ReserveIds reserve) {
-    // Enforce the limit on unarchived IDs here as well as on the submitting node. Otherwise, a
-    // hundred in-flight reservations could exceed the number of IDs that a recovery skips.
+    // Enforce the limit on unarchived IDs here as well as on the submitting node. Otherwise, many
+    // concurrent reservations could together exceed the number of IDs that a recovery skips.
     return backlog.state().hasTooManyIds()
         ? NOT_DONE
         : response(reserve(reserve.subject(), reserve.count()));

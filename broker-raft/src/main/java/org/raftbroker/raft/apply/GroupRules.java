@@ -105,8 +105,8 @@ record GroupRules(
   private StepResult apply(Group group, Step step) {
     Subject subject = step.subject();
     if (!range.contains(subject)) {
-      // A split has moved the subject. The leader ends its dispatch term, and the worker switches
-      // to the new shard.
+      // A split has moved the subject to another shard. The leader stops dispatching it, and the
+      // worker switches to the new shard.
       return StepResult.REJECTED;
     }
     Cursor cursor = edits.cursor(group, subject);
@@ -135,8 +135,8 @@ record GroupRules(
     } else if (cursor.isStopped()) {
       edits.schedule(group, subject, Pending.NEVER);
     } else if (backlog == 0 || step.attempt() == 0 || (open != null && open.dueMillis() > 0)) {
-      // Mark the subject as due. Only after a regular settlement is the subject known to be due
-      // already.
+      // Mark the subject as due. An ordinary settlement can skip this update, because the subject
+      // must already have been due.
       work.makeDue(group, subject);
     }
     return result;
@@ -203,11 +203,8 @@ record GroupRules(
     return StepResult.APPLIED;
   }
 
-  /**
-   * Resends a dead letter under a newly reserved ID. That ID is above all IDs that the group's
-   * workers have seen, as exactly-once effects require, and carries no message for other groups or
-   * subscribers.
-   */
+  /**  Resends a dead letter under a newly reserved ID. Exactly-once processing requires an ID above every ID that the group's workers have seen. Other groups and subscribers see no message at the new ID.
+ */
   private StepResult resend(Group group, Subject subject, LogDeadLetter letter, Cursor cursor) {
     boolean staysInPlace = cursor.isStoppedBy(letter.getId());
     long id = staysInPlace ? letter.getId() : subjects.reserveId(subject);

@@ -32,10 +32,8 @@ record Pruning(ShardView view, GroupEdits edits, Function<Subject, SubjectState>
    */
   private static final int DEAD_LETTERS = 256;
 
-  /**
-   * From feature level 3 on, the maximum number of cursors and dead-letter bytes that one entry
-   * prunes.
-   */
+  /**  Limits on the cursors and dead-letter bytes pruned per entry. They apply at feature level 3 and above.
+ */
   private static final int CURSORS = 2_048;
 
   private static final int DEAD_LETTER_BYTES = 8 << 20;

@@ -24,8 +24,8 @@ final class TierRules {
   private final ShardView view;
   private final Map<Subject, SubjectState> subjects;
   private final long nowMillis;
-  // The evicted ranges changed by this entry. The view does not include these changes, so only one
-  // command per entry may change a subject's ranges.
+  // The evicted ranges changed by this entry. The store view does not yet include these changes, so
+  // only one command per entry may change a subject's ranges.
   private final Map<Subject, List<EvictedRange>> evicted = new LinkedHashMap<>();
   private final List<RemovedRange> removed = new ArrayList<>();
 

@@ -59,8 +59,8 @@ final class CatalogPages implements Iterator<Catalog.Page> {
 
   private ArchivedSubject toRow(KnownSubject known) {
     SubjectState state = known.state();
-    // Only the newest checksum is stored. If its message is in the backlog, the checksum is
-    // recorded when that message is archived.
+    // The store keeps only the newest message's checksum. If that message is still in the archive
+    // backlog, its checksum is recorded later, when the message is archived.
     boolean isHeadArchived = state.head().messageId() <= state.archivedId();
     return toRow(
         known,

@@ -55,7 +55,8 @@ final class Resynchronizer {
     LOCAL_COPIES,
     EVICTED_RANGES,
     REMOVED_MESSAGES,
-    /** The scan is complete, but its writes are not durable yet, or messages are lost. */
+    /**  The scan is complete, but either its repair writes are not durable yet or some messages are still missing.
+ */
     CONFIRMING
   }
 
@@ -70,7 +71,7 @@ final class Resynchronizer {
   private long nextId;
   // A batch that was read but not yet verified, because the archive failed.
   private @Nullable LocalBatch pending;
-  // The subjects whose evicted ranges are being read, each with its next ID.
+  // The next ID to read for each subject whose evicted ranges are being checked.
   private final Map<Subject, Long> reading = new LinkedHashMap<>();
   private final List<LostRange> lost = new ArrayList<>();
   private long unlistedLostMessages;
@@ -136,10 +137,8 @@ final class Resynchronizer {
         && isLive(reader.message(expected.subject, expected.id));
   }
 
-  /**
-   * Chooses the sample message with which an idle shard checks the archive. Uses the next subject
-   * that still has a local copy of an archived message.
-   */
+  /**  Chooses the sample message that an idle shard reads back to check the archive. Uses the next subject that still has a local copy of an archived message.
+ */
   private void chooseSample() {
     if (subjects.current() == null) {
       subjects = new SubjectCursor(reader);
@@ -345,11 +344,8 @@ final class Resynchronizer {
         : archive.readIntact(query.subject(), query.fromId(), query.toId(), READ_BYTES);
   }
 
-  /**
-   * Returns the command that records which of the unchecked IDs exist in the archive. Missing
-   * messages may be either expired or lost, so their IDs stay readable in case a repair restores
-   * them.
-   */
+  /**  Returns a command that records which of the queried IDs exist in the archive. A missing message may have expired or been lost. Its ID stays readable, in case a repair restores the message.
+ */
   private static Evict record(ArchiveQuery query, MessageRange response) {
     List<EvictedRange> ranges = new ArrayList<>();
     long id = query.fromId();
@@ -398,8 +394,8 @@ final class Resynchronizer {
       return StepResult.IDLE;
     }
     if (hadLosses) {
-      // Scan again, because other losses may not have been listed, or may have occurred while there
-      // was no checkpoint.
+      // Scan again. The list of losses may have been incomplete, and further losses may have gone
+      // undetected while there was no checkpoint.
       start();
       return StepResult.MORE;
     }

@@ -38,22 +38,12 @@ import org.raftbroker.storage.TakeoverException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Copies one shard's backlog to the archive, oldest first. It writes messages to the archive and,
- * once they are durable, writes the subject metadata to the catalog. It then records its progress
- * in the log; below feature level 3, this entry also deletes the local copies. It also removes
- * messages from the archive that a purge or a limit made unreadable. An instance is used for one
- * leadership term, on one thread. Its methods block.
- *
- * <p>Its in-memory state is disposable. The starting point is part of the shard's state, and what a
- * step writes depends only on the log, so any node can repeat it, any number of times. A step may
- * therefore stop anywhere, and two leaders may briefly run concurrently.
+/**  Copies one shard's backlog to the archive, oldest first. It writes messages to the archive and, once they are durable, writes the subject metadata to the catalog. It then records its progress in the log; below feature level 3, this entry also deletes the local copies. It also deletes the archived copies of messages that were removed by a purge or a limit. An instance is used for one leadership term, on one thread. Its methods block. 
+ * <p>Its in-memory state is disposable. The starting point is part of the shard's state, and the data written by each archiving step depends only on the log. Any node can therefore safely repeat a step. A step may be interrupted at any point, and two leaders may briefly run concurrently.
  */
 final class ShardArchiver {
-  /**
-   * Heap usage of an ID range and its last message in a batch that is not durable yet, excluding
-   * the subject name.
-   */
+  /**  Heap usage per ID range while its batch waits to become durable. Includes the record of the range's last message, but not the subject name.
+ */
   private static final int RUN_BYTES = 250;
 
   /** Heap budget, across all shards, for batches that are waiting for the archive to fsync. */
@@ -146,8 +136,8 @@ final class ShardArchiver {
       return open();
     }
     if (state.archivedIndex() < 0 && !isTiered() && shard.isRaisingTo(FeatureLevel.ISOLATION)) {
-      // Wait, because this new cluster is about to reach the feature level at which archived
-      // messages keep their local copies.
+      // Postpone archiving until this new cluster has raised its feature level. At the higher
+      // level, nodes keep their local copies of archived messages.
       return StepResult.IDLE;
     }
     try {

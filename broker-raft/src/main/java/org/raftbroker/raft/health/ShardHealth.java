@@ -69,10 +69,8 @@ public record ShardHealth(
         : Optional.of(new HandOver(cause, successors));
   }
 
-  /**
-   * Returns the error for publishes if a required disk has reached its reserve: either the leader's
-   * disk, or a disk that is needed for a majority.
-   */
+  /**  Returns the error with which to reject publishes if a required disk is low on space. A disk is required if it belongs to the leader or is needed for a majority.
+ */
   public Optional<BrokerException> diskFull() {
     if (leader.isLow()) {
       return Optional.of(diskFull(leaderId, leader));
@@ -95,11 +93,8 @@ public record ShardHealth(
             memberId, disk.freeBytes(), DiskBudget.resumeBytes(disk.reserveBytes())));
   }
 
-  /**
-   * Returns whether to pause replication to a follower, because entries would fill its disk and the
-   * other voters form a majority without it. This leaves the follower enough space to receive a
-   * snapshot after a purge.
-   */
+  /**  Returns whether to pause replication to a follower. Replication is paused if more entries would fill the follower's disk and the other voters form a majority without it. This leaves the follower enough space to receive a snapshot after a purge.
+ */
   public boolean holdsBack(String followerId) {
     Health follower = followers.get(followerId);
     return follower != null && follower.isNearlyFull() && isMajority(one -> !one.isNearlyFull());

@@ -1,9 +1,6 @@
 package org.raftbroker.raft.health;
 
-/**
- * Measures how long work has made no progress. It counts observations instead of reading a clock,
- * so a process-wide pause, after which everything appears late, counts as a single observation. Not
- * thread-safe.
+/**  Measures how long work has made no progress. It counts observations instead of reading a clock. A process-wide pause therefore counts as a single observation, and is not mistaken for a long stall. Not thread-safe.
  */
 public final class StallTimer {
   private final long periodMillis;

@@ -16,14 +16,8 @@ import java.util.stream.IntStream;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Layout;
 
-/**
- * Records how a disk joined its cluster: at bootstrap, or later. The record is written before the
- * first vote. A node without a record must not vote until all initial members agree that the
- * cluster is new, because a voter that has lost acknowledged entries could cause the others to lose
- * them too.
- *
- * <p>It also stores the cluster's ID, feature level and shards, so that a node knows them before it
- * opens a store or a connection. Thread-safe.
+/**  Records how a disk joined its cluster: at bootstrap, or later. The record is written before the first vote. A node without a record must not vote until all initial members agree that the cluster is new. The node may have lost its disk, and a voter that has lost acknowledged entries could cause the others to lose them too. 
+ * <p>The record also stores the cluster's ID, feature level and shards, so that a node knows them before it opens a store or a connection. Thread-safe.
  */
 final class BootstrapRecord {
   private static final String STATE = "state";
@@ -48,8 +42,8 @@ final class BootstrapRecord {
   private int level = FeatureLevel.FIRST; // guarded by this
   private volatile SortedMap<String, String> firstDisks = new TreeMap<>();
   private final SortedMap<Integer, List<String>> firstVoters = new TreeMap<>();
-  // Addresses of the initial voters of child shards, which may appear in neither the configuration
-  // nor a log.
+  // The Raft addresses of the child shards' initial voters. They are stored here because they may
+  // be missing from both the configuration and the logs.
   private final SortedMap<String, String> raftAddressById = new TreeMap<>();
   // The shards whose bootstrap may be incomplete. The set is concurrent, because other threads read
   // it during bootstrap.
@@ -144,14 +138,9 @@ final class BootstrapRecord {
     return firstVoters.containsKey(child);
   }
 
-  /**
-   * Records how this disk obtains its first replica of a child shard. Returns false if that has
-   * already been decided. A disk clones the replica from the parent at most once, and never after
-   * it has had a replica, because the clone would lack the earlier votes and entries.
-   *
-   * @param voters the initial voters and their Raft addresses if the replica is staged; empty if it
-   *     must be copied from other nodes
-   */
+  /**  Records whether this node's first replica of a child shard is cloned from the parent or copied from other nodes. Returns false if that has already been decided. Cloning is allowed only if this disk has never held a replica of the child shard, because a clone would lack the earlier replica's votes and log entries.
+ * @param voters the initial voters and their Raft addresses if the replica is cloned, or an empty map if it must be copied from other nodes
+ */
   synchronized boolean claim(int child, Map<String, String> voters) throws IOException {
     if (hasChildReplica(child)) {
       return false;
@@ -235,10 +224,8 @@ final class BootstrapRecord {
     }
   }
 
-  /**
-   * Records that a shard has created its log on this disk; if the log is missing later, data was
-   * lost.
-   */
+  /**  Records that a shard's log has been created on this disk. From then on, a missing log indicates data loss.
+ */
   synchronized void started(int shard) throws IOException {
     if (pending.remove(shard)) {
       write(state, clusterId, level);

@@ -16,11 +16,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
-/**
- * Moves a shard's leadership to the most suitable replica. A leader transfers leadership when
- * {@link ShardHealth} calls for it. The preferred leader requests leadership once it has been
- * healthy for a while, because only that replica knows that it is not about to shut down.
- *
+/**  Moves a shard's leadership to the most suitable replica. A leader transfers leadership when {@link ShardHealth} calls for it. The preferred leader requests leadership once it has been healthy for a while. It must make the request itself, because no other replica knows whether it is about to shut down. 
  * <p>One thread calls {@link #check}, which does not block. Transfers run on other threads.
  */
 final class Leadership {
@@ -143,8 +139,8 @@ final class Leadership {
       stalledMillis = 0;
       replica.health.heartbeatsSuspended = false;
     }
-    // Keep the flag while a transfer is in progress, because the transfer may succeed even after
-    // its cause has cleared.
+    // Do not update hasYielded while a transfer is in progress, because the transfer may succeed
+    // even after its cause has cleared.
     if (nextNanos.isDone()) {
       hasYielded = replica.health.heartbeatsSuspended;
     }

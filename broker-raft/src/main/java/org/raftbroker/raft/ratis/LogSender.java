@@ -35,15 +35,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
-/**
- * Replicates the log to one follower, or sends a snapshot if the required entries have been purged.
- * It sends one request at a time, each with all available entries, on a dedicated thread and
- * connection. Each entry costs two thread hand-offs: one to send it, and one to learn that it is
- * written.
- *
- * <p>It reports the commit index to the follower promptly, either with the next entry or separately
- * after a short delay, so the follower's subscribers need not wait for a heartbeat. Ratis would
- * write an additional log entry after each commit for that, which costs every node a second fsync.
+/**  Replicates the log to one follower, or sends a snapshot if the required entries have been purged. It sends one request at a time, each with all available entries, on a dedicated thread and connection. Each entry costs two thread hand-offs: one to send it, and one to learn that it is written. 
+ * <p>It reports the commit index to the follower promptly, either with the next entry or separately after a short delay, so the follower's subscribers need not wait for a heartbeat. By default, Ratis propagates the commit index by writing an extra log entry after each commit, which costs every node a second fsync.
  */
 final class LogSender extends LogAppenderBase {
   private static final Logger log = LoggerFactory.getLogger(LogSender.class);
@@ -142,11 +135,8 @@ final class LogSender extends LogAppenderBase {
     return !isHeldBack && super.hasAppendEntries();
   }
 
-  /**
-   * Returns the snapshot to send to a follower whose replication is paused, provided that the
-   * snapshot is new to the follower, and the follower has free space for twice its size. After a
-   * purge, the snapshot replaces the follower's larger store.
-   */
+  /**  Returns the snapshot to send to a follower whose replication is paused. A snapshot is sent only if the follower does not have it yet and has free space for twice its size. After a purge, the snapshot replaces the follower's larger store.
+ */
   private @Nullable SnapshotInfo snapshotThatFits() {
     return stateMachine().getLatestSnapshot() instanceof VerifiedSnapshot latest
             && latest.getIndex() >= getFollower().getNextIndex()
@@ -179,13 +169,9 @@ final class LogSender extends LogAppenderBase {
     handle(reply, entries == 0 ? RaftLog.INVALID_LOG_INDEX : request.getEntries(0).getIndex());
   }
 
-  /**
-   * Returns the next entries for the follower, or a heartbeat, or null if there are no entries, or
-   * if they were removed from the log meanwhile.
-   *
-   * <p>Overrides the Ratis implementation, which permanently stops sending entries after a failed
-   * read. A snapshot may remove the file that is being read at any time.
-   */
+  /**  Builds the follower's next request, which either carries entries or is a heartbeat. Returns null if there are no entries to send or they have been purged from the log. 
+ * <p>Overrides the Ratis implementation, which permanently stops sending entries after a failed read. Reads can fail at any time, because a snapshot may remove the segment that is being read.
+ */
   @Override
   public @Nullable AppendEntriesRequestProto newAppendEntriesRequest(long callId, boolean heartbeat)
       throws RaftLogIOException {
@@ -328,10 +314,8 @@ final class LogSender extends LogAppenderBase {
     }
   }
 
-  /**
-   * Sets how long to wait for another entry on which to piggyback the commit index: twice the idle
-   * time that preceded the last entry. Under load, the next entry arrives soon.
-   */
+  /**  Sets how long to delay a commit index update so that it can be piggybacked on the next entry. The delay is twice the idle time that preceded the last entry, because under load the next entry arrives soon.
+ */
   private void expectNextEntry(long pauseNanos) {
     long wanted = pauseNanos > MAX_TIMEOUT_NANOS ? 0 : 2 * pauseNanos;
     lastWrittenNanos = System.nanoTime();
@@ -351,8 +335,9 @@ final class LogSender extends LogAppenderBase {
   /** Waits until there is something to send. A wake-up before the wait begins is not lost. */
   private void rest() {
     while (isRunning() && !shouldSendAppendEntries()) {
-      // Compute the timeout before checking for a due report, because a commit wakes the sender
-      // only after the piggyback delay has expired.
+      // Compute the timeout before checking whether a commit index update is due. The opposite
+      // order could miss a commit, because commits wake the sender only after the piggyback delay
+      // has expired.
       long timeout = graceUntilNanos - System.nanoTime();
       if (isReportDue()) {
         return;

@@ -50,12 +50,8 @@ final class RaftSettings {
   /** Minimum log segment size. Smaller segments would roll over too often. */
   private static final int MIN_SEGMENT_BYTES = 256 << 10;
 
-  /**
-   * Ratis preallocates this many zero bytes, or the size of an entry if that is larger. An fsync
-   * within preallocated space does not have to update the file size, which halves its latency.
-   * However, space whose zeros reach the disk before its entries is written twice, which delays the
-   * entry that triggered the preallocation.
-   */
+  /**  Ratis preallocates this many zero bytes, or the size of an entry if that is larger. An fsync within preallocated space does not have to update the file size, which halves its latency. The trade-off is that the space may be written twice, first with zeros and then with entries. Writing the zeros delays the entry that triggered the preallocation.
+ */
   private static final int PREALLOCATED_BYTES = 64 << 10;
 
   private static final int SNAPSHOT_CHUNK_BYTES = 1 << 20;
@@ -100,11 +96,11 @@ final class RaftSettings {
     // the deposed leader could otherwise serve stale reads.
     Read.setLeaderLeaseEnabled(properties, false);
 
-    // A follower checks at random intervals of one to two timeouts whether the whole interval
-    // passed without a message from the leader. So it starts an election 1 to 4 timeouts after the
-    // leader's last message. With two followers the median is 1.7 timeouts, and one election in ten
-    // takes more than 2.5. Less jitter would be faster, but followers that start elections
-    // simultaneously would collide again.
+    // A follower sleeps for a random interval of one to two election timeouts, and starts an
+    // election if it received nothing from the leader during that interval. An election therefore
+    // starts 1 to 4 timeouts after the leader's last message. With two followers, the median is 1.7
+    // timeouts and the p90 is 2.5. Less jitter would speed up failover, but would cause repeated
+    // split votes.
     TimeDuration timeout =
         TimeDuration.valueOf(config.electionTimeout().toMillis(), TimeUnit.MILLISECONDS);
     RaftServerConfigKeys.Rpc.setTimeoutMin(properties, timeout);
@@ -112,11 +108,11 @@ final class RaftSettings {
     // Set explicitly how long a learner may go without progress, because the default depends on the
     // timeouts above.
     RaftServerConfigKeys.setStagingTimeout(properties, timeout.multiply(9));
-    // A sender pauses between heartbeats once its follower has been unresponsive for this long. By
-    // default, it retries in a tight loop for a minute.
+    // Make the log sender pause between heartbeats once its follower has been unresponsive for one
+    // election timeout. Without this setting, Ratis retries in a tight loop for a minute.
     RaftServerConfigKeys.Rpc.setSlownessTimeout(properties, timeout);
-    // Raise the threshold so that a node that was paused for minutes steps down and resumes. By
-    // default, Ratis would shut the server down.
+    // Raise the JVM pause threshold so that a node that was paused for minutes steps down and
+    // resumes. By default, Ratis would shut the server down.
     RaftServerConfigKeys.setCloseThreshold(properties, TimeDuration.valueOf(3650, TimeUnit.DAYS));
     RaftServerConfigKeys.LeaderElection.setLeaderStepDownWaitTime(properties, timeout.multiply(2));
     RaftServerConfigKeys.LeaderElection.setPreVote(properties, true);

@@ -29,7 +29,8 @@ final class ReplicaHealth {
    */
   private static final long FRESH_NANOS = TimeUnit.SECONDS.toNanos(2);
 
-  /** A disk is slow if every write takes at least the stall threshold divided by this value. */
+  /**  The ratio of the stall threshold to the slow-disk threshold. A disk is slow if the latency of every write reaches the slow-disk threshold.
+ */
   private static final long SLOW_PER_STALL = 16;
 
   private final String selfId;

@@ -56,10 +56,9 @@ final class ReplicaMoves {
   private final ProgressDeadline deadline = new ProgressDeadline(System::nanoTime);
   private int stepsOutOfService;
 
-  /**
-   * @param wanted supplies the desired state, or null while it is unknown, in which case only
-   *     corrupt replicas are rebuilt
-   */
+  /** 
+ * @param wanted supplies the desired state, or null if it is not known yet. Until it is known, the only action taken is to rebuild corrupt replicas
+ */
   ReplicaMoves(
       RaftPeerId self,
       RatisReplica replica,
@@ -134,8 +133,8 @@ final class ReplicaMoves {
       recover();
     } else if (map == null || isAboutToBeSplitOff() || replica.isBootstrapping()) {
       // Leave a bootstrapping replica alone, because it will start soon. Treating it as a new
-      // learner would prevent its start, and if two of three nodes did so, there would be no voter
-      // for them to join.
+      // learner would prevent it from starting. If that happened on two of three nodes, there would
+      // be no voter for them to join.
       return;
     } else if (isAssigned && !replica.isPresent()) {
       if (shard >= first.count() && !replica.splits.skipCloning(shard)) {

@@ -76,10 +76,8 @@ final class ShardStateMachine extends BaseStateMachine {
    */
   volatile boolean isApplying;
 
-  /**
-   * The number of snapshot transfers in progress, including those still being read for
-   * verification.
-   */
+  /**  The number of snapshot transfers in progress, including transfers whose snapshot is still being verified.
+ */
   final AtomicInteger snapshotsBeingSent = new AtomicInteger();
 
   /**

@@ -34,8 +34,8 @@ public final class StagedShards implements AutoCloseable {
   // The hash ranges of all shards, including shards on other nodes.
   private final Map<Integer, HashRange> ranges = new TreeMap<>();
   private final Set<Integer> atEnd = new HashSet<>();
-  // Maps each shard that has not been split off yet to the ancestor shard whose log it replays
-  // until the split.
+  // Maps each shard that has not been split off yet to its ancestor. The ancestor's log is replayed
+  // into the shard's replica up to the split.
   private final Map<Integer, Integer> ancestors = new TreeMap<>();
 
   public StagedShards(DataDirectory data, RocksStores stores, Layout atCheckpoints) {
@@ -151,12 +151,9 @@ public final class StagedShards implements AutoCloseable {
     return atCheckpoints.atLeast(ranges.size());
   }
 
-  /**
-   * Returns this node's replicas by shard. A store may still contain subjects outside its shard's
-   * hash range.
-   *
-   * @throws IOException if the shards do not cover all subjects
-   */
+  /**  Returns this node's replicas, keyed by shard number. A store may still contain subjects outside its shard's hash range.
+ * @throws IOException if the shards do not cover all subjects
+ */
   public Map<Integer, StagedReplica> replicas() throws IOException {
     for (int shard = 0; shard < ranges.size(); shard++) {
       HashRange expected = layout().range(shard);

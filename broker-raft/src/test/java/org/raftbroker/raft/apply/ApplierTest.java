@@ -423,10 +423,8 @@ final class ApplierTest {
     assertThat(store.view().origins()).containsOnlyKeys(2L, 3L);
   }
 
-  /**
-   * Regression test: each rejected submission abandons a producer session, whose outcomes were
-   * retained for an hour.
-   */
+  /**  Regression test: each rejected submission left behind a producer session, and its cached results were retained for an hour.
+ */
   @Test
   void retiredSessionNeverAppliesSubmissionTwice() {
     apply(1, new RaiseLevel(FeatureLevel.ISOLATION));
@@ -583,10 +581,8 @@ final class ApplierTest {
     assertThat(store.reader().archive().backlogIds()).isEqualTo(2);
   }
 
-  /**
-   * Regression test: one entry contained all reserved ranges of 500 subjects. This was more than
-   * the log accepts, and recovery never ended.
-   */
+  /**  Regression test: one entry contained all reserved ranges of 500 subjects. It exceeded the maximum entry size, so recovery never finished.
+ */
   @Test
   void importsSubjectWithManyReservedRangesAcrossEntries() {
     ArchivedSubject known =
@@ -747,7 +743,8 @@ final class ApplierTest {
     assertThat(store.reader().firstId(ORDERS)).isEqualTo(1_022);
   }
 
-  /** Regression test: a subject created after the archiver's last step restarted at ID 1. */
+  /**  Regression test: IDs restarted at 1 in a subject that had not been archived yet.
+ */
   @Test
   void newSubjectDoesNotReuseIdsAfterRecoveries() {
     long floor = 2 * ArchiveState.SKIPPED_IDS;

@@ -134,8 +134,8 @@ final class ArchivingTest {
 
   @TempDir Path directory;
   private final String name = "t" + NAMES.incrementAndGet();
-  // All tests share one keyspace, because Cassandra takes seconds to create one. Each has its own
-  // subjects, and its own shard numbers for checkpoints.
+  // All tests share one keyspace, because Cassandra takes seconds to create one. Each test has its
+  // own subjects, and its own shard numbers for checkpoints.
   private final int checkpointBase = 100 * Integer.parseInt(name.substring(1));
   private final Subject orders = new Subject("orders-" + name);
   private final Subject invoices = new Subject("invoices-" + name);
@@ -459,10 +459,8 @@ final class ArchivingTest {
     }
   }
 
-  /**
-   * Cassandra acknowledges messages that its commit log only has in memory. Previously, a power
-   * failure at Cassandra's site lost messages that every broker had already deleted.
-   */
+  /**  Cassandra acknowledges writes before it fsyncs its commit log. Previously, a power failure at Cassandra's site lost messages that every broker had already deleted.
+ */
   @Test
   void retainsAndRewritesMessagesThatArchiveHasNotFsynced() throws Exception {
     level = FeatureLevel.FIRST; // higher levels verify messages before eviction
@@ -485,10 +483,8 @@ final class ArchivingTest {
     }
   }
 
-  /**
-   * Regression test: a search timed out after half a second and started over. On a busy machine,
-   * the limit never had an effect.
-   */
+  /**  Regression test: a search timed out after half a second and started over. On a busy machine, the maximum age was never enforced.
+ */
   @Test
   void enforcesMaxAgeWithSlowArchive() throws Exception {
     try (ThreeReplicas cluster = start("slow")) {

@@ -105,10 +105,8 @@ class RatisNodeTest {
     }
   }
 
-  /**
-   * Ratis completes futures under locks that a leader needs to step down. If a caller requests the
-   * next barrier directly in such a callback, it waits forever, and blocks the replica.
-   */
+  /**  Ratis completes futures under locks that a leader needs to step down. Requesting the next barrier directly from such a callback would deadlock the replica.
+ */
   @Test
   @Timeout(120)
   void readBarriersDoNotBlockLeaderStepDown() throws Exception {

@@ -260,8 +260,8 @@ class ReplicaMovesTest {
    */
   @Test
   void replicaCatchesUpWhilePublishesTriggerNewSnapshots() throws Exception {
-    // The catch-up rate must exceed the publish rate, or the replica never catches up, but is low
-    // enough that ten snapshots are taken during the transfer.
+    // The catch-up rate must exceed the publish rate, or the replica would never catch up. It is
+    // still low enough that ten snapshots are taken during the transfer.
     int catchUpBytesPerSecond = 32 << 20;
     RaftConfig slow =
         new RaftConfig(
