@@ -20,8 +20,8 @@ const (
 	moveAttempt = 2 * time.Second
 )
 
-// batches tracks a worker's batches from arrival until their last settlement is confirmed. It decides which message may
-// start, which handler must stop, and what must be sent.
+// batches tracks a worker's batches from arrival until their last settlement is confirmed. It decides which message to
+// process next, which handler must stop, and what must be sent.
 type batches struct {
 	concurrency    int
 	handlerTimeout time.Duration
@@ -118,8 +118,8 @@ func (b *batches) add(arrived *contract.Batch, now time.Time) {
 	}
 }
 
-// lose marks a batch as lost, so that no more of its messages start. A final settlement is still required to free the
-// batch's concurrency slot on the node.
+// lose marks a batch as lost, so that no more of its messages are passed to a handler. A final settlement is still
+// required to free the batch's concurrency slot on the node.
 func (b *batches) lose(batch *batch, now time.Time) {
 	current := batch.current()
 	batch.lost = true
@@ -236,7 +236,7 @@ func (b *batches) isOverdue(now time.Time) bool {
 	return !b.deadline.IsZero() && !now.Before(b.deadline)
 }
 
-// drain releases all messages that have not started, including any that arrive later.
+// drain releases all messages that have not been passed to a handler, including any that arrive later.
 func (b *batches) drain() {
 	b.draining = true
 	b.releaseWaiting()

@@ -82,9 +82,8 @@ func WithExpiration(after time.Duration) PublishOption {
 	return func(request *contract.PublishRequest) { request.ExpirationSeconds = seconds }
 }
 
-// WithExpectedLastID makes the publish conditional on the subject's highest ID being this value; 0 requires the message
-// to be the subject's first. On a mismatch, the publish fails with UNEXPECTED_LAST_ID, and [LastIDOf] returns the
-// highest ID.
+// WithExpectedLastID makes the publish succeed only if the subject's highest ID equals this value. Use 0 to require an
+// unused subject. On a mismatch, the publish fails with UNEXPECTED_LAST_ID, and [LastIDOf] returns the highest ID.
 func WithExpectedLastID(id int64) PublishOption {
 	return func(request *contract.PublishRequest) { request.ExpectedLastId = &id }
 }

@@ -37,7 +37,8 @@ var (
 // Handler processes a message from a consumer group. Returning nil acknowledges it. After an error or a panic, the
 // message is retried after the group's backoff, with the error text as the failure reason; [RetryAfter], [Release] and
 // [DeadLetter] choose other outcomes. The context is cancelled with [ErrLeaseLost] or [ErrHandlerTimeout], or when
-// [Client.Consume] returns, but not while the worker drains. On cancellation, the handler should return an error.
+// [Client.Consume] returns. Draining alone does not cancel the context. On cancellation, the handler should return an
+// error.
 type Handler func(context.Context, Delivery) error
 
 // GroupStatus reports a group's backlog and the reason a worker is idle.
@@ -72,9 +73,10 @@ func OnStatus(onStatus func(*GroupStatus)) ConsumeOption {
 // indefinitely. It renews each message's lease until the handler returns or reaches the [HandlerTimeout]. Handler
 // panics and abandoned messages are logged with log/slog.
 //
-// When ctx is done or the client is closed, Consume drains the worker: it starts no new messages and returns nil once
-// the messages in progress are settled. It returns an [Error], without waiting for handlers, if a node rejects the
-// worker (GROUP_NOT_FOUND), if no node accepts its initial connection, or if draining exceeds the [DrainTimeout].
+// When ctx is done or the client is closed, Consume drains the worker: it stops passing messages to the handler and
+// returns nil once the messages in progress are settled. It returns an [Error], without waiting for handlers, if a node
+// rejects the worker (GROUP_NOT_FOUND), if no node accepts its initial connection, or if draining exceeds the
+// [DrainTimeout].
 func (c *Client) Consume(ctx context.Context, group string, handler Handler, options ...ConsumeOption) error {
 	if !c.addWorker() {
 		return &Error{Code: codes.Canceled, Message: "the client is closed"}

@@ -40,8 +40,8 @@ type node struct {
 	connection *grpc.ClientConn
 	broker     contract.BrokerClient
 	created    time.Time
-	// users is the connection's reference count: one per call, plus one until the node is replaced. Guarded by the
-	// mutex in nodes.
+	// users is the connection's reference count: one per call, plus one that is held until the node is replaced. Guarded
+	// by the mutex in nodes.
 	users int
 }
 

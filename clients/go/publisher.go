@@ -24,8 +24,8 @@ const (
 	windowBytes = 10 << 20
 	// frameBytes limits the total message size per frame. A larger message gets its own frame.
 	frameBytes = 512 << 10
-	// leastBytes is the minimum size at which a message is counted. This caps the number of messages at 5,120 in flight
-	// and 256 per frame.
+	// leastBytes is the minimum size charged per message against the byte limits. This caps the number of messages at
+	// 5,120 in flight and 256 per frame.
 	leastBytes = 2 << 10
 
 	streamMethod = "PublishStream"
@@ -279,8 +279,8 @@ func (p *Publisher) watch() {
 	}
 }
 
-// allowance returns how long to wait for the next response. Any extension beyond the normal attempt timeout is capped
-// by the oldest message's deadline.
+// allowance returns how long to wait for the next response. The wait may exceed the normal attempt timeout, but only
+// until the oldest message's deadline.
 func (p *Publisher) allowance() time.Duration {
 	usual := min(attemptTimeout, p.client.nodes.timeout)
 	return max(usual, min(p.retries.allowance(p.largest), time.Until(p.unanswered[0].giveUpAt)))

@@ -16,8 +16,9 @@ import (
 
 const subscribeMethod = "SubscribeBatches"
 
-// silence is how long a stream may be idle, unless the client timeout is longer. The value is well above the 10 s
-// progress frame interval, to allow for large messages on slow links. Keepalive pings detect a dead connection sooner.
+// silence is the stream idle timeout. If the client timeout is longer, it applies instead. The value is well above the
+// 10 s progress frame interval, to allow for large messages on slow links. Keepalive pings detect a dead connection
+// sooner.
 const silence = 25 * time.Second
 
 // errStopped means that the caller has stopped iterating.
@@ -26,15 +27,15 @@ var errStopped = errors.New("stopped")
 // SubscribeOption configures a subscription.
 type SubscribeOption func(*subscription)
 
-// OnProgress sets a callback that runs between messages, once all messages up to the subject's highest ID have been
-// delivered, and then at least every 10 s. The first call shows that the subscription is established.
+// OnProgress sets a callback that runs between messages. It is called once all messages up to the subject's highest ID
+// have been delivered, and then at least every 10 s. The first call shows that the subscription is established.
 func OnProgress(onProgress func(headID int64)) SubscribeOption {
 	return func(s *subscription) { s.onProgress = onProgress }
 }
 
 // OnRollback sets a callback that runs between messages when a disaster recovery has lost messages that this subscriber
-// had received: those published between recoveryPoint and the recovery. The subscription continues. The default logs a
-// warning with [slog].
+// had received. The lost messages were published between recoveryPoint and the recovery. The subscription continues.
+// The default logs a warning with [slog].
 func OnRollback(onRollback func(recoveryPoint time.Time)) SubscribeOption {
 	return func(s *subscription) { s.onRollback = onRollback }
 }

@@ -17,7 +17,10 @@ export interface Message {
   readonly expiresAt: Date | undefined;
   /** The earliest time at which groups may deliver the message; undefined means immediately. */
   readonly deliverAt: Date | undefined;
-  /** Where a pattern subscription resumes after this message; otherwise empty. */
+  /**
+   * Where a pattern subscription resumes after this message. Empty unless the message came from a pattern
+   * subscription.
+   */
   readonly position: Uint8Array;
   /** Decodes the body as UTF-8. */
   text(): string;

@@ -36,7 +36,8 @@ type message struct {
 
 type report struct {
 	Published int `json:"published"`
-	// Maximum latency in seconds from the start of a publish to its response, to the subscriber, and to the first handler.
+	// Maximum latencies in seconds, measured from the start of a publish until the response arrives, the subscriber
+	// receives the message, and the first handler receives it.
 	Publish  float64 `json:"publish"`
 	Delivery float64 `json:"delivery"`
 	Work     float64 `json:"work"`

@@ -13,8 +13,8 @@ import org.raftbroker.proto.PublishRequest;
 final class IdempotencyKeyGenerator {
   private static final SecureRandom RANDOM = new SecureRandom();
 
-  // The first value of a key's last character. That character cycles through all visible
-  // characters, because nodes store keys in one row if only their last character differs.
+  // The first value of a key's last character. That character cycles through all printable
+  // characters, because nodes use a single row for keys that differ only in their last character.
   private static final char FIRST_END = '!';
   private static final int ENDS = '~' - FIRST_END + 1;
 

@@ -33,7 +33,8 @@ public final class Publisher implements AutoCloseable {
   private final Consumer<Publisher> onClose;
   private final IdempotencyKeyGenerator keys = new IdempotencyKeyGenerator();
 
-  // Guarded by this. The callers' futures, starting with the oldest that may be incomplete.
+  // The futures returned to callers, starting with the oldest future that may still be incomplete.
+  // Guarded by this.
   private final Deque<CompletableFuture<Long>> ids = new ArrayDeque<>();
   private int inFlight;
   private long inFlightBytes;

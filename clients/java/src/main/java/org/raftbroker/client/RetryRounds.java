@@ -29,7 +29,8 @@ final class RetryRounds {
     this.nodes = nodes;
   }
 
-  /** Returns how many nodes this round has not tried yet, including the current one; at least 1. */
+  /**  Returns the number of nodes left to try in this round, including the current node; at least 1.
+ */
   int untried() {
     return Math.max(1, nodes.count() - failed);
   }
@@ -49,10 +50,8 @@ final class RetryRounds {
     return Duration.ofMillis(1000L * bytes / SLOW_BYTES_PER_SECOND);
   }
 
-  /**
-   * Selects the next node and returns the retry delay, which is zero if this round has not tried
-   * that node yet.
-   */
+  /**  Selects the next node and returns the retry delay, which is zero if that node has not been tried in this round.
+ */
   Duration next(BrokerClientException failure) {
     // A node that requests a backoff is healthy, so retry on the same node.
     if (!failure.wantsPause()) {

@@ -115,12 +115,8 @@ public final class Worker implements AutoCloseable {
     throwFailure();
   }
 
-  /**
-   * Begins a graceful shutdown, after which no new messages are started. Returns immediately and
-   * may be called from a handler. The worker terminates once the running handlers have finished and
-   * their settlement results have arrived. After {@link WorkerOptions#drainTimeout}, it interrupts
-   * the handlers and lets their leases expire.
-   */
+  /**  Begins a graceful shutdown, after which no new messages are passed to the handler. Returns immediately and may be called from a handler. The worker terminates once the running handlers have finished and their settlement results have arrived. After {@link WorkerOptions#drainTimeout}, it interrupts the handlers and lets their leases expire.
+ */
   public synchronized void drain() {
     if (draining) {
       return;
@@ -260,7 +256,8 @@ public final class Worker implements AutoCloseable {
     }
   }
 
-  /** Starts the lease timer, or shortens its interval to renew a shorter lease in time. */
+  /**  Starts the lease timer, or shortens its interval if a new lease needs more frequent renewal.
+ */
   private synchronized void adjustTicks() {
     if (tickNanos != batches.tickNanos()) {
       tickNanos = batches.tickNanos();
@@ -398,8 +395,8 @@ public final class Worker implements AutoCloseable {
     try {
       Runtime.getRuntime().removeShutdownHook(shutdownHook);
     } catch (IllegalStateException shuttingDown) {
-      // The shutdown hook cannot be removed during JVM shutdown. It returns when the worker
-      // terminates.
+      // The shutdown hook cannot be removed during JVM shutdown. This is harmless, because the hook
+      // returns when the worker terminates.
     }
     ended.countDown();
     opened.countDown();

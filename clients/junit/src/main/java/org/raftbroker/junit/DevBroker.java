@@ -45,7 +45,8 @@ public final class DevBroker implements BeforeAllCallback, TestInstancePreConstr
   // contexts.
   private static @Nullable Node node;
 
-  /** Keeps a reference to the process, because its stdin must stay open. */
+  /**  A running node. The process is referenced so that its stdin stays open.
+ */
   private record Node(Process process, CompletableFuture<String> address) {}
 
   /** Creates the extension. Called by JUnit. */
