@@ -60,9 +60,9 @@ final class Checker {
   private final Map<Job, StoredMessage> resent = new LinkedHashMap<>();
   private final Map<Integer, String> leaders = new HashMap<>();
   private final Map<Object, Holder> holders = new HashMap<>();
-  // The dead letter IDs, by group and subject.
+  // The dead letter IDs, keyed by group and subject.
   private final Map<List<String>, Set<Long>> deadLetters = new HashMap<>();
-  // The active pauses, by group and shard.
+  // The active pauses, keyed by group and shard.
   private final Map<List<Object>, Pause> pauses = new HashMap<>();
   // The assigned IDs by publish call number, per process and subject.
   private final Map<List<Object>, NavigableMap<Long, Long>> idsByCall = new HashMap<>();
@@ -103,7 +103,8 @@ final class Checker {
     final boolean isDurable;
     long untilNanos;
 
-    /** Reported only on delivery: a deposed leader's invalid grant may never reach a worker. */
+    /**  The grant's violation, reported on delivery because a stale grant may never arrive.
+ */
     @Nullable Violation violation;
 
     Grant(long leaseMillis, boolean isDurable, long nowNanos) {
@@ -140,10 +141,8 @@ final class Checker {
     clocksWereWrong |= millis != world.millis();
   }
 
-  /**
-   * Records a committed entry for a store with the given hash range. Changes to foreign subjects
-   * are ignored.
-   */
+  /**  Records a committed entry for a store with the given hash range. Changes to subjects outside the range are ignored.
+ */
   void committed(int shard, HashRange range, Changes changes) {
     world.trace("shard", shard, "commits", changes.logIndex());
     for (StoredMessage message : changes.messages()) {

@@ -40,10 +40,8 @@ final class Heap {
 
   private Heap() {}
 
-  /**
-   * Returns the number of objects by the simple name of their class. Lambdas are followed, but not
-   * counted.
-   */
+  /**  Returns object counts, keyed by simple class name. Lambdas are followed, but not counted.
+ */
   static SortedMap<String, Integer> count(Object root) {
     SortedMap<String, Integer> counts = new TreeMap<>();
     Set<Object> seen = Collections.newSetFromMap(new IdentityHashMap<>());

@@ -28,9 +28,7 @@ import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.MessageRange;
 
-/**
- * A model of Cassandra. It fails, responds late, loses writes that are not fsynced, and stops
- * returning rows until an operator has repaired it.
+/**  A model of Cassandra. It can fail requests, respond late, lose writes that were not fsynced, and omit rows until an operator runs a repair.
  */
 final class SimulatedArchive implements Archive {
   private final World world;

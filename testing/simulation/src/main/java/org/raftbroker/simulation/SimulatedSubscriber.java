@@ -15,9 +15,7 @@ import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
 
-/**
- * Reads one subject or a pattern from the earliest message on, slowly at times, and resumes at
- * another node when its stream ends.
+/**  Reads a subject or pattern from the earliest message, sometimes slowly. Resumes on another node when its stream ends.
  */
 final class SimulatedSubscriber {
   final SimulatedProcess process;
@@ -53,7 +51,7 @@ final class SimulatedSubscriber {
     cluster.world.trace(process.host, "receives", message.subject(), message.id());
     String subject = message.subject().name();
     long lastId = lastIds.getOrDefault(subject, 0L);
-    // Tolerate duplicates if the position may have left the journal, as the API allows.
+    // The API allows duplicates if the journal may have been truncated past the position.
     if (!(isPattern
         && cluster.hasShortJournal
         && message.id() <= lastId

@@ -51,7 +51,8 @@ final class StorageTierTest {
     directory.close();
   }
 
-  /** Regression test: the archive counted as in sync once the known losses were resolved. */
+  /**  Regression test: resolving the known losses wrongly marked the archive as in sync.
+ */
   @Test
   void detectsASecondLossWhileTheFirstIsUnresolved() {
     publishAndEvict(INVOICES);

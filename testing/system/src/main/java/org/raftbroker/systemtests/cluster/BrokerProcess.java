@@ -65,10 +65,8 @@ public final class BrokerProcess {
     return logFile;
   }
 
-  /**
-   * Returns the environment variables for the next start, in addition to those of this JVM. A
-   * variable {@code BROKER_…} changes a setting.
-   */
+  /**  Returns the environment variables for the next start, in addition to those of this JVM. {@code BROKER_…} variables override node settings.
+ */
   public Map<String, String> environment() {
     return environment;
   }

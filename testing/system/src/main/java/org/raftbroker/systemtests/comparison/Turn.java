@@ -11,12 +11,10 @@ import java.util.Map;
 import org.raftbroker.bench.FsyncProbe;
 import org.raftbroker.systemtests.cluster.DirectoryTree;
 
-/**
- * One complete measurement of one system, with newly started servers.
- *
- * @param date in ISO format
+/**  One complete measurement of one system, with newly started servers.
+ * @param date the measurement date, in ISO format
  * @param fsyncMillis median time to write 4 KiB durably in the servers' directory
- * @param seconds how long each closed loop was measured; see {@link Schedule}
+ * @param seconds how long each closed-loop workload was measured; see {@link Schedule}
  * @param figures the results, omitting rows that could not be measured on this system or machine
  */
 public record Turn(

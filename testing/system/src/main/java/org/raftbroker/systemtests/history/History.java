@@ -39,12 +39,10 @@ public final class History {
     this.nodes = new TreeSet<>(nodes);
   }
 
-  /**
-   * Records that a client wants to publish a message. Attempts are recorded on the returned object.
-   *
-   * @param body different from all other bodies in this history
-   * @param key the idempotency key of all attempts; null for none
-   */
+  /**  Records that a client wants to publish a message. Attempts are recorded on the returned object.
+ * @param body the message body, which must be unique within this history
+ * @param key the idempotency key shared by all attempts, or null
+ */
   public Publish publish(String subject, ByteString body, @Nullable String key) {
     bodies.add(body);
     Publish publish = new Publish(subject, body, key);

@@ -183,10 +183,8 @@ public final class Load implements AutoCloseable {
     return progress.retryCount();
   }
 
-  /**
-   * Returns the subscribers that do not reconnect and have lost their stream. Each name contains
-   * the node's name.
-   */
+  /**  Returns the names of the non-resuming subscribers that have lost their stream. Each name includes the node name.
+ */
   public List<String> disconnectedSubscribers() {
     return subscribers.stream()
         .filter(subscriber -> !subscriber.isAlive())

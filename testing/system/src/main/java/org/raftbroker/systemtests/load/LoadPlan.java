@@ -2,24 +2,18 @@ package org.raftbroker.systemtests.load;
 
 import java.util.List;
 
-/**
- * The number of clients and their rates. The load is small on purpose. A few dozen messages per
- * second are enough to find lost or reordered messages. The nodes share two cores with their
- * clients, so a higher rate would make their restarts slow.
- *
+/**  The number of clients and their rates. The load is small on purpose. A few dozen messages per second are enough to find lost or reordered messages. The nodes share two cores with their clients, so a higher rate would make their restarts slow.
  * @param subjects the subjects, assigned to the clients round-robin
- * @param unaryPublishersPerNode publishers with one in-flight call; half of them use idempotency
- *     keys
- * @param streamPublishersPerNode publishers with keys, in frames of one to {@link
- *     StreamPublisher#MAX_FRAME} messages
+ * @param unaryPublishersPerNode publishers with one in-flight call; half of them use idempotency keys
+ * @param streamPublishersPerNode publishers that use keys and send frames of one to {@link StreamPublisher#MAX_FRAME} messages
  * @param messagesPerSecond maximum rate per publisher
  * @param bodyBytes minimum body size; half of the bodies are larger, up to twice this size
  * @param staying subscribers per node that never reconnect
- * @param resuming subscribers on each node that resume at another node when their stream breaks
+ * @param resuming subscribers on each node that resume on another node when their stream breaks
  * @param replaying subscribers on each node that start with the earliest message, and resume
  * @param slow subscribers on each node that read one message at a time, with pauses, and resume
- * @param fetchers clients with one in-flight fetch, at any node, mostly of the newest message
- * @param reservers clients with one in-flight IncIdx call, at any node
+ * @param fetchers clients that fetch one message at a time, usually the newest, from any node
+ * @param reservers clients that send one IncIdx call at a time to any node
  */
 public record LoadPlan(
     List<String> subjects,

@@ -18,7 +18,8 @@ final class Keyspace implements AutoCloseable {
   static final List<String> SUBJECT_TABLES =
       List.of("messages", "large_frames", "buckets", "epochs");
 
-  /** Scans are split into ranges to stay below Cassandra's 100,000 tombstones per query. */
+  /**  Scans are split into ranges to stay below Cassandra's per-query limit of 100,000 tombstones.
+ */
   private static final int TOKEN_RANGES = 256;
 
   private final CqlSession session;

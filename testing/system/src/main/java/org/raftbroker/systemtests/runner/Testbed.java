@@ -69,7 +69,8 @@ final class Testbed implements AutoCloseable {
   }
 
   static Path createDirectory() throws IOException {
-    // Make the directory accessible to others, because under root PostgreSQL runs as another user.
+    // Make the directory accessible to other users, because PostgreSQL runs as a different user if
+    // the tests run as root.
     return Files.createTempDirectory(
         "raftbroker-run",
         PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwxr-xr-x")));
@@ -141,7 +142,8 @@ final class Testbed implements AutoCloseable {
     return addresses;
   }
 
-  /** Starts the databases, and adds them to an embedded cluster with a rolling restart. */
+  /**  Starts the databases, and connects the cluster to them with a rolling restart.
+ */
   void enableDatabases() throws IOException, InterruptedException {
     databases = new Databases(this);
     report.print("the databases are ready");

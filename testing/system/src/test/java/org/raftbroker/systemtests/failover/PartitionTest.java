@@ -36,9 +36,7 @@ import org.raftbroker.systemtests.support.FinalChecks;
 import org.raftbroker.systemtests.support.OwnCluster;
 import org.raftbroker.systemtests.support.Rejection;
 
-/**
- * The leader is cut off from its peers, and believes for a while that it still leads. Clients can
- * reach all nodes.
+/**  Tests a leader that is partitioned from its peers and temporarily still considers itself the leader. Clients can reach all nodes.
  */
 @Tag("system")
 @Tag("slow")

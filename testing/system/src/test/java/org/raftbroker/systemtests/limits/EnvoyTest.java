@@ -260,7 +260,7 @@ class EnvoyTest {
                     "address: 127.0.0.1, port_value: " + wire.port()));
         NodeClient client = envoy.clientAt("127.0.0.1");
         Inbox<MessageResponse> stored = subscribe(cluster.client(1), "envoy.lost")) {
-      // Envoy's threads may see a node as healthy a second later than its metrics do.
+      // Envoy may start routing to a node a second after its metrics show the node as healthy.
       double before = publishedAt(cluster.node(2));
       Awaitility.await("node 2 gets calls, too")
           .atMost(TIMEOUT)
@@ -445,7 +445,7 @@ class EnvoyTest {
       assertThat(absent.statusCode()).isEqualTo(404);
       assertThat(absent.body()).contains("ID_NOT_PUBLISHED");
       assertThat(post(http, json(envoy, "Invent", "{}")).statusCode()).isEqualTo(404);
-      // A request that a page of any origin may send without a preflight request.
+      // A request that a page from any origin may send without a preflight request.
       HttpRequest.Builder asText =
           HttpRequest.newBuilder(envoy.uri("/broker.Broker/Publish"))
               .header("content-type", "text/plain")

@@ -14,9 +14,7 @@ import org.awaitility.Awaitility;
 import org.raftbroker.localservers.PortBlock;
 import org.raftbroker.systemtests.support.Program;
 
-/**
- * The real service of github.com/envoyproxy/ratelimit with a real Redis. Envoys query it to enforce
- * a global limit. Not thread-safe.
+/**  Runs the real github.com/envoyproxy/ratelimit service with a real Redis. Envoy proxies query the service to enforce a global limit. Not thread-safe.
  */
 final class RateLimitService implements AutoCloseable {
   private static final Duration START_TIMEOUT = Duration.ofSeconds(30);
@@ -38,12 +36,10 @@ final class RateLimitService implements AutoCloseable {
         "ratelimit");
   }
 
-  /**
-   * Starts the service, and waits until it responds.
-   *
-   * @param limits its configuration
-   * @param directory for the configuration, and for Redis' data
-   */
+  /**  Starts the service, and waits until it responds.
+ * @param limits the rate limit configuration
+ * @param directory the directory for the configuration and the Redis data
+ */
   static RateLimitService start(String limits, Path directory, Path logs) {
     try {
       Files.writeString(

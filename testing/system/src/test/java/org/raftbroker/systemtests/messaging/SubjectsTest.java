@@ -179,10 +179,8 @@ class SubjectsTest {
     return names;
   }
 
-  /**
-   * Returns the description without the used space, because nodes delete removed messages at
-   * different times.
-   */
+  /**  Returns the description without disk usage, because nodes delete removed messages at different times.
+ */
   private static SubjectDescription withoutDiskUsage(SubjectDescription description) {
     return description.toBuilder().clearStoredMessages().clearStoredBytes().build();
   }

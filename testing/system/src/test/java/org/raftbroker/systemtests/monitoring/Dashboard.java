@@ -10,10 +10,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/**
- * A dashboard of {@code deploy/grafana}.
- *
- * @param variables as they appear in the file
+/**  A dashboard in {@code deploy/grafana}.
+ * @param variables the dashboard variables, as they appear in the file
  */
 public record Dashboard(String file, String uid, List<Yaml> variables, List<Panel> panels) {
   private static final Path DIRECTORY = Path.of("../..", "deploy", "grafana");

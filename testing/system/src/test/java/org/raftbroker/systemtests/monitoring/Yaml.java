@@ -10,10 +10,8 @@ import org.jspecify.annotations.Nullable;
 import org.snakeyaml.engine.v2.api.Load;
 import org.snakeyaml.engine.v2.api.LoadSettings;
 
-/**
- * A value of a YAML or JSON document; JSON is also YAML.
- *
- * @param value null if the value does not exist
+/**  A value in a YAML or JSON document; JSON is also YAML.
+ * @param value the parsed value, or null if the value does not exist
  */
 public record Yaml(@Nullable Object value) {
   public static Yaml parse(String text) {

@@ -32,11 +32,8 @@ class GrowAndShrinkTest {
   /** The number of nodes whose disk is replaced; five in the long version of the test. */
   private static final int REPLACED = Integer.getInteger("replacedNodes", 1);
 
-  /**
-   * Maximum time from a publish's first attempt to its acknowledgement, during all changes. The
-   * goal is three seconds. But here two CPUs run five nodes, their clients and other tests' nodes,
-   * so a second election round takes longer.
-   */
+  /**  Maximum time from a publish's first attempt to its acknowledgement, during all changes. The goal is three seconds, but here two CPUs run five nodes, their clients and other tests' nodes, so a second election round takes longer.
+ */
   private static final Duration MAX_STALL =
       Duration.ofSeconds(Integer.getInteger("longestStallSeconds", 10));
 
@@ -63,8 +60,8 @@ class GrowAndShrinkTest {
           .ignoreExceptionsInstanceOf(StatusRuntimeException.class)
           .until(() -> fetch(cluster.client(5)).equals("from a node that came later"));
 
-      // In descending order, so that the most important case is always tested: node 1 is an initial
-      // member and stores the cluster map.
+      // Iterate in descending order, so that the most important case is always tested: node 1 is an
+      // initial member and stores the cluster map.
       for (int n = REPLACED; n >= 1; n--) {
         cluster.replaceDisk(n);
         cluster.awaitSpreadOver(5);

@@ -44,9 +44,7 @@ import org.raftbroker.systemtests.workers.WorkCheck;
 import org.raftbroker.systemtests.workers.WorkEvent;
 import org.raftbroker.systemtests.workers.WorkerProcess;
 
-/**
- * An operator upgrades from the previous release, built from git history, to this build, rolls
- * back, upgrades again, and finalizes.
+/**  Tests an upgrade from the previous release (built from Git history) to this build, followed by a rollback, a second upgrade and finalization.
  */
 @Tag("system")
 @Tag("slow")

@@ -72,10 +72,8 @@ class UnauthenticatedPeerTest {
     }
   }
 
-  /**
-   * Returns the greeting of JGroups 5.5, from the address 127.0.0.1:1, and the header of a message
-   * that claims to be larger than any array.
-   */
+  /**  Returns a JGroups 5.5 handshake from 127.0.0.1:1, followed by a message header that declares a size larger than any array.
+ */
   private static byte[] memberHandshake() throws IOException {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     DataOutputStream out = new DataOutputStream(bytes);

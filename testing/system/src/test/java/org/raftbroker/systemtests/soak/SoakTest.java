@@ -8,9 +8,7 @@ import org.junit.jupiter.api.Test;
 import org.raftbroker.systemtests.LoopDisk;
 import org.raftbroker.systemtests.support.Shell;
 
-/**
- * One round of {@code testing/run --preset soak}, which is too short to show whether resources
- * grow.
+/**  Runs one round of {@code testing/run --preset soak}, which is too short to show whether resource usage grows.
  */
 @Tag("system")
 @Tag("slow")

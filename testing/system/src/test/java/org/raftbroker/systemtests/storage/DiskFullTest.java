@@ -91,7 +91,7 @@ class DiskFullTest {
     NodeClient other = cluster.client(full % 3 + 1);
     publishLarge(other, 110);
 
-    // Low disk space makes the node drop its log and old snapshots, which can free enough to
+    // Low disk space makes the node drop its log and old snapshots, which can free enough space to
     // recover.
     await()
         .atMost(TIMEOUT)

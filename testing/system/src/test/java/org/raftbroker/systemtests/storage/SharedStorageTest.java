@@ -61,7 +61,8 @@ import org.raftbroker.testservers.NeedsPostgres;
 import org.raftbroker.testservers.TestServer;
 import org.raftbroker.testservers.TestServers;
 
-/** Three nodes that archive to a real Cassandra and a real PostgreSQL while clients use them. */
+/**  Tests three nodes that archive to real Cassandra and PostgreSQL servers under client load.
+ */
 @NeedsCassandra
 @NeedsPostgres
 @Tag("system")

@@ -84,7 +84,8 @@ public final class Certificates {
     }
   }
 
-  /** Returns the credentials for the Java client, with a certificate of this name. */
+  /**  Returns Java client credentials with a certificate issued to the given name.
+ */
   public ChannelCredentials ofJavaClient(String name) {
     X509Bundle own = signed(new CertificateBuilder().subject("CN=" + name));
     try {

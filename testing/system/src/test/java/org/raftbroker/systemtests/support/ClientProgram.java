@@ -123,7 +123,8 @@ public final class ClientProgram implements AutoCloseable {
     return List.copyOf(output);
   }
 
-  /** Returns the printed lines that begin with a word, without this word. */
+  /**  Returns the output lines that begin with the given word, with that word removed.
+ */
   public List<String> printed(String word) {
     return printed().stream()
         .filter(line -> line.startsWith(word + " "))

@@ -106,7 +106,8 @@ public final class SteadyPublisher implements AutoCloseable {
     return limited.get();
   }
 
-  /** Returns the acknowledged bodies so far, by ID. */
+  /**  Returns the bodies acknowledged so far, keyed by ID.
+ */
   public Map<Long, String> acknowledged() {
     return acknowledged;
   }
