@@ -47,8 +47,8 @@ interface Held {
   lost: boolean;
   run?: Run | undefined;
   /**
-   * The abort controller, which the batch's handler invocations share until it is aborted. Creating a controller
-   * per message would cost more than running a fast handler.
+   * The abort controller, which the batch's handler invocations share until it is aborted. Creating
+   * a controller per message would cost more than running a fast handler.
    */
   stop?: AbortController;
 }
@@ -71,8 +71,9 @@ function isAtRisk(batch: Held): boolean {
 }
 
 /**
- * Tracks a worker's batches from arrival until their last settlement is confirmed. Decides which message to
- * process next, which handler must stop, and what must be sent. Times are in milliseconds on a monotonic clock.
+ * Tracks a worker's batches from arrival until their last settlement is confirmed. Decides which
+ * message to process next, which handler must stop, and what must be sent. Times are in
+ * milliseconds on a monotonic clock.
  */
 export class Batches {
   draining = false;
@@ -140,8 +141,8 @@ export class Batches {
   }
 
   /**
-   * Marks a batch as lost, so that no more of its messages are passed to a handler. A final settlement is still
-   * required to free the batch's concurrency slot on the node.
+   * Marks a batch as lost, so that no more of its messages are passed to a handler. A final
+   * settlement is still required to free the batch's concurrency slot on the node.
    */
   private lose(batch: Held, now: number): void {
     const current = currentOf(batch);
@@ -270,7 +271,9 @@ export class Batches {
     );
   }
 
-  /** Releases all messages that have not been passed to a handler, including any that arrive later. */
+  /**
+   * Releases all messages that have not been passed to a handler, including any that arrive later.
+   */
   drain(): void {
     this.draining = true;
     this.releaseWaiting();

@@ -30,14 +30,14 @@ export function groupMessageOf({ message, lease, lastFailure }: LeasedMessage): 
  */
 export interface Delivery extends GroupMessage {
   /**
-   * Aborts if the handler must stop, because another worker may receive the message. This happens if the lease is
-   * lost, no node has confirmed it in time, or the handler has timed out. The handler should stop with an
-   * exception, because returning normally may acknowledge the message.
+   * Aborts if the handler must stop, because another worker may receive the message. This happens
+   * if the lease is lost, no node has confirmed it in time, or the handler has timed out. The
+   * handler should stop with an exception, because returning normally may acknowledge the message.
    */
   readonly signal: AbortSignal;
   /**
-   * Counts the attempt as failed. The message is redelivered after the delay, which defaults to the group's
-   * backoff. If no attempts remain, the message becomes a dead letter.
+   * Counts the attempt as failed. The message is redelivered after the delay, which defaults to the
+   * group's backoff. If no attempts remain, the message becomes a dead letter.
    */
   retry(reason: string, delayMillis?: number): void;
   /** Returns the message to the group after the delay, without counting an attempt. */

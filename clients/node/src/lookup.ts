@@ -2,8 +2,8 @@ import { lookup } from "node:dns";
 import type { LookupFunction } from "node:net";
 
 /**
- * Returns a DNS lookup function that rotates through a host name's addresses. Each lookup starts with the address
- * that was least recently listed first.
+ * Returns a DNS lookup function that rotates through a host name's addresses. Each lookup starts
+ * with the address that was least recently listed first.
  */
 export function rotatingLookup(): LookupFunction {
   let used: string[] = [];

@@ -18,8 +18,8 @@ export interface Message {
   /** The earliest time at which groups may deliver the message; undefined means immediately. */
   readonly deliverAt: Date | undefined;
   /**
-   * Where a pattern subscription resumes after this message. Empty unless the message came from a pattern
-   * subscription.
+   * Where a pattern subscription resumes after this message. Empty unless the message came from a
+   * pattern subscription.
    */
   readonly position: Uint8Array;
   /** Decodes the body as UTF-8. */

@@ -21,9 +21,9 @@ interface Call {
 }
 
 /**
- * The stream idle timeout. If the client timeout is longer, it applies instead. The value is well above the 10 s
- * progress frame interval, to allow for large messages on slow links. Keepalive pings detect a dead connection
- * sooner.
+ * The stream idle timeout. If the client timeout is longer, it applies instead. The value is well
+ * above the 10 s progress frame interval, to allow for large messages on slow links. Keepalive
+ * pings detect a dead connection sooner.
  */
 const SILENCE_MILLIS = 25_000;
 

@@ -44,9 +44,9 @@ export interface PublishOptions {
   /** The message's time to live, rounded up to whole seconds; 0 means that it never expires. */
   readonly expirationSeconds?: number;
   /**
-   * Makes the publish succeed only if the subject's highest ID equals this value. Use 0 to require an unused
-   * subject. On a mismatch, the publish fails with UNEXPECTED_LAST_ID, and the error's `lastId` is the highest
-   * ID.
+   * Makes the publish succeed only if the subject's highest ID equals this value. Use 0 to require
+   * an unused subject. On a mismatch, the publish fails with UNEXPECTED_LAST_ID, and the error's
+   * `lastId` is the highest ID.
    */
   readonly expectedLastId?: number;
   /** Delays delivery to groups, by up to 366 days. Subscriptions and fetches see the message immediately. */
@@ -60,8 +60,9 @@ export interface SubscribeOptions extends CallOptions {
    */
   readonly onProgress?: (headId: number) => void;
   /**
-   * Called when a disaster recovery has lost messages that this subscriber had received. The lost messages were
-   * published after `recoveryPoint`. The subscription continues. Default: `console.warn`.
+   * Called when a disaster recovery has lost messages that this subscriber had received. The lost
+   * messages were published after `recoveryPoint`. The subscription continues. Default:
+   * `console.warn`.
    */
   readonly onRollback?: ((recoveryPoint: Date) => void) | undefined;
 }
@@ -79,8 +80,8 @@ export interface ConsumeOptions {
   /** How long running handlers have to finish once draining starts; default 30,000. */
   readonly drainTimeoutMillis?: number;
   /**
-   * Whether SIGTERM drains the worker, in Node.js; default true. If the program has no SIGTERM listener of its
-   * own, the process is terminated at most 3 s after the last worker has drained.
+   * Whether SIGTERM drains the worker, in Node.js; default true. If the program has no SIGTERM
+   * listener of its own, the process is terminated at most 3 s after the last worker has drained.
    */
   readonly drainOnSigterm?: boolean;
   /** Receives the group's backlog and the reason the worker is idle. Called at least every 2 s. */

@@ -24,8 +24,8 @@ const WINDOW_BYTES = 10 << 20;
 const FRAME_BYTES = 512 << 10;
 
 /**
- * The minimum size charged per message against the byte limits. This caps the number of messages at 5,120 in
- * flight and 256 per frame.
+ * The minimum size charged per message against the byte limits. This caps the number of messages at
+ * 5,120 in flight and 256 per frame.
  */
 const LEAST_BYTES = 2 << 10;
 
@@ -249,8 +249,8 @@ export class Publisher {
   }
 
   /**
-   * Returns how long to wait for the next response. The wait may exceed the normal attempt timeout, but only
-   * until the oldest message's deadline.
+   * Returns how long to wait for the next response. The wait may exceed the normal attempt timeout,
+   * but only until the oldest message's deadline.
    */
   private allowanceMillis(): number {
     const usual = Math.min(ATTEMPT_MILLIS, this.nodes.timeoutMillis);

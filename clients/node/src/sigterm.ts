@@ -37,8 +37,8 @@ function onSigterm(): void {
 /** Calls `drain` on each SIGTERM until `work` settles, and then restores normal signal handling. */
 export async function drainingOnSigterm(work: Promise<void>, drain: () => void): Promise<void> {
   if (drains.add(drain).size === 1) {
-    // Register this listener first, so that it can still see listeners added with `once`, which are removed when
-    // called.
+    // Register this listener first, so that it can still see listeners added with `once`, which are
+    // removed when called.
     process.prependListener("SIGTERM", onSigterm);
   }
   try {

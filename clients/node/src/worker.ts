@@ -45,7 +45,8 @@ export abstract class Worker {
 
   /**
    * @param name a human-readable worker name; if empty, the worker's address is used
-   * @param reports whether the worker can report handler starts and stuck handlers (needs a request stream)
+   * @param reports whether the worker can report handler starts and stuck handlers, which
+   *   requires a request stream
    */
   constructor(
     protected readonly nodes: Nodes,
@@ -88,8 +89,8 @@ export abstract class Worker {
   protected abstract workAt(attempt: Attempt, self: Self, firstFrameMillis: number): Promise<void>;
 
   /**
-   * Stops passing messages to the handler. The worker terminates once all settlements are confirmed, or after the
-   * drain timeout.
+   * Stops passing messages to the handler. The worker terminates once all settlements are
+   * confirmed, or after the drain timeout.
    */
   readonly drain = (): void => {
     this.batches.drain();
