@@ -18,10 +18,8 @@ public record ArchiveQuery(Subject subject, long fromId, long toId, List<Evicted
     expected = List.copyOf(expected);
   }
 
-  /**
-   * Plans a read that starts at an evicted ID. There is no message between that ID and the query's
-   * first ID. May access the disk.
-   */
+  /**  Plans a read that starts at an evicted ID. The query may start at a later ID if there are no messages in between. May access the disk.
+ */
   public static ArchiveQuery from(
       ShardReader reader, Subject subject, long fromId, long nowMillis) {
     // Read the subject state before the evicted ranges, so that the ranges cover that state even if
@@ -30,8 +28,8 @@ public record ArchiveQuery(Subject subject, long fromId, long toId, List<Evicted
     if (state == null || fromId > state.evictedId()) {
       return new ArchiveQuery(subject, fromId, fromId, List.of());
     }
-    // A query never extends into a gap, where the archive may have messages that a recovery has
-    // rolled back.
+    // Stop the query before a recovery gap, because the archive may still contain rolled-back
+    // messages with those IDs.
     SubjectState.Gap gap = state.nextGap(fromId).orElse(null);
     if (gap != null && gap.fromId() <= fromId) {
       long endId = state.isUnchecked(fromId) ? state.uncheckedToId() : state.evictedId();

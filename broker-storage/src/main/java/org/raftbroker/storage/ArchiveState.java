@@ -3,15 +3,12 @@ package org.raftbroker.storage;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.retention.Retention;
 
-/**
- * A shard's archiving progress. Without an archive it stays {@link #NONE}.
- *
- * @param open whether IDs may be assigned; until then, the catalog may contain IDs that are not in
- *     this log yet
+/**  A shard's archiving progress. Without an archive it stays {@link #NONE}.
+ * @param open whether IDs may be assigned; while false, the catalog may contain IDs that are not in this log yet
  * @param archivedIndex log index up to which everything is archived; -1 if nothing is
  * @param backlogMessages the number of messages in the store that are not archived yet
  * @param backlogIds the number of IDs that are not archived yet, including reserved ones
- * @param backlogBytes the size of those messages' frames
+ * @param backlogBytes the total frame size of the unarchived messages
  * @param wasEmbedded whether the archive was enabled after the shard had run without one
  */
 public record ArchiveState(
@@ -43,15 +40,14 @@ public record ArchiveState(
     this(incarnation, open, -1, 0, 0, 0, false);
   }
 
-  /**
-   * Returns the ID above which a new subject begins after recoveries by release 1.1. Later
-   * recoveries move this floor to {@link Retention#restoreFloor}.
-   */
+  /**  Returns the ID floor set by recoveries performed with release 1.1. The message IDs of a new subject start above this floor. Later recoveries move this floor to {@link Retention#restoreFloor}.
+ */
   public long idFloor() {
     return incarnation.isOfRecovery() ? 0 : Math.max(0, incarnation.number() - 1) * SKIPPED_IDS;
   }
 
-  /** Returns whether a shard of this feature level keeps local copies of archived messages. */
+  /**  Returns whether a shard at this feature level keeps local copies of archived messages.
+ */
   public boolean isTiered(int level) {
     return open && level >= FeatureLevel.ISOLATION;
   }

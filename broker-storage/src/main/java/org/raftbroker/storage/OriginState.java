@@ -4,12 +4,9 @@ import java.util.Collections;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
-/**
- * A shard's deduplication state for one origin (producer session): its progress and its latest
- * outcomes.
- *
+/**  A shard's deduplication state for one origin (producer session): its progress and its latest results.
  * @param lastTimeMillis the log time of the last submission
- * @param outcomes the outcomes of the latest {@link #WINDOW} submissions, by sequence number
+ * @param outcomes the results of the latest {@link #WINDOW} submissions, keyed by sequence number
  */
 public record OriginState(
     long lastSequence, long lastTimeMillis, SortedMap<Long, Outcome> outcomes) {
@@ -18,10 +15,8 @@ public record OriginState(
 
   public static final OriginState NEW = new OriginState(0, 0, new TreeMap<>());
 
-  /**
-   * The sequence number of a retired origin. It exceeds any real sequence number, so all further
-   * submissions are rejected.
-   */
+  /**  The sequence number of a retired producer session. It exceeds any real sequence number, so all further submissions are rejected.
+ */
   private static final long RETIRED_SEQUENCE = Long.MAX_VALUE - 1;
 
   public OriginState {
@@ -37,15 +32,14 @@ public record OriginState(
     return new OriginState(sequence, timeMillis, latest);
   }
 
-  /** Returns the number of IDs in the retained outcomes. */
+  /**  Returns the total number of message IDs in the results that are retained for deduplication.
+ */
   public long ids() {
     return outcomes.values().stream().mapToLong(Outcome::size).sum();
   }
 
-  /**
-   * Returns a retired copy of this state, without outcomes. A retired origin accepts no further
-   * submissions, so a late retry fails instead of being applied twice.
-   */
+  /**  Returns a retired copy of this state, without its stored results. A retired producer session accepts no further submissions, so a late retry fails instead of being applied twice.
+ */
   public OriginState retired() {
     return NEW.applied(RETIRED_SEQUENCE, lastTimeMillis, Outcome.NO_IDS);
   }

@@ -9,12 +9,8 @@ import org.raftbroker.retention.Retention;
 import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 
-/**
- * The current effect of a retention policy on a subject, excluding message and byte limits. The
- * leader uses it to find subjects, and every replica recomputes it when it applies the entry. A
- * concurrent seek or new group therefore loses no messages.
- *
- * @param upToId the messages up to this ID are removed; below the first ID if there are none
+/**  The current effect of a retention policy on a subject, excluding message and byte limits. The leader uses it to find subjects with removable data, and every replica recomputes it when it applies the entry. Messages needed by a concurrent seek or a new group are therefore not removed.
+ * @param upToId the last ID to remove; less than the subject's first ID if there is nothing to remove
  * @param forgets whether the subject's rows are deleted
  */
 public record RetentionPlan(long upToId, boolean forgets) {
@@ -34,7 +30,8 @@ public record RetentionPlan(long upToId, boolean forgets) {
             ? state.firstId() > state.lastId() && state.isArchivedBy(archive)
             : state.stored().messages() == 0 && !state.isRemovalDue();
     // With an archive, delete a subject's state only if its IDs are low enough. A recovery from the
-    // archive loses the newest ID floors, but must still start above every assigned ID.
+    // archive loses the newest ID floors, but new IDs must still be higher than all previously
+    // assigned IDs.
     boolean isLow =
         !archive.open()
             || state.highestUsedId(known.subject(), retention)
@@ -84,10 +81,8 @@ public record RetentionPlan(long upToId, boolean forgets) {
     return limitSeconds > 0 && millis >= TimeUnit.SECONDS.toMillis(limitSeconds);
   }
 
-  /**
-   * Returns whether a group still needs an empty subject, because the group's cursor is stopped
-   * there or a dead letter was resent there.
-   */
+  /**  Returns whether a group still needs an empty subject. This is the case if the group's cursor in the subject is stopped, or if a dead letter was resent to the subject.
+ */
   private static boolean isNeeded(Subject subject, SubjectState state, GroupView groups) {
     for (Group group : groups.groupsOf(subject)) {
       Cursor cursor = groups.cursor(group, subject);

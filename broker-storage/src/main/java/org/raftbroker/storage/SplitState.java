@@ -3,15 +3,11 @@ package org.raftbroker.storage;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.HashRange;
 
-/**
- * A store's state after its last split. The store began as a copy of both halves. It hides the
- * <em>foreign</em> subjects, those of the other half, immediately, and prunes them entry by entry.
- *
- * @param range the store's own subjects; the full hash range if the store was never split
+/**  A store's state after its last split. The store initially contains both halves of the split shard. Subjects that belong to the other half are <em>foreign</em>: they are hidden immediately, and pruned incrementally by later log entries.
+ * @param range the hash range that the store owns; the full range if the store was never split
  * @param logIndex the index of the split entry
- * @param isConfirmed whether the new shard is known to be running. Until then, other replicas may
- *     still need the entry to make their copy, so no snapshot may replace it
- * @param pruned the pruning progress; null if it is finished
+ * @param isConfirmed whether the new shard is known to be running. Until then, the split entry must not be compacted into a snapshot, because other replicas may still need the entry to create their copy
+ * @param pruned the pruning progress; null if pruning has finished
  */
 public record SplitState(
     HashRange range, long logIndex, boolean isConfirmed, @Nullable Pruned pruned) {

@@ -5,25 +5,19 @@ import java.util.List;
 import org.raftbroker.proto.backup.Manifest;
 import org.raftbroker.proto.backup.StoredFile;
 
-/**
- * A checkpoint of each shard, and the log after the checkpoints. It restores the cluster to any
- * point in time from {@code time} to {@link #until}.
- *
+/**  A checkpoint of each shard, and the log after the checkpoints. It restores the cluster to any point in time from {@code time} to {@link #until}.
  * @param time when the last checkpoint was taken; identifies the backup
- * @param log the segments that exist, oldest first
+ * @param log the available log segments, oldest first
  */
 public record Backup(Instant time, Manifest manifest, List<Segment> log) {
   public Backup {
     log = List.copyOf(log);
   }
 
-  /**
-   * A log segment.
-   *
-   * @param number 0, 1, 2, … within a backup
-   * @param until the time up to which this and the earlier segments contain all acknowledged
-   *     changes
-   */
+  /**  A log segment.
+ * @param number the segment's zero-based index within the backup
+ * @param until the time up to which this segment and its predecessors contain all acknowledged changes
+ */
   public record Segment(long number, Instant until) {}
 
   /** Returns the cluster's initial shard count. */
@@ -47,7 +41,8 @@ public record Backup(Instant time, Manifest manifest, List<Segment> log) {
         .toList();
   }
 
-  /** Returns the size of a backup's checkpoints, including the files that it shares with others. */
+  /**  Returns the size of a backup's checkpoints, including the files that it shares with other backups.
+ */
   public static long bytes(Manifest manifest) {
     return files(manifest).stream().mapToLong(StoredFile::getBytes).sum();
   }

@@ -30,11 +30,9 @@ public final class ReaderLeases {
     this.clock = clock;
   }
 
-  /**
-   * Takes a lease until {@link #release}, or until an hour after the last read.
-   *
-   * @return false if the target is not writable, so that pruning may interfere
-   */
+  /**  Acquires a lease that lasts until {@link #release}, or until an hour after the last read.
+ * @return false if the target is not writable, in which case pruning is not suspended
+ */
   public synchronized boolean acquire(String holderName) {
     holder = holderName;
     try {

@@ -177,14 +177,10 @@ public final class Repository implements AutoCloseable {
     return log;
   }
 
-  /**
-   * Returns the restore point for a point in time.
-   *
-   * @param moment the target time, or null for the latest restorable time, which is not necessarily
-   *     in the newest backup, because an older backup may still be tailing the log
-   * @throws BackupException if no backup covers the time; the message lists the nearest restorable
-   *     times
-   */
+  /**  Returns the restore point for a point in time.
+ * @param moment the target time, or null for the latest restorable time. That time is not necessarily in the newest backup, because an older backup may still be tailing the log
+ * @throws BackupException if no backup covers the time; the message lists the nearest restorable times
+ */
   public RestorePoint point(@Nullable Instant moment) throws IOException {
     NavigableSet<Instant> times = requireTimes();
     RestorePoint furthest = null;
@@ -215,10 +211,8 @@ public final class Repository implements AutoCloseable {
     put(RECOVERIES + TIME.format(time) + "-" + skippedIds, ByteString.EMPTY);
   }
 
-  /**
-   * Returns the largest number of IDs skipped in total by any recovery since the given time, or 0
-   * if there was no recovery.
-   */
+  /**  Returns the highest cumulative count of skipped IDs among the recoveries since the given time, or 0 if there was no recovery.
+ */
   public long skippedIdsSince(Instant time) throws IOException {
     return store.list(RECOVERIES).stream()
         .filter(
@@ -260,10 +254,8 @@ public final class Repository implements AutoCloseable {
     }
   }
 
-  /**
-   * Fails if an object that a restore needs is missing or truncated. Reads only the parts that the
-   * listing does not show with the expected size.
-   */
+  /**  Fails if an object that a restore needs is missing or truncated. A part is read only if it is absent from the listing or has an unexpected size.
+ */
   public void requireComplete(Backup backup, Instant until) throws IOException {
     var unused = backup.logUntil(until);
     leases.acquire(UUID.randomUUID().toString());
@@ -305,7 +297,8 @@ public final class Repository implements AutoCloseable {
 
   /** Returns the times of the backups that have a log, but have lost their manifest. */
   public NavigableSet<Instant> timesWithoutManifest() throws IOException {
-    // List in the order in which a backup is written, so that a running backup is not reported.
+    // List the objects in the order in which a backup writes them, so that a backup in progress is
+    // not reported as damaged.
     NavigableSet<Instant> candidates = timesIn(LOGS);
     candidates.removeAll(timesIn(UNFINISHED));
     candidates.removeAll(times());
@@ -382,18 +375,15 @@ public final class Repository implements AutoCloseable {
     return prune((latest.isBefore(now) ? latest : now).minus(keep));
   }
 
-  /**
-   * Deletes the backups that cannot restore to {@code earliest} or later, except the newest, and
-   * the files that no other backup references. Writes nothing, so it works on a full disk. Deletes
-   * nothing while a reader holds a lease.
-   *
-   * @return the times of the deleted backups
-   */
+  /**  Deletes the backups that cannot restore to {@code earliest} or later, along with the files that no remaining backup references. The newest backup is always kept. Writes nothing, so it works on a full disk. Deletes nothing while a reader holds a lease.
+ * @return the times of the deleted backups
+ */
   public List<Instant> prune(Instant earliest) throws IOException {
     if (leases.isAnyHeld()) {
       return List.of();
     }
-    // List in the order in which a backup is written, so that a running backup keeps its files.
+    // List the objects in the order in which a backup writes them, so that the files of a backup in
+    // progress are not deleted.
     Set<String> unused = store.list(FILES);
     NavigableSet<Instant> unfinished = timesIn(UNFINISHED);
     NavigableSet<Instant> finished = requireTimes();

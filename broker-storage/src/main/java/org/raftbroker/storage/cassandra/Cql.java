@@ -60,7 +60,8 @@ enum Cql {
     this.text = text;
   }
 
-  /** Prepares the statements for tables of a feature level; blocks. */
+  /**  Prepares the statements for the given feature level. Blocks.
+ */
   static Map<Cql, PreparedStatement> prepare(CqlSession session, String keyspace, int level) {
     Map<Cql, PreparedStatement> prepared = new EnumMap<>(Cql.class);
     for (Cql cql : values()) {

@@ -4,12 +4,10 @@ import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.storage.Password;
 
-/**
- * How the broker authenticates to Cassandra.
- *
- * @param username empty for a Cassandra without password authentication
+/**  How the broker authenticates to Cassandra.
+ * @param username the user name; empty if Cassandra does not use password authentication
  * @param certFile PEM client certificate chain for mTLS; null for none
- * @param keyFile its private key, as unencrypted PKCS#8
+ * @param keyFile the certificate's private key, as unencrypted PKCS#8
  */
 public record Credentials(
     String username, Password password, @Nullable Path certFile, @Nullable Path keyFile) {

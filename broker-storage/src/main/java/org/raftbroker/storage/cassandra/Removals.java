@@ -7,14 +7,8 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.raftbroker.message.Subject;
 
-/**
- * Removes messages permanently, with one tombstone per partition. Reads begin after the removed
- * IDs, so they never scan the tombstone. The parts of large frames are removed first, and the index
- * row last, because the others could not be found without it. A removal can therefore be
- * interrupted and retried at any point.
- *
- * <p>Index rows can be lost, so a removal visits consecutive buckets, and uses the index only to
- * cross long gaps.
+/**  Removes messages permanently, with one tombstone per partition. Reads begin after the removed IDs, so they never scan the tombstone. The parts of large frames are removed first, and the index row last, because the other rows could not be found without it. A removal can therefore be interrupted and retried at any point. 
+ * <p>Index rows can be lost, so a removal visits consecutive buckets, and uses the index only to cross long gaps.
  */
 record Removals(Requests requests, Reads reads) {
   /**
@@ -31,8 +25,9 @@ record Removals(Requests requests, Reads reads) {
     long last = Buckets.bucket(toId);
     long endOfEpoch = Buckets.firstBucket(Buckets.epoch(first) + 1) - 1;
     long end = Math.min(Math.min(last, endOfEpoch), first + MAX_BUCKETS - 1);
-    // Drop the index rows when the subject's last message is removed. The last bucket then becomes
-    // the first bucket, so later messages in it need no index.
+    // Drop the index rows when the subject's last message is removed. Messages published to this
+    // bucket later can still be found, because it becomes the subject's first bucket, which needs
+    // no index row.
     boolean dropsIndex = isLast && end == last && requests.omitsFirstBuckets();
     return reads
         .nextBuckets(subject, first, end, MAX_BUCKETS)

@@ -227,7 +227,8 @@ record Schema(CassandraConfig config, CqlSession session) {
     create(FeatureLevel.FIRST);
   }
 
-  /** Creates the missing tables of all feature levels up to this one. Blocks. */
+  /**  Creates any missing tables for all feature levels up to and including {@code level}. Blocks.
+ */
   void raise(int level) {
     if (version() < level) {
       create(level);

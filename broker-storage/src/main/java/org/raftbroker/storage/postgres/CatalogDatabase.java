@@ -16,12 +16,8 @@ import org.raftbroker.storage.Password;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * The connections to the catalog. The first call connects and creates the tables; if that fails, a
- * later call tries again. Thread-safe.
- *
- * <p>No call blocks for much longer than the connection timeout and the query timeout together,
- * whatever the server does: both are enforced at the socket.
+/**  The connections to the catalog. The first call connects and creates the tables; if that fails, a later call tries again. Thread-safe. 
+ * <p>No call blocks for much longer than the sum of the connection timeout and the query timeout, whatever the server does: both are enforced at the socket.
  */
 final class CatalogDatabase implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(CatalogDatabase.class);
@@ -88,7 +84,8 @@ final class CatalogDatabase implements AutoCloseable {
     }
   }
 
-  /** Migrates the tables to a feature level, after the checks of the first connection. */
+  /**  Migrates the tables to a feature level. The initial connection checks run first.
+ */
   void migrate(int level) {
     var unused = pool();
     try {

@@ -59,7 +59,8 @@ public final class RecoveryTables {
     this.database = database;
   }
 
-  /** Records that a shard has a leader; returns false if the catalog has another incarnation. */
+  /**  Records that a shard has a leader; returns false if the catalog records a different incarnation of the shard.
+ */
   public boolean heartbeat(int shard, Incarnation incarnation) {
     return database.call(connection -> heartbeat(connection, shard, incarnation));
   }
@@ -71,7 +72,8 @@ public final class RecoveryTables {
     return Sql.update(connection, sql, shard, incarnation.number(), incarnation.logId()) == 1;
   }
 
-  /** Advances the recovery point of a shard without a backlog, unless the catalog is behind. */
+  /**  Advances the recovery point of a shard that has no archive backlog. Has no effect if the catalog lags behind the shard.
+ */
   public void advanceRecoveryPoint(int shard, ArchiveState state, long logMillis) {
     String sql =
         "UPDATE shards SET archived_at = GREATEST(archived_at, to_timestamp(? / 1000.0)) WHERE"
@@ -164,10 +166,8 @@ public final class RecoveryTables {
     database.call(connection -> Sql.update(connection, sql, timeMillis, skippedIds));
   }
 
-  /**
-   * Returns the largest number of IDs skipped in total by any recovery since the given time, or 0
-   * if there was no recovery.
-   */
+  /**  Returns the highest cumulative count of skipped IDs among the recoveries since the given time, or 0 if there was no recovery.
+ */
   public long skippedIdsSince(long timeMillis) {
     return query(
             "SELECT skipped_ids FROM recoveries WHERE time_millis >= ?",

@@ -131,7 +131,8 @@ final class Journal {
     return Rows.numbers(Rows.JOURNAL, position.timeMillis(), position.logIndex());
   }
 
-  /** Writes the subject, first ID, number of messages and bytes of each ID range. */
+  /**  Encodes the subject, first ID, message count and total size of each ID range.
+ */
   private static byte[] encode(List<StoredMessage> messages) {
     ByteArrayOutputStream row = new ByteArrayOutputStream();
     CodedOutputStream out = CodedOutputStream.newInstance(row, 512);

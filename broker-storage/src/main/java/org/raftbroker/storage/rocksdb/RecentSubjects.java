@@ -53,9 +53,8 @@ final class RecentSubjects {
     bytes -= states.remove(subject) == null ? 0 : STATE_BYTES + subject.name().length();
   }
 
-  /**
-   * Records that a backlog range was archived; the rest of its subject's new state follows later.
-   */
+  /**  Advances a cached subject's archived ID past a backlog range. The rest of the subject's state is updated later.
+ */
   void archived(BacklogRange run) {
     states.computeIfPresent(run.subject(), (subject, state) -> state.withArchivedId(run.toId()));
   }

@@ -285,8 +285,8 @@ class RocksShardReader implements ShardReader {
     if (state == null) {
       return 1;
     }
-    // Log time never decreases, so a binary search finds the message. An ID without a message
-    // counts as the next message.
+    // Log time never decreases, so a binary search finds the message. If a probed ID has no
+    // message, the next message is used instead.
     byte[] end = Rows.after(Rows.MESSAGE, state.number());
     long low = state.firstId();
     long high = state.lastId() + 1;
@@ -335,7 +335,8 @@ class RocksShardReader implements ShardReader {
         });
   }
 
-  /** Returns the backlog after a log entry, until {@code wanted} returns false. */
+  /**  Returns the archive backlog ranges after the given log index. Stops when {@code wanted} returns false.
+ */
   List<BacklogRange> backlog(long afterIndex, Predicate<BacklogRange> wanted) {
     List<BacklogRange> found = new ArrayList<>();
     Map<Long, Subject> names = new HashMap<>();
@@ -357,7 +358,8 @@ class RocksShardReader implements ShardReader {
 
   @Override
   public boolean hasRemovable(long nowMillis) {
-    // Below feature level 3, the archiver removes unreadable messages.
+    // With an archive, ignore unreadable messages below feature level 3, because the archiver
+    // removes them.
     return isAnyUntil(Rows.EXPIRES, store.nextExpires, nowMillis)
         || isAnyUntil(Rows.FORGETS, store.nextForgets, nowMillis)
         || ((!archive().open() || archive().isTiered(level())) && !removalsDue(1).isEmpty());

@@ -155,9 +155,9 @@ public final class RocksStores implements AutoCloseable {
             // files of the next level, fits into the disk budget.
             .setTargetFileSizeBase(Math.min(compactionBytes / 12, MAX_FILE_BYTES))
             .setMaxCompactionBytes(Math.min(compactionBytes, 25 * MAX_FILE_BYTES))
-            // Use the same compression for all levels, so that a file that overlaps no other moves
-            // down unchanged. RocksDB stores blocks uncompressed if compression does not make them
-            // smaller.
+            // Use the same compression for all levels, so that a non-overlapping file can move to
+            // the next level without being rewritten. RocksDB stores blocks uncompressed if
+            // compression does not make them smaller.
             .setCompressionType(CompressionType.LZ4_COMPRESSION)
             .setTableFormatConfig(
                 new BlockBasedTableConfig()
@@ -284,15 +284,10 @@ public final class RocksStores implements AutoCloseable {
     return Files.exists(directory.resolve("CURRENT"));
   }
 
-  /**
-   * Creates a store at {@code directory} from a checkpoint ({@link RocksShardStore#checkpoint}).
-   * Hard-links the immutable SST files, and copies the others. The directory appears complete and
-   * durable, or not at all.
-   *
-   * @param directory must not exist, and must be on the checkpoint's file system
-   * @throws IOException if the store cannot be created; the partial copy remains in a sibling
-   *     directory until the next call
-   */
+  /**  Creates a store at {@code directory} from a checkpoint ({@link RocksShardStore#checkpoint}). Hard-links the immutable SST files, and copies the others. The directory appears complete and durable, or not at all.
+ * @param directory the target directory, which must not exist and must be on the checkpoint's file system
+ * @throws IOException if the store cannot be created; the partial copy remains in a sibling directory until the next call
+ */
   public void restore(Path checkpoint, Path directory) throws IOException {
     Path parent = directory.toAbsolutePath().getParent();
     if (parent == null || Files.exists(directory)) {

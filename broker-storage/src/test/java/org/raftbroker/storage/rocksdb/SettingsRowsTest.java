@@ -15,10 +15,8 @@ final class SettingsRowsTest {
   private static final SubjectSettings FEW_MESSAGES = new SubjectSettings(0, 0, 5, 0, 0);
   private static final SubjectSettings SMALL_BODIES = new SubjectSettings(0, 10, 0, 0, 0);
 
-  /**
-   * Regression test: the settings of all subjects were in the heap of every replica, without a
-   * limit.
-   */
+  /**  Regression test: every replica kept all subject settings on the heap, without a limit.
+ */
   @Test
   void settingsThatDoNotFitIntoMemoryAreReadFromDisk(@TempDir Path directory)
       throws RocksDBException {
