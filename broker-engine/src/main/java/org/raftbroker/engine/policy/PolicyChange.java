@@ -95,7 +95,8 @@ public final class PolicyChange {
     policy.addKeys(key);
   }
 
-  /** Also removes the key's permissions, so that a later key of this name does not inherit them. */
+  /**  Revokes a key and removes its permissions, so that a later key with the same name does not inherit them.
+ */
   private void revokeKey(String name) {
     policy.removeKeys(existing(key(name), "key", name));
     List<Permission> others =

@@ -166,7 +166,8 @@ public record GroupService(
     return change(group, before -> Optional.empty());
   }
 
-  /** Changes only the group instance for which the caller has checked permissions. */
+  /**  Changes a group. Fails if the group has been deleted or recreated since the caller checked permissions for it.
+ */
   private CompletableFuture<Void> change(Group group, Function<Group, Optional<Group>> change) {
     return changeInTurn(
         group,
@@ -251,10 +252,8 @@ public record GroupService(
     return leaders.scheduler().random().nextLong(1, Long.MAX_VALUE);
   }
 
-  /**
-   * Starts reconciling a shard's group copies with the originals while this node is the leader.
-   * Runs until the scheduler is closed.
-   */
+  /**  Starts a task that reconciles a shard's group definitions with shard 0 whenever this node leads the shard. The task runs until the scheduler is closed.
+ */
   public void startRepairs(int shard) {
     if (shard != SHARD) {
       repairLater(leaders.scheduler().tasks().register("group-repair", shard), shard, "");
@@ -355,7 +354,8 @@ public record GroupService(
     return sums.values().stream().map(GroupDescription.Builder::build).toList();
   }
 
-  /** Adds a shard's counts to the descriptions by group ID. Shard 0 must come first. */
+  /**  Adds one shard's counts to the group descriptions, which are keyed by group ID. Must be called for shard 0 first.
+ */
   private static void addDescriptions(
       Map<Long, GroupDescription.Builder> sums, int shard, GroupResponse response) {
     for (GroupState part : response.getGroupsList()) {
@@ -463,7 +463,8 @@ public record GroupService(
                     : failedFuture(failure));
   }
 
-  /** Returns the messages that have failed, in the order of {@link #deadLetters}. */
+  /**  Returns the messages that have a failed attempt, sorted like {@link #deadLetters}.
+ */
   public CompletableFuture<List<Retry>> retries(Group group, SubjectId after, int limit) {
     return mergedPage(
         group,

@@ -44,8 +44,8 @@ public record LeaderRouter(
   /** Returns a shard's leader, or null if it is unknown. */
   @Nullable String of(int shard) {
     Shard wanted = shards.get(shard);
-    // Fall back to a status request, which is the only way to trigger a leader search without a
-    // local replica.
+    // Fall back to a status request. On a node without a local replica, nothing else triggers
+    // leader discovery.
     return wanted.servesLocally() || wanted.leaderId() != null
         ? wanted.leaderId()
         : wanted.status().leaderId();

@@ -21,14 +21,8 @@ import org.raftbroker.proto.peer.DispatchedBatch;
 import org.raftbroker.proto.peer.SettleStatus;
 import org.raftbroker.time.Scheduler;
 
-/**
- * Relays one worker's stream on the node that the worker is connected to. It maintains a {@link
- * ShardLink} to each shard leader, which hides shards, elections and splits from the worker.
- *
- * <p>With multiple shards, the relay holds the worker's slots until a leader reports work. Slots
- * are then lent round-robin, and each slot is returned when its batch ends. An idle shard therefore
- * never holds a slot, and a busy shard cannot monopolize it.
- *
+/**  Relays one worker's stream on the node that the worker is connected to. It maintains a {@link ShardLink} to each shard leader, which hides shards, elections and splits from the worker. 
+ * <p>A worker has one slot for each batch that it can process concurrently. With multiple shards, the relay holds the worker's slots until a leader reports work. Slots are then lent round-robin, and each slot is returned when its batch ends. An idle shard therefore never holds a slot, and a busy shard cannot monopolize it. 
  * <p>Confined to the call's event loop.
  */
 public final class Relay {
@@ -49,7 +43,8 @@ public final class Relay {
 
   private static final Duration TICK = Duration.ofMillis(250);
 
-  /** The number of ticks between status frames. The public API guarantees a status every 2 s. */
+  /**  The number of ticks between status frames. The public API guarantees a status frame every 2 s.
+ */
   private static final int TICKS_PER_STATUS = 4;
 
   /**
@@ -223,13 +218,9 @@ public final class Relay {
     }
   }
 
-  /**
-   * Lends all free slots to the next shard that has work, so that the shard can send several
-   * batches per frame.
-   *
-   * @param asking the link that requested slots; it receives a response even if no slot is free, so
-   *     that its leader can try another worker
-   */
+  /**  Lends all free slots to the next shard that has work, so that the shard can send several batches per frame.
+ * @param asking the link that requested slots. This link receives a response even if no slot is free, so that the shard leader can try another worker
+ */
   void lend(@Nullable ShardLink asking) {
     boolean isIsolated = isolate();
     if (!lends()) {
@@ -254,10 +245,8 @@ public final class Relay {
     return worker.getConcurrency() - stuckHandlers;
   }
 
-  /**
-   * Confirms a leader's isolation request once the worker holds nothing from other shards. Returns
-   * whether any leader is requesting isolation.
-   */
+  /**  Confirms a leader's request for exclusive use of the worker (isolation) once the worker holds no batches from other shards. Returns whether any leader is requesting isolation.
+ */
   private boolean isolate() {
     ShardLink asking = null;
     for (ShardLink link : links) {
@@ -283,8 +272,8 @@ public final class Relay {
       end(GroupErrors.noLeader(0, "this node cannot reach the leader; reconnect to another node"));
       return;
     }
-    // Give up the leases of shards that have long been unreachable from every node that the worker
-    // used, so that delivery from the other shards continues.
+    // Give up a shard's leases if none of the nodes that the worker tried has reached that shard
+    // for a long time. Delivery from the other shards can then continue.
     List<Long> lost =
         links.stream()
             .filter(link -> !isDurable && link.isCutOff())

@@ -61,8 +61,8 @@ final class ShardLink {
   private final Map<Long, List<Lease>> leasesByToken = new LinkedHashMap<>();
   private final Deque<Settlement> inFlight = new ArrayDeque<>();
 
-  // Lease extensions that a leader has accepted and that have not been followed by a settlement, by
-  // token.
+  // The lease extensions that a leader has accepted, keyed by token. An extension is kept until a
+  // lease with that token is settled.
   private final Map<Long, Extension> extensions = new HashMap<>();
 
   private record Extension(Settlement settlement, long acceptedNanos) {}
@@ -84,8 +84,8 @@ final class ShardLink {
   // The time until which the worker may rely on its leases, as confirmed by a leader.
   private long heldUntilNanos;
   private boolean isConfirmed;
-  // The isolation request number from the leader (0 for none), and the last number that was
-  // confirmed.
+  // The sequence number of the leader's request to isolate the worker (0 if there is no request),
+  // and the last sequence number that was confirmed.
   private int isolation;
   private int confirmedIsolation;
 
@@ -101,10 +101,8 @@ final class ShardLink {
     leasesByToken.computeIfAbsent(lease.getToken(), token -> new ArrayList<>(1)).add(lease);
   }
 
-  /**
-   * Disconnects, and returns a link to the child shard that takes over the state for the child's
-   * subjects. To both leaders, this looks like a worker reconnecting after an election.
-   */
+  /**  Disconnects, and returns a new link to the child shard. The new link takes over the state for the subjects that have moved. To both leaders, this looks like a worker reconnecting after an election.
+ */
   ShardLink split() {
     disconnect();
     ShardLink child = new ShardLink(relay, range.child());
@@ -404,10 +402,8 @@ final class ShardLink {
     return hasLeft;
   }
 
-  /**
-   * Returns whether the time since a majority last confirmed the shard's leader exceeds the
-   * duration of an election.
-   */
+  /**  Returns whether the shard's leader has gone without quorum confirmation for longer than an election takes.
+ */
   boolean isCutOff() {
     return !hasLeft && heldNanos() < MOVE_NANOS;
   }

@@ -20,7 +20,8 @@ final class Usage {
    */
   private static final long MIN_RETRY_MILLIS = 250;
 
-  /** The retry delay for quotas that only the tenant itself can free. */
+  /**  The retry delay when a quota stays exhausted until the tenant frees resources.
+ */
   private static final long FULL_RETRY_MILLIS = 5_000;
 
   private final LongSupplier nanos;
@@ -32,7 +33,7 @@ final class Usage {
 
   private Set<Subject> subjects = new HashSet<>();
 
-  // The subjects admitted since the last usage count, which the next count may not include yet.
+  // The subjects admitted since usage was last counted. The next count may still miss them.
   private final Set<Subject> newSubjects = new HashSet<>();
 
   Usage(LongSupplier nanos) {

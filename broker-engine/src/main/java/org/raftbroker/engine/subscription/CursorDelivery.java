@@ -38,7 +38,7 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
   private final DeliveryContext context;
   private final Duration progressInterval;
 
-  // The error with which all subscriptions end. Set once, before endAll ends the existing
+  // The error that terminates all subscriptions. Set once, before endAll ends the existing
   // subscriptions.
   private volatile @Nullable BrokerException ended;
 
@@ -63,8 +63,8 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
 
   /** Starts sending progress frames and checking each subject's message source. */
   public void start() {
-    // Send after four fifths of the interval, so that the client receives a frame in every interval
-    // despite network latency.
+    // Send progress frames after four fifths of the interval, so that the client receives a frame
+    // in every interval despite network latency.
     Duration period = progressInterval.multipliedBy(4).dividedBy(5);
     reads.threads.repeat("subscription-progress", period, period, this::checkSubscriptions);
     reads.threads.repeat("subscription-sources", SOURCE_PERIOD, SOURCE_PERIOD, this::checkSources);
@@ -140,8 +140,8 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
     long fromMillis = start instanceof Start.FromTime from ? from.millis() : 0;
     var subscription = new Subscription(subscribed, resolved, fromMillis, whom, outbound, context);
     subscribed.add(subscription, outbound.executor());
-    // Read after adding the subscription, so that either endAll sees the subscription or this code
-    // sees the error.
+    // Check for the terminal error after adding the subscription, so that either endAll sees the
+    // subscription or this code sees the error.
     BrokerException rejection = ended;
     if (rejection != null) {
       subscription.cancel();

@@ -198,7 +198,8 @@ final class SubjectTailTest {
     assertThat(memory.bytes()).isPositive();
   }
 
-  /** The messages of a subject, with some reserved IDs, and how many are written so far. */
+  /**  A subject's messages and reserved IDs, and the writer's progress.
+ */
   private static final class History {
     private final StoredMessage[] messages;
     private volatile int written;

@@ -34,10 +34,8 @@ final class AttachedWorker {
    */
   private static final int MAX_MESSAGES = 10_000;
 
-  /**
-   * Maximum time that data counts as in transit. After that, unread data is buffered on the
-   * worker's node, which has its own limit, and must not delay other workers.
-   */
+  /**  Maximum time that data counts as in transit. Older unread data must not delay other workers, because it is buffered on the worker's node, which enforces its own limit.
+ */
   private static final long TRANSIT_NANOS = TimeUnit.SECONDS.toNanos(2);
 
   /** Whether the log records that the worker may hold leases. */
@@ -78,7 +76,8 @@ final class AttachedWorker {
   // The arrival time and the sender's timestamp of the last ping.
   private long pingedNanos;
   private OptionalLong ping = OptionalLong.empty();
-  // The number of the last isolation request, and whether the worker's node has confirmed it.
+  // The sequence number of the last request to isolate the worker, and whether the worker's node
+  // has confirmed that request.
   private int isolations;
   private boolean isolated;
   private boolean isolationIsConfirmed;
@@ -108,7 +107,8 @@ final class AttachedWorker {
     return generation() > other.generation();
   }
 
-  /** Returns a number that increases with each link of the worker's session. */
+  /**  Returns the link's generation, which increases each time the worker's session reconnects.
+ */
   long generation() {
     return (long) worker().getReconnects() << Integer.SIZE | attach.getAttempt();
   }
@@ -299,11 +299,9 @@ final class AttachedWorker {
     }
   }
 
-  /**
-   * Sends the accumulated output as one frame.
-   *
-   * @param heldUntilNanos the time before which no other leader will reassign the worker's batches
-   */
+  /**  Sends the accumulated output as one frame.
+ * @param heldUntilNanos the earliest time at which another leader could reassign the worker's batches
+ */
   void flush(long heldUntilNanos) {
     while (!inFlight.isEmpty() && inFlight.element().all.isDone()) {
       frame().addAllSettleStatuses(inFlight.remove().all.join());

@@ -111,7 +111,8 @@ final class BacklogAges {
             .whenComplete((done, failure) -> start());
   }
 
-  /** Measures the remaining groups. A failure fails the round, but does not skip other groups. */
+  /**  Measures the remaining groups. If one measurement fails, the round fails, but the other groups are still measured.
+ */
   private void measureNext(
       Queue<Group> groups, CompletableFuture<Boolean> round, @Nullable Throwable failure) {
     Group next = groups.poll();

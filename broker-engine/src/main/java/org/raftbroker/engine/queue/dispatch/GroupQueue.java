@@ -33,10 +33,8 @@ import org.raftbroker.storage.SubjectState;
  * dispatcher's thread.
  */
 final class GroupQueue {
-  /**
-   * Limits on the turns and bytes in one dispatch round. When either limit is reached, the
-   * dispatcher sends the frames and serves other groups.
-   */
+  /**  Maximum number of dispatch attempts and of bytes per dispatch round. When either limit is reached, the dispatcher sends the frames and serves other groups.
+ */
   private static final int MAX_TURNS = 512;
 
   private static final int MAX_TURN_BYTES = 4 << 20;
@@ -209,7 +207,7 @@ final class GroupQueue {
 
     int ready = mayLease ? scheduler.ready() : 0;
     workers.offerWork(ready);
-    // Flush sooner in a fair group, because a share with a single subject cannot be served again
+    // Flush sooner in a fair group, because a tenant with a single subject cannot be served again
     // until its cursor updates are committed.
     proposer.flushIfDue(group().settings().getFairnessDepth() == 0 ? ready : 0, leases.inFlight());
   }
@@ -222,10 +220,8 @@ final class GroupQueue {
     workers.flush();
   }
 
-  /**
-   * Dispatches batches. Returns whether more work may be available as soon as other groups have had
-   * their turn.
-   */
+  /**  Dispatches batches. Returns whether more work may remain, to be dispatched after the other groups have been served.
+ */
   private boolean dispatchRoundRobin(long nowMillis) {
     reader.retry();
 
@@ -319,7 +315,8 @@ final class GroupQueue {
         .build();
   }
 
-  /** Describes the group's workers by session, with the messages that they have held longest. */
+  /**  Returns descriptions of the group's workers, keyed by session ID. Each description lists the messages that the worker has held longest.
+ */
   Map<Long, WorkerDescription> describeWorkers() {
     Map<AttachedWorker, List<HeldMessage>> held =
         leases

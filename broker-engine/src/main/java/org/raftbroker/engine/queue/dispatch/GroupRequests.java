@@ -222,8 +222,8 @@ record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
         subject = failure.subject();
         cursor = reader().cursor(group, failure.subject());
       }
-      // List the message even if it has just been settled, because only the last page may be
-      // incomplete.
+      // List the message even if it has just been settled. Omitting it would shorten the page, and
+      // only the last page may be short.
       Cursor.Open open =
           Objects.requireNonNullElse(
               cursor.unsettled(failure.id()), Cursor.Open.untried(failure.id()));
@@ -278,8 +278,8 @@ record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
           "id is %s, but the highest id of \"%s\" is %s; seek to %s at most"
               .formatted(step.id(), subject, head, head + 1));
     }
-    // Look up the dead letter's size. Every replica holds all dead letters resent by a log entry in
-    // memory, so their total size must be bounded.
+    // Look up the dead letter's size. All dead letters that a log entry resends are loaded into
+    // memory on every replica, so their total size must be bounded.
     LogDeadLetter letter =
         step.kind() == Step.Kind.RESEND
             ? reader().deadLetter(group(request), subject, step.id())

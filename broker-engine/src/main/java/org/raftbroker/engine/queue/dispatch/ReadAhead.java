@@ -12,7 +12,8 @@ import org.raftbroker.message.StoredMessage;
  */
 final class ReadAhead {
 
-  /** Maximum heap that a queue retains between its turns. */
+  /**  Maximum heap memory for messages that a queue keeps prefetched between dispatches.
+ */
   static final int MAX_BYTES = 4096;
 
   /** Heap usage of a message, excluding its frame. */
@@ -21,9 +22,8 @@ final class ReadAhead {
   private final Deque<StoredMessage> messages = new ArrayDeque<>(0);
   private int bytes;
 
-  /**
-   * Returns how many frame bytes fit in the buffer, assuming messages of the given message's size.
-   */
+  /**  Returns how many frame bytes fit in the buffer, assuming that all messages are as large as the given message.
+ */
   static int estimateFrameBytes(StoredMessage message) {
     return MAX_BYTES / heapBytes(message) * message.frame().length;
   }

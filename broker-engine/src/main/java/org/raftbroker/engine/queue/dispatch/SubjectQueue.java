@@ -9,10 +9,7 @@ import org.raftbroker.group.Group;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.SubjectState;
 
-/**
- * A group's in-memory state for a subject with pending work: which message may be delivered next,
- * and when it became due. Its cursor is ahead of the store by the steps that are not committed yet.
- * Confined to the dispatcher's thread.
+/**  A group's in-memory state for a subject with pending work: which message may be delivered next, and when it became due. The in-memory cursor includes uncommitted updates, so it may be ahead of the stored cursor. Confined to the dispatcher's thread.
  */
 abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
   /** Heap usage of a queue and its scheduler entries, with a typical subject name. */
@@ -112,7 +109,8 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
     return cursor.isRemoved(id, firstKeptId);
   }
 
-  /** Returns whether an ID may join a batch, or be claimed for one, ignoring its due time. */
+  /**  Returns whether an ID may be added to a new or reclaimed batch. The due time is not checked.
+ */
   boolean isFree(long id) {
     return id <= head() && cursor.unsettled(id) != null && !taken.contains(id);
   }

@@ -22,15 +22,8 @@ import org.raftbroker.proto.GroupStatus;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.SubjectState;
 
-/**
- * Orders a group's subjects with pending work by due time, oldest first. It is a priority queue
- * whose front is in memory, and whose remainder is the store's pending-work index. Each bucket of
- * the index has a <em>boundary</em>: all entries before the boundary have a queue in memory.
- * Confined to the dispatcher's thread.
- *
- * <p>The index has only a lower bound of each due time, because raising it with each settlement
- * would double the writes. A queue learns the exact time from its messages, and stores it when it
- * is evicted.
+/**  Orders a group's subjects with pending work by due time, oldest first. It is a priority queue whose front is in memory, and whose remainder is the store's pending-work index. Each bucket of the index has a <em>boundary</em>: all entries before the boundary have a queue in memory. Confined to the dispatcher's thread. 
+ * <p>The index has only a lower bound on each due time, because raising it with each settlement would double the writes. The exact due time is determined from a queue's messages, and is written to the index when the queue is evicted.
  */
 final class SubjectScheduler {
   /**
@@ -53,7 +46,8 @@ final class SubjectScheduler {
   /** Subjects that are due further in the future than this are not kept in memory. */
   private static final long NEAR_MILLIS = 5_000;
 
-  /** Proposes a step that does not change the queue's cursor. */
+  /**  Proposes an update that leaves the queue's cursor unchanged.
+ */
   interface Steps {
     void propose(SubjectQueue queue, Step step);
   }
@@ -61,7 +55,8 @@ final class SubjectScheduler {
   private final Group group;
   private final ShardReader reader;
   private final Steps steps;
-  // Separate accounts for evictable queues, and for all other queues and their leases.
+  // One memory account tracks evictable queues. The other tracks the remaining queues and their
+  // leases.
   private final MemoryBudget.Account idle;
   private final MemoryBudget.Account busy;
   private final Map<Subject, SubjectQueue> queues = new HashMap<>();
@@ -134,7 +129,7 @@ final class SubjectScheduler {
   }
 
   private boolean isWorthLoading(Pending pending, long nowMillis) {
-    // A share must not wait behind another share's backlog just because they hash to the same
+    // One tenant must not wait behind another tenant's backlog just because both hash to the same
     // bucket.
     boolean isAtFront =
         !buckets.get(pending.bucket()).mayHaveWorkBefore(pending.dueMillis())
@@ -224,7 +219,7 @@ final class SubjectScheduler {
   private void loadPage(Bucket bucket, long horizonMillis, long nowMillis) {
     int limit = Math.max(MIN_PAGE, PAGE / buckets.size());
     List<Pending> page = reader.pending(requireNonNull(bucket.boundary), limit + 1);
-    // Clear the boundary first. Any queue that is evicted after this point moves it back.
+    // Clear the boundary first. Evicting a queue after this point sets the boundary again.
     bucket.boundary = null;
     for (int i = 0; i < page.size(); i++) {
       Pending pending = page.get(i);
@@ -331,8 +326,8 @@ final class SubjectScheduler {
   private boolean evict(SubjectQueue queue) {
     Pending pending = reader.pending(group, queue.subject);
     boolean isExact = pending == null || pending.dueMillis() >= queue.placement.dueMillis;
-    // Skip the index update if the due time is already exact, or if the first unsettled message was
-    // removed, in which case the update would be rejected.
+    // Skip the index update if the due time is already exact. Also skip it if the first unsettled
+    // message was removed, because the update would be rejected.
     if (isExact || queue.isRemoved(queue.cursor.firstId())) {
       drop(queue);
       Optional.ofNullable(pending).ifPresent(this::leaveToIndex);
@@ -382,7 +377,8 @@ final class SubjectScheduler {
   @Nullable SubjectQueue poll(long nowMillis) {
     NavigableSet<SubjectQueue> all = buckets.get(0).due;
     SubjectQueue queue = shares != null ? shares.first() : all.isEmpty() ? null : all.first();
-    // The share that was served last must not lose a turn because its next page is not read yet.
+    // Do not skip the most recently served tenant just because its next index page has not been
+    // read yet.
     if (queue == null
         || buckets.get(queue.placement.bucket).mustLoad(0)
         || buckets.get(polledBucket).mustLoad(nowMillis)) {
@@ -393,10 +389,8 @@ final class SubjectScheduler {
     return queue;
   }
 
-  /**
-   * Returns whether other queues have older work than a polled queue that became due at the given
-   * time.
-   */
+  /**  Returns whether another queue has older work than the given polled queue, whose work became due at {@code millis}.
+ */
   boolean hasOlderWork(SubjectQueue queue, long millis) {
     Bucket bucket = buckets.get(queue.placement.bucket);
     return bucket.mayHaveWorkBefore(millis)

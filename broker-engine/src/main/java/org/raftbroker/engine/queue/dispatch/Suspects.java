@@ -6,10 +6,7 @@ import java.util.List;
 import java.util.Queue;
 import java.util.function.BooleanSupplier;
 
-/**
- * Suspect messages that are waiting for a worker with no other leases. The attempt counts as failed
- * only if that worker also dies. Kafka's share groups also deliver a suspect alone
- * (apache/kafka#20837). Confined to the dispatcher's thread.
+/**  Holds suspect messages, whose leases ended without a settlement, until a worker with no other leases is available. The attempt counts as failed only if that worker also dies. Kafka's share groups also deliver such a message alone (apache/kafka#20837). Confined to the dispatcher's thread.
  */
 final class Suspects {
   private static final Duration READ_RETRY = Duration.ofSeconds(1);
@@ -39,7 +36,8 @@ final class Suspects {
     waiting.add(new Suspect(queue, id));
   }
 
-  /** Isolates workers as needed, and gives the next suspect to a worker that is ready. */
+  /**  Drains workers as needed, and delivers the next suspect message to a drained worker.
+ */
   void serve(BooleanSupplier mayLease) {
     AttachedWorker worker = workers.isolate(mayLease.getAsBoolean() ? waiting.size() : 0);
     if (worker == null || isReading) {
@@ -61,8 +59,8 @@ final class Suspects {
           if (worker.isAlone() && mayLease.getAsBoolean()) {
             waiting.remove();
             next.queue.requeue(next.id);
-            // Deliver the message only if it is still valid. Otherwise the queue skips it on its
-            // next turn.
+            // Deliver the message only if it is still valid. Otherwise it is skipped the next time
+            // its queue is served.
             read.filter(message -> !message.isExpiredAt(term.millis()))
                 .filter(
                     message ->

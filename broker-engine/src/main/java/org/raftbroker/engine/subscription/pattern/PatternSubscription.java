@@ -41,9 +41,9 @@ public final class PatternSubscription {
   private final boolean progress;
   private final PatternPosition.Builder position;
 
-  // Scan positions that are hidden from the client because they name a subject outside the pattern,
-  // by shard. The client sees an earlier position instead; no matching message lies between the two
-  // positions.
+  // Hidden scan positions, keyed by shard. A position is hidden from the client if it names a
+  // subject outside the pattern. The client sees an earlier position instead; no matching message
+  // lies between the two positions.
   private final Map<Integer, ShardPosition> hidden = new HashMap<>();
 
   // The next read mode of each shard that has a backlog.

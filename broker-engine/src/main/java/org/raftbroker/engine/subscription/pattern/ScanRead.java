@@ -14,10 +14,7 @@ import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 
-/**
- * Reads the messages that match a pattern in a time range that the journal no longer covers. Scans
- * the range subject by subject, after which reading continues from the journal. Blocks, including
- * on archive reads.
+/**  Reads a pattern's matching messages from a time range that the journal no longer covers. Scans the range subject by subject, after which reading continues from the journal. Blocks, including on archive reads.
  */
 final class ScanRead {
   private static final int PAGE = 256;

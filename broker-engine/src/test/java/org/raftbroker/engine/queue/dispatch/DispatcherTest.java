@@ -301,9 +301,8 @@ final class DispatcherTest {
     assertThat(order).map(Lease::getSubject).isEqualTo(subjects);
   }
 
-  /**
-   * Regression test: fairness counted turns, so a tenant with slow jobs ended up with all handlers.
-   */
+  /**  Regression test: with round-robin dispatch, a tenant with slow jobs occupied all handlers.
+ */
   @Test
   void servesShareWithFewestInFlightBatchesFirst() {
     create(settings().setFairnessDepth(1));
@@ -503,10 +502,8 @@ final class DispatcherTest {
     await().atMost(TIMEOUT).until(() -> describe().getGroup().getDeadLetters() == 1);
   }
 
-  /**
-   * Regression test: the late settlement started the cursor, so the skipped messages were
-   * delivered.
-   */
+  /**  Regression test: a late settlement initialized the cursor, so skipped messages were delivered.
+ */
   @Test
   void groupSeekInvalidatesEarlierLeases() {
     create(settings());
@@ -720,10 +717,8 @@ final class DispatcherTest {
     return worker;
   }
 
-  /**
-   * Regression test: each worker was sent a large message at once, so fifty of them filled the
-   * leader's memory.
-   */
+  /**  Regression test: large messages were sent to all workers at once, so fifty workers filled the leader's memory.
+ */
   @Test
   void throttlesLargeMessagesSentToManyWorkers() {
     create(settings());

@@ -110,10 +110,8 @@ final class PatternReaderTest {
         .isEqualTo(IntStream.rangeClosed(2, 1_502).mapToObj(id -> "orders.0#" + id).toList());
   }
 
-  /**
-   * Regression test: after a scan, the position was in the next millisecond, which a wrong clock
-   * had put an hour away.
-   */
+  /**  Regression test: a scan ended at the next millisecond of log time, which was an hour away because of clock skew.
+ */
   @Test
   void scanMissesNoMessagesWhileLogTimeIsFrozen() {
     leader.moveClock(Duration.ofHours(1));
