@@ -12,17 +12,15 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 import org.HdrHistogram.Histogram;
 
-/**
- * The result of a measurement.
- *
+/**  The result of a measurement.
  * @param parameters the parameters of the workload, in display order
  * @param unit what was counted: messages or deliveries
- * @param seconds measured time, without the warm-up
+ * @param seconds duration of the measurement, excluding the warm-up
  * @param count the number of units completed in that time
  * @param micros latencies in microseconds; empty if the workload has no meaningful latency
- * @param failures failed messages during the measured time, by gRPC code
- * @param failedOutside messages that failed during the warm-up or at the end
- * @param violations violations of API guarantees, by rule; empty if there were none
+ * @param failures number of messages that failed during the measurement, keyed by gRPC code
+ * @param failedOutside number of messages that failed before or after the measurement
+ * @param violations number of API guarantee violations, keyed by rule; empty if there were none
  * @param fsyncMillis median time to write 4 KiB durably on this machine
  */
 public record BenchResult(

@@ -9,10 +9,7 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicIntegerArray;
 import org.raftbroker.client.Publisher;
 
-/**
- * Publishers and many subscribers on one subject, spread over the nodes. A message is settled when
- * every subscriber has received it, so the measured rate is one that all subscribers keep up with.
- * Messages carry their scheduled send time, so the latency is end to end.
+/**  A workload in which publishers and many subscribers, spread over the nodes, share one subject. A message is settled when every subscriber has received it, so the slowest subscriber determines the measured rate. Messages carry their scheduled send time, so the latency is end to end.
  */
 final class FanoutLoad implements Load {
   private final List<Caller> callers = new ArrayList<>();

@@ -53,7 +53,8 @@ import picocli.CommandLine.ParentCommand;
 import picocli.CommandLine.ScopeType;
 import picocli.CommandLine.UnmatchedArgumentException;
 
-/** The command-line tool. It parses the arguments, runs a command and exits with its exit code. */
+/**  The command-line tool. It parses the arguments, runs a command and exits with the command's exit code.
+ */
 @Command(
     name = "brokerctl",
     description = "Publishes and reads messages, and manages a RaftBroker cluster.",

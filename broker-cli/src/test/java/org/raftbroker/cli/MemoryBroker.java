@@ -136,10 +136,8 @@ public final class MemoryBroker implements AutoCloseable {
     cluster = joined;
   }
 
-  /**
-   * Drops the response to the next cluster change. The change is applied, followed by {@code
-   * meanwhile}.
-   */
+  /**  Drops the response to the next cluster change. The change is applied, and then {@code meanwhile} runs.
+ */
   public void loseNextChange(Runnable meanwhile) {
     untilResponseIsLost = meanwhile;
   }

@@ -42,12 +42,10 @@ final class BackupRun {
   private final Terminal terminal;
   private final List<Response<Checkpoint>> checkpoints = new ArrayList<>();
 
-  /**
-   * A finished backup.
-   *
-   * @param sentBytes the part of the checkpoints' {@code bytes} that had to be uploaded
-   * @param log the log copy, which the caller must close
-   */
+  /**  A finished backup.
+ * @param sentBytes the number of checkpoint bytes that had to be uploaded, out of a total of {@code bytes}
+ * @param log the log copy, which the caller must close
+ */
   record Result(Instant time, long bytes, long sentBytes, LogCopy log) {}
 
   private record Missing(Response<Checkpoint> from, String file, Part part) {}
@@ -147,7 +145,8 @@ final class BackupRun {
     terminal.note("warning: " + text);
   }
 
-  /** Returns the newest backup's manifest; null if there is none that can be read. */
+  /**  Returns the newest backup's manifest; null if no readable manifest exists.
+ */
   private @Nullable Manifest previous() throws IOException {
     NavigableSet<Instant> times = repository.times();
     try {

@@ -63,11 +63,9 @@ final class LogCopy implements AutoCloseable {
   private volatile Instant neededUntil = Instant.MAX;
   private volatile boolean hasGap;
 
-  /**
-   * The read position of a shard, which may be ahead of the stored position.
-   *
-   * @param shards the shard count, including shards split off by these entries
-   */
+  /**  The position up to which a shard's log has been read. The entries may not have been uploaded yet.
+ * @param shards the shard count, including shards created by splits in the entries read so far
+ */
   private record Progress(int shards, long lastIndex, long untilMillis, String lastNode) {}
 
   LogCopy(
@@ -139,9 +137,8 @@ final class LogCopy implements AutoCloseable {
     }
   }
 
-  /**
-   * Copies the log, and returns a description of the outage that prevented it, or null on success.
-   */
+  /**  Copies the log. Returns null on success, or a description of the outage that prevented the copy.
+ */
   private @Nullable String copyDespiteOutage(boolean hasFailed) throws InterruptedException {
     try {
       if (hasFailed) {

@@ -20,10 +20,8 @@ import org.raftbroker.proto.admin.Replica;
  * Detects and describes cluster problems that need an operator's attention. Has no side effects.
  */
 final class ClusterProblems {
-  /**
-   * The replication lag, in log entries, that is reported as a problem: about one second of full
-   * load.
-   */
+  /**  The replication lag, in log entries, that is reported as a problem. It corresponds to about one second of writes at full load.
+ */
   static final long LARGE_LAG = 10_000;
 
   private ClusterProblems() {}
@@ -70,8 +68,8 @@ final class ClusterProblems {
         ofSilentMember(view, member, problems);
         continue;
       }
-      // Require readiness only of members that host or are assigned replicas. This excludes new and
-      // drained members.
+      // A member must be ready only if it hosts or is assigned replicas, so new and drained members
+      // are exempt.
       boolean needed = !view.isPlaced() || !view.wantedAt(id).isEmpty();
       String why = String.join("; ", member.description().getProblemsList());
       if (!member.description().getReady() && needed) {

@@ -42,7 +42,8 @@ final class MoveWait {
     addNodesOf(changed);
   }
 
-  /** Waits until the goal is reached. Fails if it takes too long or another change prevents it. */
+  /**  Waits until the goal is reached. Fails on timeout, or if another change makes the goal unreachable.
+ */
   void until(MoveGoal goal) throws InterruptedException {
     long deadline = System.nanoTime() + timeout.toNanos();
     try {

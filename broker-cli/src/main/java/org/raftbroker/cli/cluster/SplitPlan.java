@@ -58,8 +58,8 @@ record SplitPlan(int shards) implements MoveGoal {
     }
     for (ClusterView.MemberView member : view.members()) {
       NodeDescription node = member.description();
-      // A split needs free space equal to the store's size, because both halves rewrite their part
-      // of the shared files.
+      // A split needs free space equal to the store's size, because each of the two resulting
+      // shards rewrites its part of the store's files.
       long needed =
           node == null
               ? 0

@@ -19,7 +19,8 @@ final class WaitOptions {
               + " the moves continue in the background. Default: 30m.")
   Duration timeout;
 
-  /** Waits for the goal unless waiting is turned off; returns whether it is reached. */
+  /**  Waits for the goal unless waiting is turned off; returns whether the goal was reached.
+ */
   boolean until(MoveGoal goal, ClusterDescription changed, CommandContext brokerctl)
       throws InterruptedException {
     if (noWait) {

@@ -65,10 +65,8 @@ final class LocalCluster {
     return Files.exists(certificates().resolve(OWN_CERTIFICATES));
   }
 
-  /**
-   * Marks the cluster as secured. Fails if the directory holds certificates or a token that {@code
-   * brokerctl dev} did not create.
-   */
+  /**  Marks the cluster as secured. Fails if the directory holds credentials (certificates or a token) that were not created by {@code brokerctl dev}.
+ */
   void secure() throws IOException {
     if (isSecured()) {
       return;
@@ -191,7 +189,8 @@ final class LocalCluster {
     }
   }
 
-  /** Deletes the cluster's files, and its directory unless it contains other files. */
+  /**  Deletes the cluster's files. Also deletes the directory if no other files remain.
+ */
   void delete() throws IOException {
     Stream<Path> secrets = isSecured() ? Stream.of(certificates(), adminToken()) : Stream.empty();
     Stream<Path> data = nodes.stream().filter(LocalNode::isConfigured).map(LocalNode::directory);

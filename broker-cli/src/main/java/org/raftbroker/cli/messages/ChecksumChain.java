@@ -20,7 +20,8 @@ import org.raftbroker.proto.MessageResponse;
 public final class ChecksumChain {
   private long messages;
 
-  /** The number of reserved IDs, which have no message, between the verified messages. */
+  /**  The number of reserved IDs (IDs without a message) between the verified messages.
+ */
   private long reserved;
 
   /** The number of gaps in the chain caused by expired or removed messages. */

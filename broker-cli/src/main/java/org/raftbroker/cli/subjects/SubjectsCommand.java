@@ -144,7 +144,7 @@ public final class SubjectsCommand {
     ListSubjectsRequest.Builder request = ListSubjectsRequest.newBuilder().setPrefix(prefix);
     long left = limit;
     Servers servers = parent.servers();
-    // Print each page immediately, because all subjects together may not fit into memory.
+    // Print each page immediately, because the full subject list may not fit into memory.
     do {
       request.setPageSize((int) Math.min(left, MAX_PAGE_SIZE));
       ListSubjectsResponse page = servers.ask(AdminGrpc.getListSubjectsMethod(), request.build());

@@ -114,7 +114,7 @@ class ClusterMoveTest {
   @Test
   void waitCanOutlastTheCallTimeout() throws Exception {
     try (RunningCtl run = running("n1", "cluster", "drain", "n1", "--timeout", "2s")) {
-      // The command checks the map every half second, so this takes longer than the timeout.
+      // The command polls twice per second, so these steps outlast the 2 s call timeout.
       run.awaitErr("n1 has 1 replica; 1 shard to go\n");
       nodes.cluster().step();
       run.awaitErr("(not created yet)\n");
