@@ -93,9 +93,8 @@ public final class BrokerNode {
   private static final Duration READINESS_PERIOD = Duration.ofMillis(500);
   private static final Duration HURRIED_PERIOD = Duration.ofMillis(20);
 
-  /**
-   * How long a node waits for the remaining shards to elect leaders once it can serve one shard.
-   */
+  /**  How long a node that can already serve one shard waits for the remaining shards to elect leaders.
+ */
   private static final Duration LEADER_WAIT = Duration.ofSeconds(30);
 
   private static final Set<ReplicaStatus.Role> VOTING =
@@ -416,8 +415,8 @@ public final class BrokerNode {
     ratis.shards().watch(shard -> retention.startRepairs(shard.number()));
     sweepers.start();
     grpc.start();
-    // Waits a few seconds for other nodes that are also starting. Leader elections proceed in the
-    // meantime.
+    // This call waits a few seconds for other nodes that are also starting. Leader elections
+    // proceed in the meantime.
     membership.start(maintenance);
     controlPlane.start(maintenance);
     security.start(maintenance);
@@ -453,10 +452,8 @@ public final class BrokerNode {
     return now.ready();
   }
 
-  /**
-   * Returns whether the cluster map assigns this node a replica of the shard that is not a voter
-   * yet. Also true while this node does not know the map.
-   */
+  /**  Returns whether this node is assigned a replica of the shard but is not a voter yet. Also returns true until this node has received the cluster map.
+ */
   private boolean lacksVote(Shard shard) {
     return !map.isKnown()
         || (map.map().likelyPlacement(shard.number(), map.first()).contains(config.node().id())
@@ -539,8 +536,8 @@ public final class BrokerNode {
       servedNothingNanos = System.nanoTime();
     }
     // A shard without a quorum does not normally make this node unready: only that shard's subjects
-    // fail, and no other node can serve them either. However, if the peers belong to another
-    // cluster, a disaster recovery may have replaced this node.
+    // fail, and no other node can serve them either. The exception is when peers belong to another
+    // cluster, because a disaster recovery may have replaced this node.
     if (!servesAnyShard
         || !own.foreignNodes().isEmpty()
         || !(wasReady || System.nanoTime() - servedNothingNanos > LEADER_WAIT.toNanos())) {

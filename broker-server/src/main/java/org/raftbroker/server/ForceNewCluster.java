@@ -104,11 +104,9 @@ record ForceNewCluster(NodeConfig config) {
     disk().request(RecoveryPlans.encode(plan));
   }
 
-  /**
-   * Prints the plan, and schedules it on all survivors if it is accepted.
-   *
-   * @throws IOException if there is no plan; the message says what to do
-   */
+  /**  Prints the recovery plan. If {@code accepted} is true, also schedules the plan on all surviving nodes.
+ * @throws IOException if no plan can be made; the message says what to do
+ */
   void run(ClusterRecovery recovery, boolean accepted, PrintStream out) throws IOException {
     DiskReport own = inspect(config.cluster().members(), config.cluster().shards());
     if (own.getClusterId().isEmpty()) {
@@ -182,12 +180,9 @@ record ForceNewCluster(NodeConfig config) {
     return plan.getMembersList().stream().map(ClusterMember::getId).sorted().toList();
   }
 
-  /**
-   * Collects reports from all transitively known nodes. This node's report comes first, and the
-   * node need not be running.
-   *
-   * @param known receives the IDs of all members that were found
-   */
+  /**  Collects disk reports from all known nodes, and recursively from the nodes that they know. This node's report comes first; this node need not be running.
+ * @param known receives the IDs of all members that were found
+ */
   private List<DiskReport> collect(DiskReport own, Set<String> known) throws IOException {
     List<DiskReport> reports = new ArrayList<>();
     known.add(config.node().id());

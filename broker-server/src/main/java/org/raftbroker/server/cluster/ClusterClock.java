@@ -22,15 +22,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
-/**
- * The time source for log entry timestamps and message expiry. It follows this node's clock, unless
- * the other nodes' clocks show that it is wrong ({@link ClockVote}), in which case it follows their
- * clocks. Otherwise, if a node whose clock is years ahead became leader, messages would expire
- * irreversibly on all nodes.
- *
- * <p>If most clocks jump together, {@link ClusterTime} decides when to follow them. A node that
- * restarts or was suspended takes the cluster time from the other nodes. Any thread may read the
- * time; a separate thread compares the clocks.
+/**  The time source for log entry timestamps and message expiry. It follows this node's clock, but switches to the other nodes' clocks if they show that the local clock is wrong ({@link ClockVote}). Without this check, if a node whose clock is years ahead became leader, messages would expire irreversibly on all nodes. 
+ * <p>If most clocks jump together, {@link ClusterTime} decides when to follow them. A node that restarts or was suspended takes the cluster time from the other nodes. Any thread may read the time; a separate thread compares the clocks.
  */
 public final class ClusterClock implements InstantSource {
   private static final Logger log = LoggerFactory.getLogger(ClusterClock.class);
@@ -87,14 +80,12 @@ public final class ClusterClock implements InstantSource {
     }
   }
 
-  /**
-   * Creates the clock.
-   *
-   * @param nanoClock a monotonic clock
-   * @param ask reads a member's clock
-   * @param logMillis time of this node's newest log entry; 0 if it has none
-   * @param file persists the cluster time across restarts
-   */
+  /**  Creates the clock.
+ * @param nanoClock a monotonic clock
+ * @param ask reads a member's clock
+ * @param logMillis supplies the timestamp of this node's newest log entry; 0 if the log is empty
+ * @param file persists the cluster time across restarts
+ */
   public ClusterClock(
       InstantSource own,
       LongSupplier nanoClock,
@@ -169,8 +160,8 @@ public final class ClusterClock implements InstantSource {
   }
 
   private synchronized void establish() {
-    // After a long downtime, wait longer for a peer. If this clock is wrong and other nodes adopt
-    // it, messages would be deleted.
+    // After a long downtime, wait longer for a peer. If this clock were wrong and other nodes
+    // adopted it, messages would be deleted.
     Duration alone = wasUnconfirmed ? ClusterTime.HOLD : ISOLATION_TIMEOUT;
     if (!compared
         && nanoClock.getAsLong() - startNanos < alone.toNanos()
@@ -207,10 +198,8 @@ public final class ClusterClock implements InstantSource {
     return ClockVote.agree(skew, 0) ? 0 : skew;
   }
 
-  /**
-   * Returns whether the time is confirmed. After a long downtime, the node cannot append log
-   * entries until then.
-   */
+  /**  Returns whether the time is confirmed. After a long downtime, the node cannot append log entries until the time is confirmed.
+ */
   public boolean isConfirmed() {
     return known.time.isConfirmed();
   }
@@ -327,7 +316,7 @@ public final class ClusterClock implements InstantSource {
       return; // without responses, the last result stays valid
     }
     if (beforeRestart == null && confirmsDowntime && newestEntryMillis > 0) {
-      beforeRestart = new SavedTime(newestEntryMillis, 0); // a restored node has saved no time
+      beforeRestart = new SavedTime(newestEntryMillis, 0); // a restored node has no saved time
     }
     SavedTime last = beforeRestart;
     long pastMillis = Math.max(newestEntryMillis, last == null ? 0 : last.millis());
@@ -338,8 +327,8 @@ public final class ClusterClock implements InstantSource {
     logAheadMillis = newestEntryMillis - time.millis();
     if (!isIsolated) {
       compared = true;
-      // Do not treat the time as established in a new cluster, which has no data to protect yet and
-      // may only have compared against a wrong clock.
+      // Do not treat the time as established in a new cluster. There is no data to protect yet, and
+      // the only clock sampled so far may be wrong.
       boolean hasHistory =
           pastMillis > 0 || responses.stream().anyMatch(one -> one.reading.getClusterMillis() != 0);
       if (time.isConfirmed() && hasHistory) {

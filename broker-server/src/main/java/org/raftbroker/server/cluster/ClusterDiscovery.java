@@ -23,11 +23,7 @@ import org.raftbroker.tls.NodeCredentials;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Lets an initial member with an empty disk find an existing cluster whose members are not in its
- * configuration. Nodes with data announce themselves continuously. The empty node listens for a
- * while, and queries every node that its membership provider knows.
- *
+/**  Lets an initial member with an empty disk find an existing cluster whose members are not in the local configuration. Nodes with data announce themselves continuously. The empty node listens for a while, and queries every node that its membership provider knows. 
  * <p>{@link #search} blocks, and must not be called concurrently.
  */
 public final class ClusterDiscovery {
@@ -77,10 +73,8 @@ public final class ClusterDiscovery {
     searchesLeft.set(0);
   }
 
-  /**
-   * Announces this node to all initial members, and round-robin to the other members, whose
-   * configurations may differ.
-   */
+  /**  Announces this node to all initial members. Also announces it to the other members in round-robin order, because their configurations may differ.
+ */
   private void announce() {
     if (own.clusterId().get().isEmpty()) {
       return;
@@ -116,8 +110,8 @@ public final class ClusterDiscovery {
       }
     }
     withData.addAll(own.sightings().recent().keySet());
-    // Exclude the initial members. They may have just bootstrapped the cluster with this node's
-    // disk, which only their bootstrap responses reveal.
+    // Exclude the initial members. They may have just bootstrapped the cluster together with this
+    // node, and only their bootstrap responses show whether they did.
     withData.removeAll(initialMembers);
     boolean hasListened = searchesLeft.getAndUpdate(left -> Math.max(0, left - 1)) == 0;
     return new Discovery(withData, unreachable, hasListened && expected.isPresent());

@@ -63,8 +63,9 @@ public final class ClusterService extends ClusterGrpc.ClusterImplBase {
 
   @Override
   public void awaitMap(AwaitMapRequest request, StreamObserver<MapVersion> response) {
-    // Version 0 means that the caller knows no map, so respond immediately. Otherwise, nodes that
-    // start together would wait for each other while the map is in their own replicas.
+    // Version 0 means that the caller has no cluster map yet, so respond immediately. Otherwise,
+    // nodes that start together would wait for each other instead of reading the map from their own
+    // replicas.
     long timeoutMillis = request.getAfterVersion() == 0 ? 0 : MapWatcher.TIMEOUT_MILLIS;
     var unused =
         current

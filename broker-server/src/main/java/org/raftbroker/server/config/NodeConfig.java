@@ -173,7 +173,8 @@ public record NodeConfig(
     return cluster.members().stream().filter(m -> m.id().equals(node.id())).findFirst();
   }
 
-  /** Returns warnings for the log about settings that are valid but probably not intended. */
+  /**  Returns warnings to log about settings that are valid but probably unintended.
+ */
   public List<String> warnings() {
     List<String> warnings = new ArrayList<>();
     int copies = Math.min(cluster.replicas(), cluster.members().size());

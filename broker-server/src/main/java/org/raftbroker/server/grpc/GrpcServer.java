@@ -40,9 +40,7 @@ import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.server.transport.PortTls;
 import org.raftbroker.tls.NodeCertificates;
 
-/**
- * The node's gRPC port. It serves the public service, administration, other nodes, health and
- * reflection, and sets the limits that gRPC leaves unbounded by default.
+/**  The node's gRPC port. It hosts the public, admin, peer, health and reflection services, and limits the resources that gRPC leaves unbounded by default.
  */
 public final class GrpcServer {
 
@@ -114,7 +112,7 @@ public final class GrpcServer {
             .addTransportFilter(StreamLimit.counting())
             .decompressorRegistry(RequestMarshaller.DEFERRED_GZIP);
     budget.watch(builder, limits.maxResetsPerWindow());
-    builder.addTransportFilter(ofClients); // must follow the budget filter, which it calls
+    builder.addTransportFilter(ofClients); // must be added after the budget filter, which it calls
     if (certificates != null) {
       builder.sslContext(PortTls.grpc(certificates));
     }

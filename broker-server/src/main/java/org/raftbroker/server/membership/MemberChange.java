@@ -2,9 +2,7 @@ package org.raftbroker.server.membership;
 
 import org.jspecify.annotations.Nullable;
 
-/**
- * A membership change, with the member's new state, or its last state if it was removed from the
- * member list.
+/**  A membership change and the member's new state. For a member that was removed from the member list, this is its last known state.
  */
 public record MemberChange(Kind kind, MemberView now) {
   public enum Kind {

@@ -12,7 +12,8 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** Metrics of the JVM and the process: memory, garbage collection, threads, CPU, files, uptime. */
+/**  JVM and process metrics: memory, garbage collection, threads, CPU, files, uptime.
+ */
 final class ProcessMetrics implements AutoCloseable {
   private static final Path STATUS = Path.of("/proc/self/status");
 

@@ -98,10 +98,8 @@ final class PeerConnection {
     return call(method, CallOptions.DEFAULT);
   }
 
-  /**
-   * Creates a call outside of the caller's gRPC context. The caller may be handling a client's
-   * call, and gRPC would cancel this call together with the client's.
-   */
+  /**  Creates a call outside of the caller's gRPC context. Otherwise, if the caller is handling a client request, gRPC would cancel this call when that request is cancelled.
+ */
   private <Q, A> ClientCall<Q, A> call(MethodDescriptor<Q, A> method, CallOptions options) {
     resetBackoff();
     Context caller = Context.ROOT.attach();

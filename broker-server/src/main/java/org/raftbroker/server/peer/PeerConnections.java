@@ -40,7 +40,8 @@ import org.raftbroker.storage.Outcome;
 
 /** This node's connections to the other members. Thread-safe and non-blocking. */
 public final class PeerConnections implements Peers, RemoteDispatchers {
-  /** The timeout for queries that a peer serves without waiting. */
+  /**  The timeout for queries to which a peer responds immediately, unlike long polls.
+ */
   private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(1);
 
   /**
@@ -104,10 +105,8 @@ public final class PeerConnections implements Peers, RemoteDispatchers {
                     }));
   }
 
-  /**
-   * Registers a listener for the shard count in each replica response. The listener is called
-   * before the response is used.
-   */
+  /**  Registers a listener that receives the shard count reported in each replica response. The listener is called before the response is used.
+ */
   public void reportShardsTo(IntConsumer listener) {
     shardCounts = listener;
   }

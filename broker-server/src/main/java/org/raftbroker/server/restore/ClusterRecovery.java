@@ -112,11 +112,8 @@ public final class ClusterRecovery {
     return new RecoveryPlanner(config, System.currentTimeMillis(), stored);
   }
 
-  /**
-   * Adds the IDs skipped by earlier recoveries to the plan. Recoveries from before a shard's
-   * recovery point are ignored, because they are either already reflected in its state or belong to
-   * another cluster.
-   */
+  /**  Updates the plan with the number of IDs that earlier recoveries skipped. Recoveries that predate a shard's recovery point are ignored, because they are already reflected in the shard's state or belong to another cluster.
+ */
   private RecoveryPlan aboveEarlierRecoveries(RecoveryPlan plan) throws IOException {
     RecoveryPlan.Builder raised = plan.toBuilder();
     for (ShardRecovery.Builder shard : raised.getShardsBuilderList()) {
@@ -160,10 +157,8 @@ public final class ClusterRecovery {
     }
   }
 
-  /**
-   * Applies the plan of {@code --force-new-cluster}, if there is one. Call it before replicas
-   * start.
-   */
+  /**  Applies the plan scheduled by {@code --force-new-cluster}, if any. Must be called before the replicas start.
+ */
   public void applyIfRequested(DataDirectory data, RocksStores stores) throws IOException {
     RecoveryPlan plan = RecoveryPlans.decode(disk.requestedPlan()).orElse(null);
     try {

@@ -22,13 +22,8 @@ import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.SubjectState;
 
-/**
- * Reads a shard's metadata while the shard is being modified. Page boundaries depend on the rows'
- * keys, so most pages stay the same from one snapshot to the next (content-defined chunking).
- *
- * <p>Dead letters are read after the cursors that have passed them, and resent messages after their
- * original dead letters. A message that changes state during the read is therefore seen twice
- * rather than missed.
+/**  Reads a shard's metadata while the shard is being modified. Page boundaries depend on the rows' keys, so most pages stay the same from one snapshot to the next (content-defined chunking). 
+ * <p>Cursors are read first, then dead letters, and then resent messages. A message that changes state during the read is therefore seen twice rather than missed.
  */
 final class MetadataPages {
   private static final int READ_ROWS = 1_000;
@@ -87,7 +82,7 @@ final class MetadataPages {
     cursor.clearResent();
     SubjectState state = reader.subject(subject);
     // If the group started after the subject's last message, save an explicit cursor. A restore
-    // could not derive it, because the catalog has no publish times.
+    // could not derive the cursor, because the catalog has no publish times.
     if (cursor.isEmpty() && state != null && state.head().millis() < group.startMillis()) {
       cursor.startAfter(state.lastId());
     }

@@ -33,11 +33,8 @@ record RecoveryPlanner(RestoreConfig config, long timeMillis, List<List<ShardRec
    */
   private static final long REPLICA_SKIP = 10_000_000;
 
-  /**
-   * The number of IDs to skip when recovering from a backup or the databases: twice the maximum
-   * archive backlog. This also covers several recoveries from replicas, which the backup target may
-   * have no record of. The int32 ID range allows 21 such recoveries.
-   */
+  /**  The number of IDs to skip when recovering from a backup or the databases: twice the maximum archive backlog. This also exceeds the IDs skipped by several earlier recoveries from replicas, which the backup target may not have recorded. The int32 ID range has room for 21 skips of this size.
+ */
   private static final long STORED_SKIP = 2 * ArchiveState.MAX_BACKLOG_IDS;
 
   private static final Comparator<ShardRecovery> BY_RECENCY =
@@ -68,13 +65,10 @@ record RecoveryPlanner(RestoreConfig config, long timeMillis, List<List<ShardRec
     return plan.build();
   }
 
-  /**
-   * Plans a recovery onto the surviving nodes.
-   *
-   * @param survivors the surviving nodes, the first of which restores the shards that have no
-   *     replica
-   * @throws IOException if a shard has no source, or if no shard needs a recovery
-   */
+  /**  Plans a recovery onto the surviving nodes.
+ * @param survivors the surviving nodes' disk reports. The first node restores the shards that have no replica
+ * @throws IOException if a shard has no source, or if no shard needs a recovery
+ */
   RecoveryPlan forSurvivors(List<DiskReport> survivors, String newClusterId) throws IOException {
     if (config.drill()) {
       throw new IOException(
@@ -115,7 +109,7 @@ record RecoveryPlanner(RestoreConfig config, long timeMillis, List<List<ShardRec
                 Map.Entry.comparingByValue(
                     Comparator.comparingLong(Replica::getTerm)
                         .thenComparingLong(Replica::getIndex)));
-    // A single node always skips IDs, because its disk may be an older copy.
+    // Always skip IDs if only one node survives, because its disk may be an outdated copy.
     if (survivors.size() > 1
         && newest.isPresent()
         && hasQuorum(newest.get().getValue(), replicas.keySet())) {
@@ -139,7 +133,7 @@ record RecoveryPlanner(RestoreConfig config, long timeMillis, List<List<ShardRec
             .filter(
                 copy ->
                     local.isEmpty()
-                        || local.get().getPointMillis() > 0) // prefer a replica of unknown age
+                        || local.get().getPointMillis() > 0) // if the replica's age is unknown, prefer it
             .filter(
                 copy ->
                     isOfThisCluster(copy, survivors.get(0))
@@ -186,11 +180,8 @@ record RecoveryPlanner(RestoreConfig config, long timeMillis, List<List<ShardRec
     return 2 * voters.stream().filter(holders::contains).count() > voters.size();
   }
 
-  /**
-   * Returns the stored copies of a shard. Omits sources that have been split further, because their
-   * copies may lack some of the shard's subjects. In a backup from before a split, the parent shard
-   * contains the new shard's data.
-   */
+  /**  Returns the stored copies of a shard. Omits sources that have more than {@code shards} shards, because their copies may lack some of the shard's subjects. In a backup from before a split, the parent shard contains the new shard's data.
+ */
   private Stream<ShardRecovery> storedCopies(int shard, int shards) {
     return stored.stream()
         .filter(source -> source.size() <= shards)

@@ -13,9 +13,7 @@ import org.raftbroker.proto.cluster.RecoveryPlan;
 import org.raftbroker.raft.ratis.DataDirectory;
 import org.raftbroker.storage.rocksdb.RocksStores;
 
-/**
- * Lets the initial members of a new cluster agree on one recovery plan, and stages the recovered
- * replicas. One thread at a time may call the methods that block; any thread may call the others.
+/**  Lets the initial members of a new cluster agree on one recovery plan, and stages the recovered replicas. Blocking methods must not be called concurrently; the other methods are thread-safe.
  */
 public final class Restore {
   /** The pause after a failure, so that an unusable source is not read continuously. */

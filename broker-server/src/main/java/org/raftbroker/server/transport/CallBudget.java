@@ -27,13 +27,8 @@ import org.raftbroker.server.transport.MeteredConnection.Share;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Limits the memory retained by all open calls on a gRPC port. Above the limit, calls of the client
- * that retains the most are cancelled. Rejecting new calls instead would let one client lock out
- * the others, and a rejected call also retains memory until the client closes it.
- *
- * <p>Installed as a handler on the listening channel, where it sees each accepted connection.
- * Thread-safe.
+/**  Limits the memory retained by all open calls on a gRPC port. Above the limit, it finds the client that retains the most memory and cancels that client's calls. Rejecting new calls instead would let one client lock out the others, and a rejected call also retains memory until the client closes it. 
+ * <p>Installed as a handler on the listening channel, where it sees each accepted connection. Thread-safe.
  */
 @ChannelHandler.Sharable
 public final class CallBudget extends ChannelInboundHandlerAdapter {
@@ -44,10 +39,8 @@ public final class CallBudget extends ChannelInboundHandlerAdapter {
 
   private final long maxBytes = Runtime.getRuntime().maxMemory() / 4;
 
-  /**
-   * The hard memory threshold. Above it, an event loop cancels calls of its own clients that use
-   * the most memory, instead of waiting for another loop to free memory.
-   */
+  /**  The hard memory limit. Normally, only the event loop that serves the largest memory consumer cancels calls. Above this limit, other event loops do not wait for that loop: each may cancel the calls of the largest consumer that it serves.
+ */
   private final long urgentBytes = maxBytes + maxBytes / 4;
 
   private final Map<Ends, MeteredConnection> connections = new ConcurrentHashMap<>();
@@ -151,8 +144,8 @@ public final class CallBudget extends ChannelInboundHandlerAdapter {
               .flatMap(MeteredConnection::shares)
               .filter(share -> share.bytes() > 0)
               .toList();
-      // Group by client and then by connection owner, which distinguishes unauthenticated clients
-      // by address.
+      // Find the client that uses the most memory, and then its largest connection owner. The
+      // second step tells unauthenticated clients apart by address.
       List<Share> greediest =
           largestGroup(largestGroup(all, Share::client), Share::connectionOwner);
       if (greediest.isEmpty()) {

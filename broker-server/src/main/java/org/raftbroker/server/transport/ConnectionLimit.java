@@ -22,13 +22,8 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Limits the number of open connections on a port. At the limit, a new connection evicts a
- * connection of the {@link ConnectionOwner} with the most connections, so no client can lock out
- * another.
- *
- * <p>Installed as a handler on the listening channel, where it sees each accepted connection.
- * Thread-safe.
+/**  Limits the number of open connections on a port. At the limit, the {@link ConnectionOwner} with the most connections loses one of them to make room for the new connection, so no client can lock out another. 
+ * <p>Installed as a handler on the listening channel, where it sees each accepted connection. Thread-safe.
  */
 @ChannelHandler.Sharable
 public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
@@ -74,7 +69,7 @@ public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
   public static ConnectionLimit ofThisProcess(Predicate<Channel> isIdle) {
     long byHeap = Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_CONNECTION;
     // Reserve half of the file descriptors for the store, the log and peer connections, because a
-    // shard stops if it runs out of them.
+    // shard stops if no descriptors are left.
     long byFiles =
         ManagementFactory.getOperatingSystemMXBean() instanceof UnixOperatingSystemMXBean system
             ? system.getMaxFileDescriptorCount() / 2
@@ -134,10 +129,8 @@ public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
         .orElse(candidates.get(candidates.size() - 1));
   }
 
-  /**
-   * Returns the connections of the owner with the most connections. Ties are broken by the oldest
-   * connection.
-   */
+  /**  Finds the owner with the most connections, and returns those connections. In a tie, the owner of the oldest connection is chosen.
+ */
   private static List<Channel> ofLargestOwner(Collection<Channel> connections) {
     return Collections.max(
         connections.stream()

@@ -110,7 +110,8 @@ public final class MeteredCall {
     recount();
   }
 
-  /** Accounts for the per-shard state that pattern subscriptions and workers retain. */
+  /**  Charges the call for the per-shard state that pattern subscriptions and workers retain.
+ */
   public void spanShards(int shards) {
     shardBytes = (shards - 1) * SHARD_BYTES;
     recount();
@@ -184,10 +185,8 @@ public final class MeteredCall {
     }
   }
 
-  /**
-   * Releases the memory charged for responses already written to the socket. Returns true if the
-   * remaining unread bytes need no reservation.
-   */
+  /**  Releases the memory charged for responses already written to the socket. Returns true if the remaining unread responses are small enough to need no reservation.
+ */
   boolean releaseWritten() {
     long unread = unreadBytes();
     if (reservation != null) {

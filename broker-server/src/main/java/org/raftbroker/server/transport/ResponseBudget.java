@@ -11,14 +11,8 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 
-/**
- * Applies backpressure to fetches and subscriptions whose responses are not being read. Such
- * responses wait in this node's memory for HTTP/2 flow control.
- *
- * <p>The more memory a client and its connection already hold, the more must be free before they
- * can reserve more (dynamic thresholds; Choudhury and Hahne, 1998). One connection thus gets up to
- * a third of the budget and one client up to half, which leaves the rest to clients that do read.
- *
+/**  Applies backpressure to fetches and subscriptions whose responses are not being read. Such responses are held in this node's memory by HTTP/2 flow control. 
+ * <p>The more memory a client and its connection already hold, the more of the budget must be free for their next reservation to succeed (dynamic thresholds; Choudhury and Hahne, 1998). One connection thus gets up to a third of the budget and one client up to half, which leaves the rest to clients that do read. 
  * <p>Thread-safe. Callbacks run on an event loop and must not block.
  */
 public final class ResponseBudget {
@@ -31,9 +25,8 @@ public final class ResponseBudget {
    */
   private static final long GROWTH_MARGIN_BYTES = 4 << 20;
 
-  /**
-   * A growing reservation is rounded up by this much, so that small messages rarely need the lock.
-   */
+  /**  The extra bytes added when a reservation grows, so that sending a small message rarely requires the lock.
+ */
   private static final long GROWTH_BYTES = 8 << 10;
 
   /**
@@ -155,8 +148,8 @@ public final class ResponseBudget {
         long more = capacity - capacity() + (reserved > 0 ? GROWTH_BYTES : 0);
         long margin = reserved > 0 ? GROWTH_MARGIN_BYTES : 0;
         long ofClient = bytesByClient.getOrDefault(flow.client, 0L);
-        // Allow an overdraft for a client that holds no memory, so that it is served even if
-        // several other clients have stalled.
+        // Let a client that holds no memory exceed the budget, so that it is served even if several
+        // other clients have stalled.
         boolean fits =
             ofClient == 0
                 ? bytes < maxBytes + maxBytes / 2

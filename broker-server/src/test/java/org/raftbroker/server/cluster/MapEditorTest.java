@@ -19,10 +19,8 @@ class MapEditorTest {
   private static final ClusterMap WITHOUT = ClusterMap.of(3, 1, List.of());
   private static final ClusterMap WITH = WITHOUT.withMember(RETURNING);
 
-  /**
-   * Regression test: a node that restarted while being removed saw its own entry in a stale map,
-   * and so was no longer a member once the new map arrived.
-   */
+  /**  Regression test: a node restarted during its removal and found itself in a stale map. It skipped registration, and so lost its membership when the new map arrived.
+ */
   @Test
   void updatesLatestMapEvenIfChangeIsANoOpOnStaleMap(@TempDir Path directory) throws Exception {
     try (TestShard replica = new TestShard(directory)) {

@@ -12,10 +12,8 @@ import org.snakeyaml.engine.v2.api.Load;
 import org.snakeyaml.engine.v2.api.LoadSettings;
 import org.snakeyaml.engine.v2.env.EnvConfig;
 
-/**
- * A parsed Docker Compose file, with merged sections, and defaults for all variables.
- *
- * @param path relative paths in the file are resolved against its directory
+/**  A parsed Docker Compose file, with merge keys resolved and variables set to their defaults.
+ * @param path the file's location, against which relative paths are resolved
  */
 record ComposeFile(Path path, Map<String, @Nullable Object> root) {
   private static final String MERGE = "<<";

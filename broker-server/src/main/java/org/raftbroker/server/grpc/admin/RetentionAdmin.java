@@ -22,11 +22,8 @@ import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.server.access.Caller;
 import org.raftbroker.server.grpc.call.ServiceBinding;
 
-/**
- * Administration of retention policies. Runs on event loops and never blocks.
- *
- * @param idempotencyWindow the minimum time before a subject is deleted, because its idempotency
- *     keys are deleted with it
+/**  Administration of retention policies. Runs on event loops and never blocks.
+ * @param idempotencyWindow how long idempotency keys are remembered. A policy must not delete a subject sooner, because that would also delete the subject's keys
  */
 record RetentionAdmin(RetentionPolicies policies, Duration idempotencyWindow) {
   ServiceBinding bindTo(ServiceBinding admin) {
@@ -61,7 +58,8 @@ record RetentionAdmin(RetentionPolicies policies, Duration idempotencyWindow) {
             .thenApply(done -> SetRetentionResponse.getDefaultInstance());
   }
 
-  /** Lists the policies that can apply to a subject which the caller may see. */
+  /**  Lists the policies that can match a subject visible to the caller.
+ */
   private CompletableFuture<ListRetentionResponse> list(
       Caller caller, ListRetentionRequest request) {
     List<SubjectPattern> visible = caller.visible();

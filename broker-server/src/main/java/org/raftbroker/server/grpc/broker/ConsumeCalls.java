@@ -42,10 +42,8 @@ import org.raftbroker.time.SystemScheduler;
 
 /** Handles the worker RPCs. Runs on event loops and never blocks. */
 final class ConsumeCalls {
-  /**
-   * Maximum size up to which batches are combined into one frame. A larger message is sent in its
-   * own frame.
-   */
+  /**  Maximum size of a frame that combines several batches. A message above this size is sent in its own frame.
+ */
   private static final int MAX_FRAME_BYTES = 256 * 1024;
 
   private final GroupService groups;
@@ -160,8 +158,8 @@ final class ConsumeCalls {
 
     Call<Q> start() {
       open.add(this);
-      // Read after registering the call: either endAll sees the call, or this read sees the
-      // shutdown.
+      // Read the shutdown reason after registering the call: either endAll sees the call, or this
+      // read sees the shutdown.
       BrokerException rejection = ended;
       if (rejection == null) {
         call.setOnReadyThreshold(StreamOutbound.MAX_UNSENT_BYTES);

@@ -25,10 +25,8 @@ public interface MessageTracer {
     return false;
   }
 
-  /**
-   * Called when the messages have been committed and applied, or with a null outcome if they
-   * failed.
-   */
+  /**  Called when the messages have been committed and applied, or when publishing has failed. On failure, the outcome is null.
+ */
   default void onResponse(
       Publish publish, @Nullable Outcome outcome, @Nullable Throwable failure) {}
 

@@ -25,7 +25,8 @@ public final class WorkerFormat {
 
   private WorkerFormat() {}
 
-  /** Validates a worker and fills in its defaults. */
+  /**  Validates a worker's options and fills in the defaults.
+ */
   public static Worker checked(Worker worker, String address) {
     if (worker.getConcurrency() < 0 || worker.getConcurrency() > MAX_CONCURRENCY) {
       throw invalid(

@@ -93,7 +93,7 @@ public record Authentication(
     }
     try {
       PeerIdentity direct = ClientCertificates.ofConnection(call);
-      // Proxies are exempt from the expiry check: like node certificates, their certificates are
+      // Proxies are exempt from the expiry check: like node certificates, proxy certificates are
       // checked only at connection time.
       if (direct != null && direct.kind() != PeerIdentity.Kind.PROXY && access.hasExpired(direct)) {
         // Close the connection, because the client needs a new TLS handshake to present a renewed

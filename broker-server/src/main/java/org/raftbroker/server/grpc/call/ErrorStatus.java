@@ -17,9 +17,7 @@ import org.raftbroker.message.Reason;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * The client-facing form of an error. Only this class maps rejections to gRPC codes and details.
- * The reason is the name of a {@link Reason}; empty if there is none.
+/**  The client-facing form of an error. Only this class maps rejections to gRPC codes and details. The reason is the name of a {@link Reason}, or empty if the error has no such reason.
  */
 public record ErrorStatus(Code code, String reason, com.google.rpc.Status proto) {
   static final String DOMAIN = "raftbroker";
@@ -216,8 +214,8 @@ public record ErrorStatus(Code code, String reason, com.google.rpc.Status proto)
       case NO_QUORUM, TIMED_OUT -> 500; // about the duration of an election
       case SHUTTING_DOWN, REPLICA_UNAVAILABLE -> 1000; // another node may be available sooner
       case SLOW_CONSUMER, ARCHIVE_UNAVAILABLE, ACCESS_UNAVAILABLE -> 1000;
-      case ARCHIVE_NOT_OPEN, ARCHIVE_BACKLOG_FULL -> 5000; // needs a database to recover
-      case DISK_FULL -> 2000; // needs a purge, or messages to expire
+      case ARCHIVE_NOT_OPEN, ARCHIVE_BACKLOG_FULL -> 5000; // waits for a database to recover
+      case DISK_FULL -> 2000; // waits for a purge or for messages to expire
       default -> 0;
     };
   }

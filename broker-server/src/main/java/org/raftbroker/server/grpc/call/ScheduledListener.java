@@ -83,7 +83,7 @@ final class ScheduledListener<Q> extends ForwardingServerCallListener<Request<Q>
 
   private void submit() {
     if (isSubmitting) {
-      return; // leave the request to the running loop, to avoid deep recursion
+      return; // the loop below is already running; avoid deep recursion
     }
     isSubmitting = true;
     while (!ended && !isWaiting && (isHalfClosePending || !requests.isEmpty())) {

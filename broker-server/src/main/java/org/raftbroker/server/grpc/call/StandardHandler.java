@@ -11,7 +11,7 @@ record StandardHandler<Q, A>(ServerMethodDefinition<Q, A> method)
     implements ServerCallHandler<Request<Q>, A> {
   @Override
   @SuppressWarnings(
-      "unchecked") // only a call's marshaller has the request type; handlers do not use it
+      "unchecked") // safe: only the marshaller, which handlers ignore, uses the request type
   public ServerCall.Listener<Request<Q>> startCall(
       ServerCall<Request<Q>, A> call, Metadata headers) {
     MeteredCall meter = MeteredCall.current();

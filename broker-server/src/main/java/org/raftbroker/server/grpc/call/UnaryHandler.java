@@ -37,15 +37,11 @@ public record UnaryHandler<Q, A>(
   public enum Kind {
     /** Has no concurrency limit, because the shard's backlog limit already bounds publishes. */
     PUBLISH(0),
-    /**
-     * The cost is proportional to the request, and most of the time is spent waiting for
-     * replication.
-     */
+    /**  The cost is proportional to the request size, and most of the time is spent waiting for replication.
+ */
     WRITE(2048),
-    /**
-     * Reads one message. The read is repeatable, so the response is dropped and read again if no
-     * memory is available.
-     */
+    /**  Reads one message. If no memory is available for the response, it is dropped and the message is read again later.
+ */
     FETCH(32),
     /** May scan a store or build a response of megabytes. */
     ADMIN(4);
@@ -84,9 +80,8 @@ public record UnaryHandler<Q, A>(
     void onResponse(Q request, A reply, long nanos);
   }
 
-  /**
-   * The last tenth of a call's timeout, up to this maximum, is reserved for sending the response.
-   */
+  /**  Maximum time reserved for sending a response before the deadline. One tenth of the call's timeout is reserved, up to this limit.
+ */
   private static final long MAX_RESPONSE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
   private static final int RESPONSE_DIVISOR = 10;
@@ -261,7 +256,7 @@ public record UnaryHandler<Q, A>(
           && reply instanceof Encoded encoded
           && !reservation.tryGrowTo(encoded.size())) {
         // No memory is available for the response. Drop it on the thread that read it, so that each
-        // thread holds at most one unreserved response.
+        // thread holds at most one response without a memory reservation.
         int size = encoded.size();
         loop.execute(() -> awaitRoom(reservation, size));
         return;
@@ -272,8 +267,8 @@ public record UnaryHandler<Q, A>(
         run();
       } else {
         // Submit one task per call. The loop wakes up and flushes once for all queued tasks. In
-        // benchmarks, a custom queue and responding on the shard's thread had the same cost per
-        // call, and this approach keeps the work off the shard's thread.
+        // benchmarks, neither a custom queue nor responding on the shard's thread was cheaper, and
+        // this approach keeps the work off the shard's thread.
         loop.execute(this);
       }
     }

@@ -180,10 +180,8 @@ public record WireFormat(LimitsConfig limits) {
         Map.of("lastId", Long.toString(head.getAsLong())));
   }
 
-  /**
-   * Returns the error for an idempotency key that message {@code firstId} already used with
-   * different content.
-   */
+  /**  Returns the error for an idempotency key that was already used for message {@code firstId}, whose content differs.
+ */
   private static BrokerException keyReused(NewMessage message, long firstId) {
     return new BrokerException(
         Reason.IDEMPOTENCY_KEY_REUSED,

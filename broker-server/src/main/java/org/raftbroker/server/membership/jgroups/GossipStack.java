@@ -57,10 +57,8 @@ final class GossipStack {
 
   private GossipStack() {}
 
-  /**
-   * Returns the protocol stack for a node that listens on {@code bind}, which others reach at
-   * {@code advertised}.
-   */
+  /**  Returns the protocol stack for a node that listens on {@code bind} and advertises {@code advertised}.
+ */
   static List<Protocol> of(
       Address advertised,
       Address bind,

@@ -98,8 +98,8 @@ public final class KubernetesSource implements MemberSource {
       ipByPod = pods;
       responded.countDown();
 
-      // Read the desired replica count after listing the pods, because a pod added by a later
-      // scale-up may not be in the list yet.
+      // Read the desired replica count after listing the pods, so that a concurrent scale-up is
+      // seen even if its pods are not listed yet.
       Optional<Ordinals> wanted = wanted();
       expectedIds = wanted.map(ordinals -> ordinals.pods(config.statefulSet())).orElse(Set.of());
       if (isSelfAmong(pods)) {

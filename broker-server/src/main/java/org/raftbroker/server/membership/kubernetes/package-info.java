@@ -1,7 +1,4 @@
-/**
- * Adds information from the Kubernetes API server to another provider: contacts, and which of the
- * missing members were removed by a scale-down. The only package that uses the Kubernetes API. All
- * access is read-only.
+/**  Supplements another membership provider with information from the Kubernetes API server: contacts, and which of the missing members were removed by a scale-down. The only package that uses the Kubernetes API. All access is read-only.
  */
 @NullMarked
 package org.raftbroker.server.membership.kubernetes;
