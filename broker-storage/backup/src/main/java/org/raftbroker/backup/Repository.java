@@ -32,16 +32,16 @@ import org.raftbroker.proto.backup.Manifest;
 import org.raftbroker.proto.backup.StoredFile;
 
 /**
- * The backups of one cluster. Objects are immutable, and a backup exists once its manifest does, so
+ * Stores one cluster's backups. Objects are immutable, and a backup exists only once its manifest is written, so
  * an interrupted backup does not affect other backups. Each object ends with the SHA-256 of its
  * name and content. Thread-safe; every method blocks.
  *
  * <pre>
  * backups/TIME            the manifest of a backup
- * unfinished/TIME         the manifest of a running backup; protects its files
+ * unfinished/TIME         the manifest of a running backup; protects its files from pruning
  * files/TAG.N             part N of a checkpoint file; shared between backups
  * logs/TIME/NUMBER-UNTIL  a segment of a backup's log
- * recoveries/TIME-TOTAL   a recovery from these backups, and its total of skipped IDs
+ * recoveries/TIME-TOTAL   records a recovery; TOTAL is the cumulative number of skipped IDs
  * damaged/TAG.N           a part that failed verification; the next backup writes it again
  * readers/                see {@link ReaderLeases}
  * </pre>

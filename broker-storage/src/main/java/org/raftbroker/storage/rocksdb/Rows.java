@@ -31,43 +31,45 @@ import org.raftbroker.storage.VersionedMap;
  * Encodes the keys and values of the store. The first byte of a key identifies the row type;
  * numbers are big-endian, so that key order matches numeric order.
  *
- * <p>Messages have a column family of their own, because they arrive in key order. So their files
+ * <p>Messages have their own column family, because they arrive in key order. As a result, their files
  * overlap little or not at all, and RocksDB moves them from level to level instead of rewriting
- * them. In a column family shared with frequently updated rows, each message was written several
+ * them. In a column family shared with frequently updated rows, each message would be written several
  * times.
+ *
+ * <p>The table lists each key and its value. In keys, "number" is the subject's numeric ID.
  *
  * <pre>
  * P                                    position: level, term, log index, log time, last subject number, archive, subjects
  * C                                    cluster map: version, content
- * S subject                            subject state, perhaps without its last messages: {@link SubjectRows}
+ * S subject                            subject state, which may lag behind the newest messages: {@link SubjectRows}
  * N number                             subject name
- * G number                             settings of a subject, if it has any
- * V number id                          size mark: bytes of all frames of the subject up to this ID
+ * G number                             subject settings, if any
+ * V number id                          size mark: total size of the subject's frames up to this ID
  * D number                             (empty) the subject has unreadable messages to remove
  * T number                             the ID up to which messages may outlive the maximum age
  * M number id                          message frame
  * R number fromId                      toId of a reserved range
  * X expiresAt number id                frame size of a message that expires, or 0 for an evicted range
  * B logIndex number fromId             toId, messages, bytes of an unarchived range; name of a forgotten subject
- * A number fromId                      toId, expiry window, skipped: messages that only the archive has
+ * A number fromId                      toId, expiry window, skipped: an evicted range, stored only in the archive
  * a heldSince number                   (empty) the subject has unreadable messages in the archive
  * K number prefix                      idempotency keys that share a row: {@link KeyRow}; number 0: shared by all subjects
- * L time number prefix                 (empty) when some of these keys expire
- * O origin slot                        sequence, log time, outcome; a slot is the sequence modulo the window
+ * L time number prefix                 (empty) expiry index for the idempotency keys in a K row
+ * O origin slot                        deduplication record: sequence, log time, outcome; slot = sequence modulo window size
  * J time logIndex                      the IDs that an entry assigned to messages: {@link Journal}
  * H                                    the position from which the journal is complete
  * Q name                               group
- * U epoch subject                      cursor of a group, unless a delta has a newer one
+ * U epoch subject                      group cursor, unless superseded by a delta
  * W logIndex                           delta: the cursors that an entry changed: {@link DeltaRows}
- * d epoch subject                      bucket and time of a subject with pending work, unless a delta has newer ones
+ * d epoch subject                      bucket and due time of a subject's pending work, unless superseded by a delta
  * w logIndex                           delta: the pending work that an entry changed
  * i epoch bucket dueAt subject         (empty) the pending-work index: {@link PendingRows}
  * s epoch session                      generation of a worker that may hold leases
  * r epoch subject 0 id                 frame of a dead letter that was resent and is not settled
- * Y epoch subject 0 id                 why the last attempt of an unsettled message failed
+ * Y epoch subject 0 id                 reason for the last failed attempt to process an unsettled message
  * E groupId subject 0 id               dead letter, without its content
- * F groupId subject 0 id               its body and headers
- * p                                    retention policies, and the floors of forgotten subjects
+ * F groupId subject 0 id               dead letter body and headers
+ * p                                    retention policies, and the ID floors of forgotten subjects
  * h                                    the last split: shard, modulus, log index, confirmed, pruning progress
  * Z                                    deleted data that awaits compaction: {@link GarbageTracker}
  * </pre>
