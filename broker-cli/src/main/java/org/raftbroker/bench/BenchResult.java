@@ -12,7 +12,9 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 import org.HdrHistogram.Histogram;
 
-/**  The result of a measurement.
+/**
+ * The result of a measurement.
+ *
  * @param parameters the parameters of the workload, in display order
  * @param unit what was counted: messages or deliveries
  * @param seconds duration of the measurement, excluding the warm-up

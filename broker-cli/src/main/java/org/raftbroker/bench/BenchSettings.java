@@ -5,16 +5,22 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 
-/**  The settings that all workloads have in common.
+/**
+ * The settings that all workloads have in common.
+ *
  * @param servers host:port of each target node; the load is spread evenly over them
  * @param credentials the TLS or plaintext credentials for all servers
  * @param clientsPerNode number of clients that initially connect to each node, at least 1
  * @param warmUp how long the load runs before the measurement
  * @param duration how long to measure
  * @param bodyBytes size of each body, at least {@link #MIN_BODY_BYTES}
- * @param subjects number of subjects, which receive messages round-robin; 1 to {@link #MAX_SUBJECTS}
- * @param ratePerSecond messages to send per second, even if responses are slow (open loop); the latency is measured from a message's scheduled time. If 0, messages are sent as fast as {@code outstanding} allows (closed loop)
- * @param timeout the timeout for connecting, for each call, and for draining in-flight calls at the end
+ * @param subjects number of subjects, which receive messages round-robin; 1 to {@link
+ *     #MAX_SUBJECTS}
+ * @param ratePerSecond messages to send per second, even if responses are slow (open loop); the
+ *     latency is measured from a message's scheduled time. If 0, messages are sent as fast as
+ *     {@code outstanding} allows (closed loop)
+ * @param timeout the timeout for connecting, for each call, and for draining in-flight calls at the
+ *     end
  * @param probeDir the directory in which to measure fsync latency
  */
 public record BenchSettings(

@@ -17,8 +17,10 @@ final class Caller {
   private final Thread thread = new Thread(this::run, "bench-caller");
   private volatile boolean stopped;
 
-  /**  Starts a call. Implementations must invoke {@link Caller#settled} once when the call completes, on any thread.
- */
+  /**
+   * Starts a call. Implementations must invoke {@link Caller#settled} once when the call completes,
+   * on any thread.
+   */
   interface Call {
     void begin(Caller caller, long number, long intendedNanos) throws InterruptedException;
   }

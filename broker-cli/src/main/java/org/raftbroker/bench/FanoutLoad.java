@@ -9,7 +9,10 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicIntegerArray;
 import org.raftbroker.client.Publisher;
 
-/**  A workload in which publishers and many subscribers, spread over the nodes, share one subject. A message is settled when every subscriber has received it, so the slowest subscriber determines the measured rate. Messages carry their scheduled send time, so the latency is end to end.
+/**
+ * A workload in which publishers and many subscribers, spread over the nodes, share one subject. A
+ * message is settled when every subscriber has received it, so the slowest subscriber determines
+ * the measured rate. Messages carry their scheduled send time, so the latency is end to end.
  */
 final class FanoutLoad implements Load {
   private final List<Caller> callers = new ArrayList<>();

@@ -9,7 +9,9 @@ import java.nio.file.StandardOpenOption;
 import java.util.Arrays;
 import java.util.concurrent.TimeUnit;
 
-/**  Measures how long this machine takes to write 4 KiB durably. This latency is needed to compare publish rates between machines, because disk latencies differ by a factor of thirty.
+/**
+ * Measures how long this machine takes to write 4 KiB durably. This latency is needed to compare
+ * publish rates between machines, because disk latencies differ by a factor of thirty.
  */
 public final class FsyncProbe {
   private static final int BLOCK_BYTES = 4096;

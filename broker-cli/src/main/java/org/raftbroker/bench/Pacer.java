@@ -1,6 +1,10 @@
 package org.raftbroker.bench;
 
-/**  Decides when each request frame is sent. In an open loop, frames are sent at fixed intervals even if responses are slow, and latency is measured from the scheduled time. Measuring from the actual send time would hide the delay caused by slow responses. In a closed loop, frames are sent immediately. Not thread-safe.
+/**
+ * Decides when each request frame is sent. In an open loop, frames are sent at fixed intervals even
+ * if responses are slow, and latency is measured from the scheduled time. Measuring from the actual
+ * send time would hide the delay caused by slow responses. In a closed loop, frames are sent
+ * immediately. Not thread-safe.
  */
 final class Pacer {
   private final double intervalNanos;

@@ -36,10 +36,12 @@ final class PublishLoad implements Load {
     CompletableFuture<Long> publish(String subject, ByteString body) throws InterruptedException;
   }
 
-  /** 
- * @param outstanding maximum number of in-flight messages across all clients; if it is lower than the number of clients, some clients are not used
- * @param limit total number of messages to publish as fast as possible; {@link Long#MAX_VALUE} to publish until stopped, at the configured rate
- */
+  /**
+   * @param outstanding maximum number of in-flight messages across all clients; if it is lower than
+   *     the number of clients, some clients are not used
+   * @param limit total number of messages to publish as fast as possible; {@link Long#MAX_VALUE} to
+   *     publish until stopped, at the configured rate
+   */
   PublishLoad(
       Clients clients,
       BenchSettings settings,

@@ -3,7 +3,10 @@ package org.raftbroker.bench;
 import java.time.Duration;
 import java.util.List;
 
-/**  How long a load runs before the measurement. A JVM that has just started is several times slower. On two cores, three nodes and the load generator need a minute or more for JIT compilation.
+/**
+ * How long a load runs before the measurement. A JVM that has just started is several times slower.
+ * On two cores, three nodes and the load generator need a minute or more for JIT compilation.
+ *
  * @param atLeast minimum duration
  * @param atMost maximum duration, which applies if the rate keeps rising
  */

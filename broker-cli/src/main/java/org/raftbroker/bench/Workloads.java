@@ -41,8 +41,7 @@ public record Workloads(BenchSettings settings, PrintStream progress) {
     }
   }
 
-  /**  Publishes {@code messages} messages, spread over all subjects, then fetches them by ID.
- */
+  /** Publishes {@code messages} messages, spread over all subjects, then fetches them by ID. */
   public BenchResult fetch(int outstanding, int messages) {
     require(
         outstanding >= 1 && messages >= settings.subjects(),
@@ -57,8 +56,10 @@ public record Workloads(BenchSettings settings, PrintStream progress) {
     }
   }
 
-  /**  Publishes {@code messages} messages, spread over all subjects, then repeatedly reads whole subjects.
- */
+  /**
+   * Publishes {@code messages} messages, spread over all subjects, then repeatedly reads whole
+   * subjects.
+   */
   public BenchResult subscribe(int subscribers, int messages, boolean batches) {
     require(
         subscribers >= 1 && messages >= settings.subjects(),

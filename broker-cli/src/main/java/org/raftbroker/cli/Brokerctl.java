@@ -53,7 +53,9 @@ import picocli.CommandLine.ParentCommand;
 import picocli.CommandLine.ScopeType;
 import picocli.CommandLine.UnmatchedArgumentException;
 
-/**  The command-line tool. It parses the arguments, runs a command and exits with the command's exit code.
+/**
+ * The command-line tool. It parses the arguments, runs a command and exits with the command's exit
+ * code.
  */
 @Command(
     name = "brokerctl",

@@ -1,4 +1,6 @@
-/**  {@code brokerctl}, the command-line tool. Each command has a class, in the subpackage for its feature. The tool uses only the public API, not server internals.
+/**
+ * {@code brokerctl}, the command-line tool. Each command has a class, in the subpackage for its
+ * feature. The tool uses only the public API, not server internals.
  */
 @NullMarked
 package org.raftbroker.cli;

@@ -136,8 +136,10 @@ public final class MemoryBroker implements AutoCloseable {
     cluster = joined;
   }
 
-  /**  Drops the response to the next cluster change. The change is applied, and then {@code meanwhile} runs.
- */
+  /**
+   * Drops the response to the next cluster change. The change is applied, and then {@code
+   * meanwhile} runs.
+   */
   public void loseNextChange(Runnable meanwhile) {
     untilResponseIsLost = meanwhile;
   }

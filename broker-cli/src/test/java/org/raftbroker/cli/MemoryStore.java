@@ -114,8 +114,10 @@ public final class MemoryStore {
     return listeners.size();
   }
 
-  /**  Replays the messages starting at an ID, calls {@code atHead} with the highest ID, and then delivers new messages.
- */
+  /**
+   * Replays the messages starting at an ID, calls {@code atHead} with the highest ID, and then
+   * delivers new messages.
+   */
   synchronized void subscribe(
       String subject, long fromId, Consumer<MessageResponse> listener, Consumer<Long> atHead) {
     check(subject);
@@ -164,8 +166,7 @@ public final class MemoryStore {
     return logs.computeIfAbsent(subject, name -> new Log());
   }
 
-  /**  Returns the sorted names that follow {@code name}, including subjects that were only read.
- */
+  /** Returns the sorted names that follow {@code name}, including subjects that were only read. */
   List<String> namesAfter(String name) {
     return List.copyOf(logs.tailMap(name, false).keySet());
   }

@@ -177,8 +177,7 @@ final class TenantIsolationTest {
     assertThat(leader.shard.reserve(own, 1).join()).isEqualTo(1_001);
   }
 
-  /**  Regression test: beyond 512 ID floors, all subjects ended up sharing a single floor.
- */
+  /** Regression test: beyond 512 ID floors, all subjects ended up sharing a single floor. */
   @Test
   void mergesIdFloorsOnlyForSubjectsWithSameFirstToken() {
     for (int i = 1; i <= 520; i++) {

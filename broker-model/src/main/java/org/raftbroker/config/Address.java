@@ -5,8 +5,7 @@ import java.net.URISyntaxException;
 import java.util.Optional;
 import java.util.Set;
 
-/**  A host and port. An IPv6 host is stored without brackets.
- */
+/** A host and port. An IPv6 host is stored without brackets. */
 public record Address(String host, int port) {
   private static final Set<String> WILDCARDS = Set.of("0.0.0.0", "::", "0:0:0:0:0:0:0:0", "*");
 

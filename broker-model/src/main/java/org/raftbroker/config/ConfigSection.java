@@ -6,7 +6,11 @@ import java.time.Duration;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/**  A configuration section, from which a config record reads its values. If a value is invalid, the getter records a validation error and returns the default. This allows startup to report all errors at once. Unknown keys are rejected with a suggestion of the closest known key. 
+/**
+ * A configuration section, from which a config record reads its values. If a value is invalid, the
+ * getter records a validation error and returns the default. This allows startup to report all
+ * errors at once. Unknown keys are rejected with a suggestion of the closest known key.
+ *
  * <p>Not thread-safe: the configuration is read on one thread at startup.
  */
 public interface ConfigSection {

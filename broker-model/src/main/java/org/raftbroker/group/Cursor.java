@@ -9,10 +9,19 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/**  A group's position in one subject. Every ID up to {@link #passedId} is settled unless it is explicitly recorded as open (unsettled). In an ordered group, only {@code passedId} itself can be open, so the state reduces to a position, an attempt counter and the time of the next attempt. 
- * <p>The cursor tracks unsettled IDs rather than acknowledgements above a low watermark. A failing message in an unordered group therefore takes one slot, no matter how many messages overtake it. 
- * <p>An open ID takes 32 bytes of heap and about 6 bytes on disk. Failure reasons can be a hundred times larger, so they are stored in separate rows. 
- * <p>Confined to the thread that loaded the cursor. Every replica and the leader's dispatcher apply the same updates to their own copies.
+/**
+ * A group's position in one subject. Every ID up to {@link #passedId} is settled unless it is
+ * explicitly recorded as open (unsettled). In an ordered group, only {@code passedId} itself can be
+ * open, so the state reduces to a position, an attempt counter and the time of the next attempt.
+ *
+ * <p>The cursor tracks unsettled IDs rather than acknowledgements above a low watermark. A failing
+ * message in an unordered group therefore takes one slot, no matter how many messages overtake it.
+ *
+ * <p>An open ID takes 32 bytes of heap and about 6 bytes on disk. Failure reasons can be a hundred
+ * times larger, so they are stored in separate rows.
+ *
+ * <p>Confined to the thread that loaded the cursor. Every replica and the leader's dispatcher apply
+ * the same updates to their own copies.
  */
 public final class Cursor {
   /**
@@ -23,12 +32,16 @@ public final class Cursor {
 
   private static final int MAX_NUMBER_BYTES = 10;
 
-  /**  The delivery state of an unsettled message.
- * @param failures the number of attempts that counted as failed
- * @param suspicions the number of leases that ended without a settlement since a handler last reported a result
- * @param dueMillis the earliest time of the next attempt, in milliseconds since the Unix epoch
- * @param token the token of the durable lease that expires at {@code dueMillis}, or 0 if there is none
- */
+  /**
+   * The delivery state of an unsettled message.
+   *
+   * @param failures the number of attempts that counted as failed
+   * @param suspicions the number of leases that ended without a settlement since a handler last
+   *     reported a result
+   * @param dueMillis the earliest time of the next attempt, in milliseconds since the Unix epoch
+   * @param token the token of the durable lease that expires at {@code dueMillis}, or 0 if there is
+   *     none
+   */
   public record Open(long id, int failures, int suspicions, long dueMillis, long token) {
     /** Returns the state of a message for which no worker has reported a result. */
     public static Open untried(long id) {
@@ -115,8 +128,7 @@ public final class Cursor {
     }
   }
 
-  /**  Stops tracking the resent messages. Called after they have been dead-lettered again.
- */
+  /** Stops tracking the resent messages. Called after they have been dead-lettered again. */
   public void clearResent() {
     resentId = 0;
     replayId = 0;
@@ -184,15 +196,20 @@ public final class Cursor {
     return group.isOrdered() ? firstId() : passedId + MAX_OPEN - open.size();
   }
 
-  /**  Applies a cursor update. Returns false and leaves the cursor unchanged if the update is rejected.
- */
+  /**
+   * Applies a cursor update. Returns false and leaves the cursor unchanged if the update is
+   * rejected.
+   */
   public boolean apply(Group group, Step step) {
     return apply(group, step, id -> {});
   }
 
-  /**  Applies a cursor update. Returns false and leaves the cursor unchanged if the update is rejected.
- * @param forgiven called with each ID whose recorded failures are cleared by the update
- */
+  /**
+   * Applies a cursor update. Returns false and leaves the cursor unchanged if the update is
+   * rejected.
+   *
+   * @param forgiven called with each ID whose recorded failures are cleared by the update
+   */
   public boolean apply(Group group, Step step, LongConsumer forgiven) {
     long id = step.id();
     Open before = unsettled(id);

@@ -8,12 +8,17 @@ import org.raftbroker.message.Tenants;
 import org.raftbroker.proto.log.LogGroup;
 import org.raftbroker.proto.log.LogGroupSettings;
 
-/**  One shard's view of a consumer group, which is a queue over a set of subjects. Shard 0 holds the authoritative definition, and the other shards hold copies. Identifiers are random, so that no counter needs to be kept after a group is deleted.
+/**
+ * One shard's view of a consumer group, which is a queue over a set of subjects. Shard 0 holds the
+ * authoritative definition, and the other shards hold copies. Identifiers are random, so that no
+ * counter needs to be kept after a group is deleted.
+ *
  * @param settings the settings, with all fields set
  * @param id the identifier under which dead letters are stored; generated when the group is created
  * @param epoch the identifier under which cursors are stored; regenerated on each group-wide seek
  * @param revision an identifier that is regenerated on each change; never {@link #NO_REVISION}
- * @param startMillis the group's start time. For a subject without a cursor, delivery starts at the first message published at or after this log time
+ * @param startMillis the group's start time. For a subject without a cursor, delivery starts at the
+ *     first message published at or after this log time
  */
 public record Group(
     String name,
@@ -35,8 +40,10 @@ public record Group(
 
   private static final int FAIR_BUCKETS = 256;
 
-  /**  The number of quota slots charged for a group with fair scheduling. Such a group costs extra because its index buckets use far more memory than a subject pattern does.
- */
+  /**
+   * The number of quota slots charged for a group with fair scheduling. Such a group costs extra
+   * because its index buckets use far more memory than a subject pattern does.
+   */
   private static final int FAIR_GROUP_SLOTS = 16;
 
   public static long revisionOf(@Nullable Group group) {
@@ -105,8 +112,11 @@ public record Group(
     return settings.getFairnessDepth() == 0 ? 1 : FAIR_BUCKETS;
   }
 
-  /**  Returns a subject's bucket in the pending-work index. Fairness keys (shares) are hashed to buckets. This lets the leader keep one key's large backlog from starving other keys, without tracking every key (McKenney, Stochastic Fairness Queueing, 1990).
- */
+  /**
+   * Returns a subject's bucket in the pending-work index. Fairness keys (shares) are hashed to
+   * buckets. This lets the leader keep one key's large backlog from starving other keys, without
+   * tracking every key (McKenney, Stochastic Fairness Queueing, 1990).
+   */
   public int bucket(Subject subject) {
     return Math.floorMod(share(subject).hashCode(), buckets());
   }

@@ -2,7 +2,9 @@ package org.raftbroker.group;
 
 import java.util.Arrays;
 
-/**  A cursor's open (unsettled) IDs and their delivery state, sorted by ID. They are packed into one array, because every replica decodes them for each log entry that touches the cursor.
+/**
+ * A cursor's open (unsettled) IDs and their delivery state, sorted by ID. They are packed into one
+ * array, because every replica decodes them for each log entry that touches the cursor.
  */
 final class OpenIds {
   private static final int FIELDS = 4;

@@ -3,9 +3,13 @@ package org.raftbroker.group;
 import java.util.Arrays;
 import org.raftbroker.message.Subject;
 
-/**  An entry in the pending-work index, which records that a group has unsettled messages in a subject. Entries sort in row key order.
+/**
+ * An entry in the pending-work index, which records that a group has unsettled messages in a
+ * subject. Entries sort in row key order.
+ *
  * @param bucket see {@link Group#bucket}
- * @param dueMillis a lower bound on the messages' due times, in milliseconds since the Unix epoch. Only a {@code SCHEDULE} step raises this bound; settlements do not
+ * @param dueMillis a lower bound on the messages' due times, in milliseconds since the Unix epoch.
+ *     Only a {@code SCHEDULE} step raises this bound; settlements do not
  */
 public record Pending(long epoch, int bucket, long dueMillis, Subject subject)
     implements Comparable<Pending> {

@@ -2,8 +2,12 @@ package org.raftbroker.group;
 
 import org.jspecify.annotations.Nullable;
 
-/**  A group's progress in one shard. The counters are documented on {@code GroupDescription} in the public API.
- * @param searchedName the subject name after which the scan for pending work resumes, or null if the scan is complete. The scan covers subjects that predate the group's epoch
+/**
+ * A group's progress in one shard. The counters are documented on {@code GroupDescription} in the
+ * public API.
+ *
+ * @param searchedName the subject name after which the scan for pending work resumes, or null if
+ *     the scan is complete. The scan covers subjects that predate the group's epoch
  */
 public record Progress(
     long backlog,

@@ -5,14 +5,19 @@ import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogDeadLetter;
 
-/**  A single change to a group's state in one subject.
- * @param attempt the delivery attempt that this step completes; the step is rejected if this is not the message's current attempt
- * @param toId for {@code SKIP}, {@code SUSPECT} and {@code SCHEDULE}, the last ID that the step covers
+/**
+ * A single change to a group's state in one subject.
+ *
+ * @param attempt the delivery attempt that this step completes; the step is rejected if this is not
+ *     the message's current attempt
+ * @param toId for {@code SKIP}, {@code SUSPECT} and {@code SCHEDULE}, the last ID that the step
+ *     covers
  * @param dueMillis the time of the next attempt, in milliseconds since the Unix epoch
  * @param resentBytes for {@code RESEND}, the size of the dead letter
  * @param token for {@code HOLD}, the lease token
  * @param reason the failure reason
- * @param deadLetter for {@code DEAD_LETTER}, the dead letter. It includes the content, because the message may no longer be in the store
+ * @param deadLetter for {@code DEAD_LETTER}, the dead letter. It includes the content, because the
+ *     message may no longer be in the store
  */
 public record Step(
     Kind kind,

@@ -6,7 +6,11 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.peer.PeerRefusal;
 
-/**  An error that is returned to the client. It carries a machine-readable reason, a human-readable message and metadata. The message states the offending input, the limit, and how to fix the problem. The metadata holds details such as the original ID for {@link Reason#IDEMPOTENCY_KEY_REUSED}. Not used for internal errors.
+/**
+ * An error that is returned to the client. It carries a machine-readable reason, a human-readable
+ * message and metadata. The message states the offending input, the limit, and how to fix the
+ * problem. The metadata holds details such as the original ID for {@link
+ * Reason#IDEMPOTENCY_KEY_REUSED}. Not used for internal errors.
  */
 public final class BrokerException extends RuntimeException {
   private static final long serialVersionUID = 1L;

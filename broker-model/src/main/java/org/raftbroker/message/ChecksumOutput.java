@@ -7,7 +7,9 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.zip.Checksum;
 
-/**  Feeds bytes to a checksum without copying them. The JDK copies read-only buffers before checksumming them, and those copies used to account for a fifth of a node's allocations.
+/**
+ * Feeds bytes to a checksum without copying them. The JDK copies read-only buffers before
+ * checksumming them, and those copies used to account for a fifth of a node's allocations.
  */
 public final class ChecksumOutput extends ByteOutput {
   private final Checksum checksum;

@@ -25,8 +25,10 @@ public final class FeatureLevel {
     return ISOLATION;
   }
 
-  /**  Returns an error message stating that {@code what} requires a higher feature level than this binary supports.
- */
+  /**
+   * Returns an error message stating that {@code what} requires a higher feature level than this
+   * binary supports.
+   */
   public static String tooHigh(String what, int level) {
     return String.format(
         "%s has feature level %s, but this version of RaftBroker supports only up to level %s; run"

@@ -1,12 +1,18 @@
 package org.raftbroker.message;
 
-/**  The mapping from subjects to shards. Shards are split in numerical order, and each new shard takes the next unused number. The initial and current shard counts therefore fully define the mapping (Litwin, Linear Hashing, 1980). Immutable.
+/**
+ * The mapping from subjects to shards. Shards are split in numerical order, and each new shard
+ * takes the next unused number. The initial and current shard counts therefore fully define the
+ * mapping (Litwin, Linear Hashing, 1980). Immutable.
+ *
  * @param first the initial shard count
  * @param count the current shard count; at least {@code first}
  */
 public record Layout(int first, int count) {
-  /**  Maximum number of shards. Each node keeps some threads and memory for every shard, even if it hosts no replica of that shard.
- */
+  /**
+   * Maximum number of shards. Each node keeps some threads and memory for every shard, even if it
+   * hosts no replica of that shard.
+   */
   public static final int MAX_SHARDS = 64;
 
   public Layout {
@@ -48,8 +54,10 @@ public record Layout(int first, int count) {
     return new HashRange(shard - base(shard), base(shard));
   }
 
-  /**  Returns the shard count at the end of the current round of splits, or of the next round if none is in progress. Each round doubles the count.
- */
+  /**
+   * Returns the shard count at the end of the current round of splits, or of the next round if none
+   * is in progress. Each round doubles the count.
+   */
   public int doubled() {
     return 2 * base(count);
   }

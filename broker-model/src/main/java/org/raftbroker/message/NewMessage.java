@@ -6,11 +6,16 @@ import java.util.Map;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/**  A message that has not been assigned an ID yet.
- * @param expirationSeconds the lifetime, measured from when the leader accepts the message; 0 for no expiration
+/**
+ * A message that has not been assigned an ID yet.
+ *
+ * @param expirationSeconds the lifetime, measured from when the leader accepts the message; 0 for
+ *     no expiration
  * @param idempotency the deduplication key and window, or null for no deduplication
- * @param expectedLastId the expected value of the subject's highest ID, or {@link #ANY_HEAD} for no precondition
- * @param deliverAfterMillis the delivery delay for groups, measured from when the leader accepts the message
+ * @param expectedLastId the expected value of the subject's highest ID, or {@link #ANY_HEAD} for no
+ *     precondition
+ * @param deliverAfterMillis the delivery delay for groups, measured from when the leader accepts
+ *     the message
  */
 public record NewMessage(
     Subject subject,
@@ -52,8 +57,10 @@ public record NewMessage(
   /** Maximum number of UTF-8 bytes per Java char. */
   public static final int UTF8_BYTES_PER_CHAR = 3;
 
-  /**  Returns an upper bound on the message's size in the log. The estimate is also accurate enough for memory accounting.
- */
+  /**
+   * Returns an upper bound on the message's size in the log. The estimate is also accurate enough
+   * for memory accounting.
+   */
   public int estimatedBytes() {
     int chars = subject.name().length();
     for (Map.Entry<String, String> header : headers.entrySet()) {

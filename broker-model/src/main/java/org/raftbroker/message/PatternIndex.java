@@ -7,7 +7,10 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
 
-/**  Finds the values whose pattern matches a subject, with one lookup per subject token. Patterns are indexed by the literal prefix before their first wildcard, so only patterns that share a prefix are scanned linearly. Not thread-safe.
+/**
+ * Finds the values whose pattern matches a subject, with one lookup per subject token. Patterns are
+ * indexed by the literal prefix before their first wildcard, so only patterns that share a prefix
+ * are scanned linearly. Not thread-safe.
  */
 public final class PatternIndex<T> {
   private final Map<String, Set<Item<T>>> itemsByPrefix = new HashMap<>();
@@ -43,9 +46,12 @@ public final class PatternIndex<T> {
     return itemsByPrefix.isEmpty();
   }
 
-  /**  For each pattern that matches the subject, invokes the action on the associated value. The action must not change the index.
- * @return the number of patterns that were compared
- */
+  /**
+   * For each pattern that matches the subject, invokes the action on the associated value. The
+   * action must not change the index.
+   *
+   * @return the number of patterns that were compared
+   */
   public int forEachMatch(Subject subject, Consumer<T> action) {
     int compared = 0;
     String name = subject.name();

@@ -2,8 +2,13 @@ package org.raftbroker.message;
 
 import java.util.List;
 
-/**  A caller's quota in a cluster-wide table, such as the groups or the retention policies. The quota is a quarter of the capacity not used by other callers. This prevents any single caller from filling the table, regardless of the number of callers.
- * @param patterns the subject patterns whose table entries count against the quota; empty for no limit
+/**
+ * A caller's quota in a cluster-wide table, such as the groups or the retention policies. The quota
+ * is a quarter of the capacity not used by other callers. This prevents any single caller from
+ * filling the table, regardless of the number of callers.
+ *
+ * @param patterns the subject patterns whose table entries count against the quota; empty for no
+ *     limit
  */
 public record Share(List<SubjectPattern> patterns) {
   public static final Share UNLIMITED = new Share(List.of());

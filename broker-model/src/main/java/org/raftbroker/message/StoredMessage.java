@@ -1,7 +1,12 @@
 package org.raftbroker.message;
 
-/**  A message with its ID, in the single encoding used for storage, caching and delivery. Encoded once, when its log entry is applied; shared by the store and all subscriptions. Two messages are equal only if they share the same frame instance.
- * @param expiresAtMillis the expiration time, in milliseconds since the Unix epoch; 0 for no expiration
+/**
+ * A message with its ID, in the single encoding used for storage, caching and delivery. Encoded
+ * once, when its log entry is applied; shared by the store and all subscriptions. Two messages are
+ * equal only if they share the same frame instance.
+ *
+ * @param expiresAtMillis the expiration time, in milliseconds since the Unix epoch; 0 for no
+ *     expiration
  * @param frame the encoded {@code MessageResponse}; shared, not a copy, so it must not be changed
  */
 @SuppressWarnings("ArrayRecordComponent")

@@ -93,9 +93,12 @@ public final class SubjectPattern {
     return covers(only(subject));
   }
 
-  /**  Narrows this pattern to the subjects that start with a prefix.
- * @param prefix an empty string, or whole tokens with a trailing dot. This pattern must match at least one subject that starts with the prefix
- */
+  /**
+   * Narrows this pattern to the subjects that start with a prefix.
+   *
+   * @param prefix an empty string, or whole tokens with a trailing dot. This pattern must match at
+   *     least one subject that starts with the prefix
+   */
   public SubjectPattern within(String prefix) {
     int at = 0;
     for (int i = 0; i < prefix.length() && text.charAt(at) != '>'; i++) {

@@ -33,8 +33,10 @@ public final class Tenants {
     return nameByPrefix.getOrDefault(prefixOf(subject), "");
   }
 
-  /**  Returns the name of the tenant that owns every subject matching a pattern, or an empty string if there is no such tenant.
- */
+  /**
+   * Returns the name of the tenant that owns every subject matching a pattern, or an empty string
+   * if there is no such tenant.
+   */
   public String nameOf(SubjectPattern pattern) {
     return nameOf(Subject.accepted(pattern.prefix()));
   }

@@ -5,11 +5,16 @@ import java.util.TreeMap;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogRecovery;
 
-/**  A disaster recovery that rolled a shard back. IDs may have been assigned in the lost history, so a range of IDs is skipped in each subject before the next publish or reservation.
- * @param pointMillis the recovery point, up to which all messages were recovered. In a recovery from the databases, this may be much earlier than the metadata snapshot
+/**
+ * A disaster recovery that rolled a shard back. IDs may have been assigned in the lost history, so
+ * a range of IDs is skipped in each subject before the next publish or reservation.
+ *
+ * @param pointMillis the recovery point, up to which all messages were recovered. In a recovery
+ *     from the databases, this may be much earlier than the metadata snapshot
  * @param logMillis the log time just after the last recovered entry
  * @param timeMillis the wall-clock time of the recovery; history since the recovery point is lost
- * @param skippedIds the number of IDs skipped in each subject that is not listed in {@code busySubjects}
+ * @param skippedIds the number of IDs skipped in each subject that is not listed in {@code
+ *     busySubjects}
  * @param busySubjects the larger skip counts of high-throughput subjects, keyed by subject name
  * @param isDrill whether the original cluster still runs, and still owns the databases
  */
@@ -28,8 +33,9 @@ public record Recovery(
     return busySubjects.getOrDefault(subject.name(), skippedIds);
   }
 
-  /**  Returns whether a publish time falls within the period whose history was lost in this recovery.
- */
+  /**
+   * Returns whether a publish time falls within the period whose history was lost in this recovery.
+   */
   public boolean hasLost(long publishedAtMillis) {
     return pointMillis < publishedAtMillis && publishedAtMillis < timeMillis;
   }

@@ -12,14 +12,21 @@ import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.proto.log.LogRetention;
 
-/**  One shard's view of the retention policies. Shard 0 holds the authoritative version, and the other shards hold copies.
+/**
+ * One shard's view of the retention policies. Shard 0 holds the authoritative version, and the
+ * other shards hold copies.
+ *
  * @param version incremented on each policy change
  * @param policies the policies; a subject is governed by the first matching policy
  * @param changedAtMillis the log time at which this shard received this version
- * @param floors the ID floors: for each pattern, the highest ID used by any matching subject that was deleted by retention. Floors outlive their policies, because IDs must never repeat
- * @param restoreFloor an exclusive lower bound on new IDs in all subjects, or 0 if the shard was never restored. After a restore performed by release 1.1, the value is {@link #UNDECIDED} until the next entry is applied
+ * @param floors the ID floors: for each pattern, the highest ID used by any matching subject that
+ *     was deleted by retention. Floors outlive their policies, because IDs must never repeat
+ * @param restoreFloor an exclusive lower bound on new IDs in all subjects, or 0 if the shard was
+ *     never restored. After a restore performed by release 1.1, the value is {@link #UNDECIDED}
+ *     until the next entry is applied
  * @param recoveries the recoveries of this shard, oldest first
- * @param isPaused whether all removal rules are suspended. A recovery suspends them until an operator resumes them
+ * @param isPaused whether all removal rules are suspended. A recovery suspends them until an
+ *     operator resumes them
  */
 public record Retention(
     long version,
@@ -47,8 +54,10 @@ public record Retention(
    */
   private static final int MERGE_THRESHOLD = 2 * MAX_POLICIES;
 
-  /**  The number of ID floors that a tenant may have before they can be merged, regardless of other tenants' usage.
- */
+  /**
+   * The number of ID floors that a tenant may have before they can be merged, regardless of other
+   * tenants' usage.
+   */
   private static final int FLOORS_PER_TENANT = 16;
 
   /**
@@ -188,12 +197,17 @@ public record Retention(
     return recoveries.stream().anyMatch(Recovery::isDrill);
   }
 
-  /**  Returns a copy with the ID floor raised, so that the IDs of a subject being deleted are never reused. Other tenants' floors are not raised.
- * @param subjects the pattern of the subject's policy
- * @param tenantPrefix the prefix of the subject's tenant, or empty if it has none. Floors without a tenant are grouped for merging by their first token
- * @param id the subject's highest ID
- * @return the updated state, or null if the floor table is full, in which case the subject must not be deleted
- */
+  /**
+   * Returns a copy with the ID floor raised, so that the IDs of a subject being deleted are never
+   * reused. Other tenants' floors are not raised.
+   *
+   * @param subjects the pattern of the subject's policy
+   * @param tenantPrefix the prefix of the subject's tenant, or empty if it has none. Floors without
+   *     a tenant are grouped for merging by their first token
+   * @param id the subject's highest ID
+   * @return the updated state, or null if the floor table is full, in which case the subject must
+   *     not be deleted
+   */
   public @Nullable Retention withTenantFloor(
       SubjectPattern subjects, String tenantPrefix, long id) {
     String pattern = subjects.within(tenantPrefix).toString();

@@ -12,8 +12,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
-/**  Runs the iterations (steps) of one background task, and records whether they succeed. The owner of the task decides when, and on which thread, a step runs. 
- * <p>A task has a <em>problem</em> if it has been failing for {@link #GRACE_PERIOD}, if it recently hit a bug, or if no step has finished within its timeout. The timeout also detects a task that is no longer scheduled. Thread-safe; no lock is held while a step runs.
+/**
+ * Runs the iterations (steps) of one background task, and records whether they succeed. The owner
+ * of the task decides when, and on which thread, a step runs.
+ *
+ * <p>A task has a <em>problem</em> if it has been failing for {@link #GRACE_PERIOD}, if it recently
+ * hit a bug, or if no step has finished within its timeout. The timeout also detects a task that is
+ * no longer scheduled. Thread-safe; no lock is held while a step runs.
  */
 public final class BackgroundTask {
   private static final Logger log = LoggerFactory.getLogger(BackgroundTask.class);
@@ -24,8 +29,10 @@ public final class BackgroundTask {
    */
   static final Duration GRACE_PERIOD = Duration.ofSeconds(10);
 
-  /**  The interval at which a persistent problem is logged. A task is also reported as unhealthy for this long after a programming error.
- */
+  /**
+   * The interval at which a persistent problem is logged. A task is also reported as unhealthy for
+   * this long after a programming error.
+   */
   static final Duration REPORT_PERIOD = Duration.ofMinutes(5);
 
   /**
@@ -141,8 +148,11 @@ public final class BackgroundTask {
         : thrown;
   }
 
-  /**  Distinguishes programming errors from outages, which have checked or dedicated exception types. An {@link IllegalStateException} in a future is not a bug, because a replica that is starting or stopping fails proposals with that exception.
- */
+  /**
+   * Distinguishes programming errors from outages, which have checked or dedicated exception types.
+   * An {@link IllegalStateException} in a future is not a bug, because a replica that is starting
+   * or stopping fails proposals with that exception.
+   */
   private static boolean isBug(Throwable thrown) {
     Throwable cause = unwrap(thrown);
     return cause instanceof Error

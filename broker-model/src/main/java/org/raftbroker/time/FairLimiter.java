@@ -7,7 +7,10 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 
-/**  Limits the number of concurrent tasks, and starts waiting tasks round-robin by key, usually a tenant. One key's backlog can therefore put only a few tasks ahead of other keys or other users of the executor. Thread-safe and non-blocking.
+/**
+ * Limits the number of concurrent tasks, and starts waiting tasks round-robin by key, usually a
+ * tenant. One key's backlog can therefore put only a few tasks ahead of other keys or other users
+ * of the executor. Thread-safe and non-blocking.
  */
 public final class FairLimiter {
   private final Executor executor;

@@ -11,8 +11,11 @@ import java.util.random.RandomGenerator;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  The production scheduler.
- * @param threads the executor, for example an event loop; it must not reject tasks until it is shut down
+/**
+ * The production scheduler.
+ *
+ * @param threads the executor, for example an event loop; it must not reject tasks until it is shut
+ *     down
  */
 public record SystemScheduler(ScheduledExecutorService threads, BackgroundTasks tasks)
     implements Scheduler {

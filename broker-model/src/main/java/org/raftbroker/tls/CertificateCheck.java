@@ -55,8 +55,10 @@ final class CertificateCheck extends X509ExtendedTrustManager {
     checkWithoutResumption(chain, engine);
   }
 
-  /**  Verifies the chain and disables session resumption, because a resumed session would keep using the old certificate after a renewal.
- */
+  /**
+   * Verifies the chain and disables session resumption, because a resumed session would keep using
+   * the old certificate after a renewal.
+   */
   private void checkWithoutResumption(X509Certificate[] chain, SSLEngine engine)
       throws CertificateException {
     rule.check(chain);

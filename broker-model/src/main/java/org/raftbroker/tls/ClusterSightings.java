@@ -43,8 +43,7 @@ public final class ClusterSightings {
     }
   }
 
-  /**  Returns the recently seen cluster IDs, keyed by node ID.
- */
+  /** Returns the recently seen cluster IDs, keyed by node ID. */
   public SortedMap<String, String> recent() {
     byNode.values().removeIf(seen -> nanoClock.getAsLong() - seen.nanos > LIFETIME.toNanos());
     SortedMap<String, String> recent = new TreeMap<>();

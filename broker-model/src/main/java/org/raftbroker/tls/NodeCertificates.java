@@ -34,11 +34,14 @@ public final class NodeCertificates {
   private record Loaded(
       Texts texts, Authorities nodes, @Nullable Authorities clients, Instant expires) {}
 
-  /**  Reads the files.
- * @param directory the directory that contains {@code tls.crt}, {@code tls.key}, and the node CAs in {@code ca.crt}
- * @param clientAuthorities the client CAs, or null if client certificates are not accepted
- * @throws IOException if a file cannot be used, or other nodes would reject the certificate
- */
+  /**
+   * Reads the files.
+   *
+   * @param directory the directory that contains {@code tls.crt}, {@code tls.key}, and the node CAs
+   *     in {@code ca.crt}
+   * @param clientAuthorities the client CAs, or null if client certificates are not accepted
+   * @throws IOException if a file cannot be used, or other nodes would reject the certificate
+   */
   public NodeCertificates(
       String cluster, String nodeId, Path directory, @Nullable Path clientAuthorities)
       throws IOException {

@@ -4,9 +4,13 @@ import java.util.List;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/**  The credentials with which a node identifies itself to its peers.
- * @param certificates the node's certificates, or null in an unsecured cluster, where nodes trust each other's claimed names
- * @param clusterId supplies the cluster ID, or an empty string while it is unknown. The ID distinguishes clusters with the same name, such as a restored cluster and its original 
+/**
+ * The credentials with which a node identifies itself to its peers.
+ *
+ * @param certificates the node's certificates, or null in an unsecured cluster, where nodes trust
+ *     each other's claimed names
+ * @param clusterId supplies the cluster ID, or an empty string while it is unknown. The ID
+ *     distinguishes clusters with the same name, such as a restored cluster and its original
  */
 public record NodeCredentials(
     String cluster,
@@ -31,8 +35,10 @@ public record NodeCredentials(
     return !own.isEmpty() && !otherClusterId.isEmpty() && !own.equals(otherClusterId);
   }
 
-  /**  Returns the error message for rejecting a node from a different cluster; see {@link #isForeign}.
- */
+  /**
+   * Returns the error message for rejecting a node from a different cluster; see {@link
+   * #isForeign}.
+   */
   public String foreignNodeMessage(String otherNodeId, String otherClusterId) {
     return String.format(
         "%s belongs to cluster %s, but %s belongs to cluster %s; stop the node of the"

@@ -3,8 +3,7 @@ package org.raftbroker.tls;
 import java.time.Instant;
 import java.util.Locale;
 
-/**  The identity in a verified certificate. The certificate is valid until {@code expires}.
- */
+/** The identity in a verified certificate. The certificate is valid until {@code expires}. */
 public record PeerIdentity(Kind kind, String name, Instant expires) {
   public enum Kind {
     /** Signed by the node CA, with the URI {@code raftbroker://CLUSTER/nodes/NAME}. */

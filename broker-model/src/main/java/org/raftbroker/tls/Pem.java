@@ -54,8 +54,10 @@ public record Pem(Path file, Secret text) {
     return found;
   }
 
-  /**  Returns the private key, which must be an RSA or EC key in PKCS#8 format and must match {@code certificate}.
- */
+  /**
+   * Returns the private key, which must be an RSA or EC key in PKCS#8 format and must match {@code
+   * certificate}.
+   */
   public PrivateKey keyOf(X509Certificate certificate) throws IOException {
     Matcher found = KEY.matcher(text.reveal());
     if (!found.find()) {

@@ -103,8 +103,10 @@ final class MessageFrameTest {
         ByteBuffer.allocate(12 + text.length).putInt(previous).putLong(id).put(text).array());
   }
 
-  /**  Computes a CRC-32C (reflected Castagnoli polynomial). See RFC 3720, appendix B.4, for test vectors.
- */
+  /**
+   * Computes a CRC-32C (reflected Castagnoli polynomial). See RFC 3720, appendix B.4, for test
+   * vectors.
+   */
   private static int crc(byte[] bytes) {
     int crc = -1;
     for (byte b : bytes) {

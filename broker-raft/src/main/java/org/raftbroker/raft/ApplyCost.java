@@ -14,8 +14,14 @@ import org.raftbroker.raft.command.Command.ApplyRetention;
 import org.raftbroker.raft.command.Command.CommandBatch;
 import org.raftbroker.raft.command.Command.SubjectCommand;
 
-/**  Estimates the heap and time that commands take to apply, which their encoded size does not reflect. One unit is the cost of updating one group for one subject: about 1 KiB and 10 microseconds. The first matching group of each subject is not counted, because the entry size limits already bound its cost. Thread-safe; never blocks.
- * @param fanOut returns the number of groups that match a subject (see {@code ShardReader.fanOut}), or 0 on a node without a replica
+/**
+ * Estimates the heap and time that commands take to apply, which their encoded size does not
+ * reflect. One unit is the cost of updating one group for one subject: about 1 KiB and 10
+ * microseconds. The first matching group of each subject is not counted, because the entry size
+ * limits already bound its cost. Thread-safe; never blocks.
+ *
+ * @param fanOut returns the number of groups that match a subject (see {@code ShardReader.fanOut}),
+ *     or 0 on a node without a replica
  * @param shards the number of shards that may apply entries on this node at the same time
  * @param isFinalized whether all nodes are able to split a submission that the leader rejects
  */
@@ -29,8 +35,10 @@ record ApplyCost(ToIntFunction<Subject> fanOut, IntSupplier shards, BooleanSuppl
    */
   private static final int MIXED_VERSION_LIMIT = 65_536;
 
-  /**  After a subject's first message, this many further messages cost one unit. They are cheap because they need no additional heap or disk reads.
- */
+  /**
+   * After a subject's first message, this many further messages cost one unit. They are cheap
+   * because they need no additional heap or disk reads.
+   */
   private static final int REPEATS_PER_UNIT = 8;
 
   /**

@@ -6,9 +6,13 @@ import org.raftbroker.storage.Changes;
 
 /** Receives notifications about the entries that this node's replicas apply. */
 public interface ApplyListener {
-  /**  Called when new messages have been written to the local store and may be delivered. Runs on the shard's apply thread, in log order. A message is reported at most once, unless the replica is rebuilt. Must not block or throw.
- * @param messages the new messages, in ID assignment order; subjects may be interleaved
- */
+  /**
+   * Called when new messages have been written to the local store and may be delivered. Runs on the
+   * shard's apply thread, in log order. A message is reported at most once, unless the replica is
+   * rebuilt. Must not block or throw.
+   *
+   * @param messages the new messages, in ID assignment order; subjects may be interleaved
+   */
   default void onApplied(int shard, List<StoredMessage> messages) {}
 
   /** Called after {@link #onApplied}, on the same thread, with all of the entry's changes. */
@@ -20,8 +24,12 @@ public interface ApplyListener {
    */
   default void onSkippedAhead(int shard) {}
 
-  /**  Called when this node's replica has started or stopped serving; {@link ReplicatedShard.Replica#serves()} already returns the new state. When the replica stops, all entries that it applied have already been reported. When it starts, all subsequent entries will be reported. Thread-safe; must not block or throw.
- */
+  /**
+   * Called when this node's replica has started or stopped serving; {@link
+   * ReplicatedShard.Replica#serves()} already returns the new state. When the replica stops, all
+   * entries that it applied have already been reported. When it starts, all subsequent entries will
+   * be reported. Thread-safe; must not block or throw.
+   */
   default void onReplicaChanged(int shard) {}
 
   /** Returns a listener that notifies the given listeners in order. */

@@ -80,8 +80,11 @@ final class ArchiveReads {
         .thenCompose(response -> check(query, response));
   }
 
-  /**  Retries a failed read, stopping before the corrupt message, which is then treated as lost. This requires the log to record that the message exists. Otherwise the failure is propagated, because omitting the message would make it look expired.
- */
+  /**
+   * Retries a failed read, stopping before the corrupt message, which is then treated as lost. This
+   * requires the log to record that the message exists. Otherwise the failure is propagated,
+   * because omitting the message would make it look expired.
+   */
   private CompletableFuture<MessageRange> withoutDamaged(
       ArchiveQuery query, int maxBytes, Throwable failure) {
     return failure.getCause() instanceof DamagedMessageException damaged
@@ -106,8 +109,10 @@ final class ArchiveReads {
         : completedFuture(before);
   }
 
-  /**  Rechecks a suspected message loss, which may be a false alarm if this replica was lagging. Succeeds if the range's first message has since been removed or skipped, and fails otherwise.
- */
+  /**
+   * Rechecks a suspected message loss, which may be a false alarm if this replica was lagging.
+   * Succeeds if the range's first message has since been removed or skipped, and fails otherwise.
+   */
   private CompletableFuture<Void> confirm(LostRange lost) {
     return replica
         .readBarrier()
@@ -132,8 +137,11 @@ final class ArchiveReads {
     return range != null && range.mustExistAt(now()) && id >= reader.firstId(subject);
   }
 
-  /**  Returns the first evicted ID whose message was published at or after the given time. A lost message also qualifies if it may have been published at or after that time. Returns an ID above {@code evictedId} if there is none.
- */
+  /**
+   * Returns the first evicted ID whose message was published at or after the given time. A lost
+   * message also qualifies if it may have been published at or after that time. Returns an ID above
+   * {@code evictedId} if there is none.
+   */
   CompletableFuture<Long> firstIdAtOrAfter(Subject subject, long evictedId, long timeMillis) {
     return SharedArchive.rejecting(
             archive(subject)

@@ -22,9 +22,12 @@ public interface BackupSource {
 
   CompletableFuture<Void> delete(String checkpointId);
 
-  /**  Reads the committed entries after an index, up to the first split that the caller has not seen.
- * @param shards the shard count known to the caller, which must reflect all earlier splits in this shard's log
- */
+  /**
+   * Reads the committed entries after an index, up to the first split that the caller has not seen.
+   *
+   * @param shards the shard count known to the caller, which must reflect all earlier splits in
+   *     this shard's log
+   */
   CompletableFuture<LogPage> log(String clusterId, int shard, int shards, long afterIndex);
 
   /** A point-in-time copy of a store at a log index. */
@@ -39,10 +42,13 @@ public interface BackupSource {
   /** A checkpoint file. Files with the same tag have the same content. */
   record File(String name, String tag, long bytes) {}
 
-  /**  A page of log entries ending at {@code lastIndex}. Contains only entries that change the store.
- * @param completeUntilMillis the time up to which all acknowledged changes are included; 0 if more entries are available
- * @param newShard the child shard created by the last entry, or 0 if that entry is not a split
- */
+  /**
+   * A page of log entries ending at {@code lastIndex}. Contains only entries that change the store.
+   *
+   * @param completeUntilMillis the time up to which all acknowledged changes are included; 0 if
+   *     more entries are available
+   * @param newShard the child shard created by the last entry, or 0 if that entry is not a split
+   */
   record LogPage(
       List<EncodedEntry> entries, long lastIndex, long completeUntilMillis, int newShard) {}
 

@@ -18,9 +18,20 @@ import org.raftbroker.raft.command.Command.ReplaceGroup;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.Outcome;
 
-/**  The leader side of group commit, which combines local and forwarded submissions into log entries. The cost of an entry is dominated by thread hand-offs rather than bytes. The next entry therefore accumulates while the previous entry is in flight, and is proposed earlier only if it is full. 
- * <p>Every entry passes through this class, which guarantees that a committed entry can be applied. It fills entries up to the {@link ApplyCost} budget, based on the groups that the leader has applied. An entry creates at most one group, so the in-flight entries add at most three groups. A submission that is too costly by itself never reaches the log. It is rejected with {@link Outcome#OUT_OF_ORDER}, which every version interprets as "this attempt changed nothing". The sender then splits the submission. 
- * <p>Thread-safe. The submissions of each origin (producer session) are proposed in arrival order. Cheap submissions overtake costly submissions from other origins.
+/**
+ * The leader side of group commit, which combines local and forwarded submissions into log entries.
+ * The cost of an entry is dominated by thread hand-offs rather than bytes. The next entry therefore
+ * accumulates while the previous entry is in flight, and is proposed earlier only if it is full.
+ *
+ * <p>Every entry passes through this class, which guarantees that a committed entry can be applied.
+ * It fills entries up to the {@link ApplyCost} budget, based on the groups that the leader has
+ * applied. An entry creates at most one group, so the in-flight entries add at most three groups. A
+ * submission that is too costly by itself never reaches the log. It is rejected with {@link
+ * Outcome#OUT_OF_ORDER}, which every version interprets as "this attempt changed nothing". The
+ * sender then splits the submission.
+ *
+ * <p>Thread-safe. The submissions of each origin (producer session) are proposed in arrival order.
+ * Cheap submissions overtake costly submissions from other origins.
  */
 final class EntryQueue {
   /**
@@ -29,8 +40,12 @@ final class EntryQueue {
    */
   private static final int MAX_FULL_IN_FLIGHT = 3;
 
-  /**  The per-message apply cost above which submissions are throttled. After a full entry exceeds this cost, similar submissions are delayed for as long as that entry took. Commits do not wait for followers to apply entries, so followers would otherwise fall behind and delay reads for all tenants.
- */
+  /**
+   * The per-message apply cost above which submissions are throttled. After a full entry exceeds
+   * this cost, similar submissions are delayed for as long as that entry took. Commits do not wait
+   * for followers to apply entries, so followers would otherwise fall behind and delay reads for
+   * all tenants.
+   */
   private static final long HIGH_FAN_OUT = 16;
 
   private static final long MAX_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(250);

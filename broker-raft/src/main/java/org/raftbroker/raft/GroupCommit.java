@@ -26,10 +26,24 @@ import org.raftbroker.storage.OriginState;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.time.Scheduler;
 
-/**  Batches this node's requests for one shard into submissions, and retries each submission at the leader until it has been applied exactly once. The next submission accumulates while the previous submission is in flight; an idle shard sends immediately. 
- * <p>Retries are safe because a submission is identified by its origin (a producer session ID) and sequence number, and the shard applies each submission once and in order. A submission's outcome is unknown only if this node abandons it. Later submissions then use a new origin, because the shard would keep waiting for the old origin's missing sequence number. 
- * <p>After a split, requests for the child shard must not overtake requests that are in flight to the parent. Both shards therefore hold back new requests until all in-flight batches have completed. Only the parent can complete those batches, because it holds the deduplication state. The requests in the parent's queue that belong to the child are then moved to the front of the child's queue. 
- * <p>Thread-safe. State is guarded by "this". No future is completed while the lock is held, because completions run callbacks.
+/**
+ * Batches this node's requests for one shard into submissions, and retries each submission at the
+ * leader until it has been applied exactly once. The next submission accumulates while the previous
+ * submission is in flight; an idle shard sends immediately.
+ *
+ * <p>Retries are safe because a submission is identified by its origin (a producer session ID) and
+ * sequence number, and the shard applies each submission once and in order. A submission's outcome
+ * is unknown only if this node abandons it. Later submissions then use a new origin, because the
+ * shard would keep waiting for the old origin's missing sequence number.
+ *
+ * <p>After a split, requests for the child shard must not overtake requests that are in flight to
+ * the parent. Both shards therefore hold back new requests until all in-flight batches have
+ * completed. Only the parent can complete those batches, because it holds the deduplication state.
+ * The requests in the parent's queue that belong to the child are then moved to the front of the
+ * child's queue.
+ *
+ * <p>Thread-safe. State is guarded by "this". No future is completed while the lock is held,
+ * because completions run callbacks.
  */
 final class GroupCommit {
   /** Maximum number of full submissions in flight: half of the shard's deduplication window. */
@@ -76,9 +90,10 @@ final class GroupCommit {
 
   private record Child(HashRange range, GroupCommit commit) {}
 
-  /** 
- * @param diskPendingBytes maps the shard count to the per-shard limit on unacknowledged bytes that the disk can accommodate
- */
+  /**
+   * @param diskPendingBytes maps the shard count to the per-shard limit on unacknowledged bytes
+   *     that the disk can accommodate
+   */
   GroupCommit(
       int shard,
       ReplicatedShard.Context shared,
@@ -317,8 +332,11 @@ final class GroupCommit {
     return attempts;
   }
 
-  /**  Returns whether a full submission may be sent while others are in flight. In-flight data must be limited because a submission with large messages can far exceed the batch size, and the leader holds all nodes' submissions in memory.
- */
+  /**
+   * Returns whether a full submission may be sent while others are in flight. In-flight data must
+   * be limited because a submission with large messages can far exceed the batch size, and the
+   * leader holds all nodes' submissions in memory.
+   */
   private boolean mayFillAnotherBatch() {
     return queue.bytes() >= config.maxBatchBytes()
         && !inFlightBatches.getLast().batch.selection.isCostly

@@ -181,8 +181,10 @@ final class LeaderSearch {
     return contact.silentMillis();
   }
 
-  /**  Copies the local replica's view of the leader. If the replica later stops serving, the search starts with that leader. Returns whether the leader has changed.
- */
+  /**
+   * Copies the local replica's view of the leader. If the replica later stops serving, the search
+   * starts with that leader. Returns whether the leader has changed.
+   */
   private synchronized boolean adopt(@Nullable String ownLeader) {
     boolean isNew = !Objects.equals(ownLeader, adopted);
     adopted = ownLeader;

@@ -4,8 +4,17 @@ import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import org.raftbroker.time.Scheduler;
 
-/**  Decides how long to delay a batch so that more requests can join it. Each batch is sent in one round, which is a log entry or a read barrier. A round costs about the same regardless of its size, and synchronous callers send their next request as soon as they get a response. The next round therefore waits for those callers, but never longer than the previous round took. 
- * <p>Lingering does not help asynchronous traffic. Such requests keep arriving during a round, whereas synchronous callers are blocked. A batch therefore lingers only if few requests arrived during the previous round. By contrast, Kafka's {@code linger.ms} and PostgreSQL's {@code commit_delay} are fixed delays. 
+/**
+ * Decides how long to delay a batch so that more requests can join it. Each batch is sent in one
+ * round, which is a log entry or a read barrier. A round costs about the same regardless of its
+ * size, and synchronous callers send their next request as soon as they get a response. The next
+ * round therefore waits for those callers, but never longer than the previous round took.
+ *
+ * <p>Lingering does not help asynchronous traffic. Such requests keep arriving during a round,
+ * whereas synchronous callers are blocked. A batch therefore lingers only if few requests arrived
+ * during the previous round. By contrast, Kafka's {@code linger.ms} and PostgreSQL's {@code
+ * commit_delay} are fixed delays.
+ *
  * <p>Guarded by its owner's lock.
  */
 final class Linger {
@@ -20,12 +29,18 @@ final class Linger {
    */
   private static final int MIN_MESSAGES = 4;
 
-  /**  The threshold for detecting synchronous callers. It applies to the ratio of the messages in a batch to the messages that arrived while the batch was in flight. A higher ratio indicates synchronous callers.
- */
+  /**
+   * The threshold for detecting synchronous callers. It applies to the ratio of the messages in a
+   * batch to the messages that arrived while the batch was in flight. A higher ratio indicates
+   * synchronous callers.
+   */
   private static final int FEW_ARRIVALS_RATIO = 3;
 
-  /**  The number of rounds after which lingering is tried even though traffic looks asynchronous. Two alternating groups of synchronous callers look like steady traffic, and a single delay merges them into one batch.
- */
+  /**
+   * The number of rounds after which lingering is tried even though traffic looks asynchronous. Two
+   * alternating groups of synchronous callers look like steady traffic, and a single delay merges
+   * them into one batch.
+   */
   private static final int ROUNDS_BETWEEN_TRIALS = 16;
 
   private static final long MAX_NANOS = TimeUnit.MILLISECONDS.toNanos(5);

@@ -22,7 +22,10 @@ import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.SubjectState;
 import org.raftbroker.time.FairLimiter;
 
-/**  Serves a shard's reads from the local replica, without failing over to other replicas. Messages come from the local store, or from the archive if they were evicted. Reads that need the latest state first wait for the leader's commit index to be applied.
+/**
+ * Serves a shard's reads from the local replica, without failing over to other replicas. Messages
+ * come from the local store, or from the archive if they were evicted. Reads that need the latest
+ * state first wait for the leader's commit index to be applied.
  */
 final class LocalReplica implements ShardQueries {
   /** Maximum number of concurrent disk reads, which is enough to keep the disk threads busy. */

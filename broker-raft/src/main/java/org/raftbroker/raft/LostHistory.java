@@ -103,8 +103,10 @@ public record LostHistory(long pointMillis, long untilMillis, Gap ids, long rese
     return UNKNOWN;
   }
 
-  /**  Returns whether an ID lies in the skipped range. The last skipped ID is excluded, because resuming after it means starting at the first new message, which loses nothing.
- */
+  /**
+   * Returns whether an ID lies in the skipped range. The last skipped ID is excluded, because
+   * resuming after it means starting at the first new message, which loses nothing.
+   */
   boolean containsId(long id) {
     return ids.fromId() <= id && id < ids.toId();
   }

@@ -3,9 +3,12 @@ package org.raftbroker.raft;
 import java.util.Collection;
 import java.util.Set;
 
-/**  A replica's state in its Raft group.
+/**
+ * A replica's state in its Raft group.
+ *
  * @param term the highest term that the replica has seen
- * @param leads whether the replica is the leader in that term and has learned of all entries committed in earlier terms
+ * @param leads whether the replica is the leader in that term and has learned of all entries
+ *     committed in earlier terms
  * @param committedIndex the highest log index that the replica knows to be committed
  * @param formerVoters the previous voters while a membership change is in progress; otherwise empty
  */

@@ -6,8 +6,16 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/**  Determines a shard's commit index. A replica that has applied this index has everything that was acknowledged before the call (ReadIndex; Ongaro's Raft thesis, section 6.4). The leader's commit index is valid only if that node is still the leader, so a majority of voters must confirm that they have seen no higher term. The local replica counts as one of these voters, so with three voters a single query is enough. 
- * <p>Ratis has its own read index, but it does not reconfirm leadership until the leader commits something: a leader that was deposed meanwhile would return stale data. 
+/**
+ * Determines a shard's commit index. A replica that has applied this index has everything that was
+ * acknowledged before the call (ReadIndex; Ongaro's Raft thesis, section 6.4). The leader's commit
+ * index is valid only if that node is still the leader, so a majority of voters must confirm that
+ * they have seen no higher term. The local replica counts as one of these voters, so with three
+ * voters a single query is enough.
+ *
+ * <p>Ratis has its own read index, but it does not reconfirm leadership until the leader commits
+ * something: a leader that was deposed meanwhile would return stale data.
+ *
  * <p>Thread-safe; never blocks.
  */
 record ReadIndex(String selfId, ReplicatedLog own, Function<String, ShardQueries> others) {

@@ -8,9 +8,13 @@ import org.raftbroker.storage.Outcome;
 
 /** The local replica's view of a shard's Raft log. Thread-safe and non-blocking. */
 public interface ReplicatedLog {
-  /**  Proposes one log entry. Entries from the same caller are proposed in call order.
- * @return one outcome per submission, once a majority has fsynced the entry and this replica has applied it; fails with any exception if this replica is not the leader, or loses leadership first. After a failure, the entry may or may not be applied
- */
+  /**
+   * Proposes one log entry. Entries from the same caller are proposed in call order.
+   *
+   * @return one outcome per submission, once a majority has fsynced the entry and this replica has
+   *     applied it; fails with any exception if this replica is not the leader, or loses leadership
+   *     first. After a failure, the entry may or may not be applied
+   */
   CompletableFuture<List<Outcome>> append(List<Submission> submissions);
 
   /** Returns whether this replica is the leader and accepts entries. */

@@ -47,8 +47,10 @@ public final class ReplicatedShard implements Shard {
    */
   private static final ArchiveState UNKNOWN = new ArchiveState(Incarnation.NONE, true);
 
-  /**  Maximum number of subjects in the settings cache, which is used when the settings are not in a local replica's memory.
- */
+  /**
+   * Maximum number of subjects in the settings cache, which is used when the settings are not in a
+   * local replica's memory.
+   */
   private static final int MAX_SETTINGS = 10_000;
 
   /**
@@ -204,8 +206,10 @@ public final class ReplicatedShard implements Shard {
     return shared.directory.rejection(level) == null;
   }
 
-  /**  Returns the length of the longest prefix of a non-empty subject list that fits within one command's apply cost budget.
- */
+  /**
+   * Returns the length of the longest prefix of a non-empty subject list that fits within one
+   * command's apply cost budget.
+   */
   public int subjectsPerEntry(List<Subject> subjects) {
     return Math.max(1, cost.meter().add(subjects, cost.budget()));
   }
@@ -218,8 +222,10 @@ public final class ReplicatedShard implements Shard {
     }
   }
 
-  /**  Transfers half of the subjects to the child shard. The transfer takes effect after the in-flight requests for those subjects have completed.
- */
+  /**
+   * Transfers half of the subjects to the child shard. The transfer takes effect after the
+   * in-flight requests for those subjects have completed.
+   */
   void splitInto(ReplicatedShard child) {
     groupCommit.splitInto(child.groupCommit);
     children.add(new Child(range.child(), child));
@@ -344,8 +350,13 @@ public final class ReplicatedShard implements Shard {
     return submit(new ReplaceClusterMap(noVersion, ByteString.EMPTY));
   }
 
-  /**  Returns an error if the shard is not yet open for writes, or null otherwise. A shard is opened by the log entry that initializes its archive. Checking the local replica's applied state is sufficient, because any later submission follows that entry in the log. Without a serving replica, the check uses the state last reported by a remote replica, and the leader has the final say.
- */
+  /**
+   * Returns an error if the shard is not yet open for writes, or null otherwise. A shard is opened
+   * by the log entry that initializes its archive. Checking the local replica's applied state is
+   * sufficient, because any later submission follows that entry in the log. Without a serving
+   * replica, the check uses the state last reported by a remote replica, and the leader has the
+   * final say.
+   */
   private @Nullable BrokerException notOpen() {
     return archive == null || leaders.problem() != null || isPastOpening()
         ? null
@@ -379,8 +390,7 @@ public final class ReplicatedShard implements Shard {
     return local.archive.takeLoss();
   }
 
-  /**  Returns whether an upgrade to the given feature level has started but not yet finished.
- */
+  /** Returns whether an upgrade to the given feature level has started but not yet finished. */
   public boolean isRaisingTo(int level) {
     BrokerException rejection = shared.directory.rejection(level);
     return rejection != null && rejection.reason() != Reason.LEVEL_TOO_LOW;

@@ -54,8 +54,7 @@ record Request(
             leaving.outcome, (first, second) -> Outcome.merged(first, second, moves)));
   }
 
-  /**  Returns the number of IDs that the response to this request contains.
- */
+  /** Returns the number of IDs that the response to this request contains. */
   int size() {
     return command == null ? messages.size() : 1;
   }

@@ -121,9 +121,13 @@ final class RequestQueue {
     add(reassigned, false);
   }
 
-  /**  Returns whether a request's tenant may enqueue more bytes. The tenant's own backlog counts twice against the limit, so some capacity always remains for other tenants (Choudhury and Hahne, Dynamic Queue Length Thresholds, 1998).
- * @param inFlight the batches that have been sent but not applied
- */
+  /**
+   * Returns whether a request's tenant may enqueue more bytes. The tenant's own backlog counts
+   * twice against the limit, so some capacity always remains for other tenants (Choudhury and
+   * Hahne, Dynamic Queue Length Thresholds, 1998).
+   *
+   * @param inFlight the batches that have been sent but not applied
+   */
   boolean admits(Request request, long moreBytes, Collection<Selection> inFlight, long limit) {
     long inFlightBytes = inFlight.stream().mapToLong(sent -> sent.bytes).sum();
     if (tenants.isEmpty()) {

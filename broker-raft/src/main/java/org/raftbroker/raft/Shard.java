@@ -40,10 +40,16 @@ public interface Shard extends ShardQueries {
     return Tenants.NONE;
   }
 
-  /**  Publishes messages. Each message must belong to this shard, or have belonged to it before a split. Within a subject, IDs are assigned in list order, and are higher than the IDs assigned to earlier calls on this node. Completes when a majority has fsynced the messages and the leader has applied them.
- * @param messages must not be empty
- * @return one ID per message; a message with a repeated idempotency key gets the ID of the original message (see {@link Outcome#isKeyReused})
- */
+  /**
+   * Publishes messages. Each message must belong to this shard, or have belonged to it before a
+   * split. Within a subject, IDs are assigned in list order, and are higher than the IDs assigned
+   * to earlier calls on this node. Completes when a majority has fsynced the messages and the
+   * leader has applied them.
+   *
+   * @param messages must not be empty
+   * @return one ID per message; a message with a repeated idempotency key gets the ID of the
+   *     original message (see {@link Outcome#isKeyReused})
+   */
   CompletableFuture<Outcome> publish(List<NewMessage> messages);
 
   /** Applies a command once, and returns its result. */
@@ -82,11 +88,16 @@ public interface Shard extends ShardQueries {
     return submit(new DeleteSubject(subject));
   }
 
-  /**  {@inheritDoc} 
- * <p>If this node's replica is serving, it is read on the calling thread before this method returns, so the call may block on the disk.
- * @return the same range as {@link ShardQueries#read}, except that it may end below {@code knownHead} if no replica has later messages
- * @throws StoreException if this node's replica cannot be read and there is no other replica
- */
+  /**
+   * {@inheritDoc}
+   *
+   * <p>If this node's replica is serving, it is read on the calling thread before this method
+   * returns, so the call may block on the disk.
+   *
+   * @return the same range as {@link ShardQueries#read}, except that it may end below {@code
+   *     knownHead} if no replica has later messages
+   * @throws StoreException if this node's replica cannot be read and there is no other replica
+   */
   @Override
   CompletableFuture<MessageRange> read(Subject subject, long fromId, int maxBytes, long knownHead);
 

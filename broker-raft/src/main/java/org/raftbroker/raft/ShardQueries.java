@@ -24,17 +24,24 @@ import org.raftbroker.storage.ShardReader.KnownSubject;
  * exception, which means that it did not respond.
  */
 public interface ShardQueries {
-  /**  Reads one message. The read observes every message that was acknowledged before the call.
- * @param id the message ID, at least 1
- * @return the message; fails with {@link Reason#ID_NOT_PUBLISHED}, {@link Reason#ID_RESERVED}, {@link Reason#MESSAGE_EXPIRED} or {@link Reason#MESSAGE_REMOVED}
- */
+  /**
+   * Reads one message. The read observes every message that was acknowledged before the call.
+   *
+   * @param id the message ID, at least 1
+   * @return the message; fails with {@link Reason#ID_NOT_PUBLISHED}, {@link Reason#ID_RESERVED},
+   *     {@link Reason#MESSAGE_EXPIRED} or {@link Reason#MESSAGE_REMOVED}
+   */
   CompletableFuture<StoredMessage> fetch(Subject subject, long id);
 
-  /**  Reads messages in ID order, from the store or the archive.
- * @param fromId the first ID to read, at least 1; it need not exist
- * @param maxBytes the total frame size at which reading stops; the first message is returned even if it is larger
- * @param knownHead a lower bound on the subject's highest ID. If the replica lags behind this ID and has no messages to return, it catches up before responding
- */
+  /**
+   * Reads messages in ID order, from the store or the archive.
+   *
+   * @param fromId the first ID to read, at least 1; it need not exist
+   * @param maxBytes the total frame size at which reading stops; the first message is returned even
+   *     if it is larger
+   * @param knownHead a lower bound on the subject's highest ID. If the replica lags behind this ID
+   *     and has no messages to return, it catches up before responding
+   */
   CompletableFuture<MessageRange> read(Subject subject, long fromId, int maxBytes, long knownHead);
 
   /**
@@ -45,12 +52,17 @@ public interface ShardQueries {
    */
   CompletableFuture<SubjectBounds> bounds(Subject subject, boolean upToDate);
 
-  /**  Returns the lowest ID whose message was published at or after {@code timeMillis}, including archived messages, or head + 1 if there is none. Reflects all writes acknowledged before the call.
- */
+  /**
+   * Returns the lowest ID whose message was published at or after {@code timeMillis}, including
+   * archived messages, or head + 1 if there is none. Reflects all writes acknowledged before the
+   * call.
+   */
   CompletableFuture<Long> firstIdAtOrAfter(Subject subject, long timeMillis);
 
-  /**  Returns a subject's state and settings, or null if it is unknown. A deleted subject is still known. Reflects all writes acknowledged before the call.
- */
+  /**
+   * Returns a subject's state and settings, or null if it is unknown. A deleted subject is still
+   * known. Reflects all writes acknowledged before the call.
+   */
   CompletableFuture<@Nullable KnownSubject> describe(Subject subject);
 
   /** Returns subjects as {@link ShardReader#subjects} does. */

@@ -9,8 +9,7 @@ import org.raftbroker.message.Layout;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
 
-/**  All shards known to this node. The set grows as shards are split. Thread-safe.
- */
+/** All shards known to this node. The set grows as shards are split. Thread-safe. */
 public interface Shards {
   Layout layout();
 
@@ -23,8 +22,10 @@ public interface Shards {
   /** Records that splits have increased the shard count. Outdated counts are ignored. */
   void extendTo(int count);
 
-  /**  Returns a subject's shard. If the shard is split later, the returned handle forwards calls to the subject's new owner.
- */
+  /**
+   * Returns a subject's shard. If the shard is split later, the returned handle forwards calls to
+   * the subject's new owner.
+   */
   default Shard of(Subject subject) {
     int number = layout().shardOf(subject);
     return all().get(number);

@@ -10,7 +10,10 @@ import org.raftbroker.raft.command.Command.PruneSubjects;
 import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.storage.SplitState;
 
-/**  Splits a shard once it is next in the split order, and then deletes the moved subjects from the parent. Runs on the shard's leader. Stateless, so any leader can resume the work. Thread-safe and non-blocking.
+/**
+ * Splits a shard once it is next in the split order, and then deletes the moved subjects from the
+ * parent. Runs on the shard's leader. Stateless, so any leader can resume the work. Thread-safe and
+ * non-blocking.
  */
 public record Splitter(ReplicatedShard shard, Shards shards) {
   /** Returns whether this shard must be split next in order to reach {@code targetShards}. */

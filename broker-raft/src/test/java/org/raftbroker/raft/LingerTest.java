@@ -32,8 +32,9 @@ class LingerTest {
     assertThat(over.await(30, TimeUnit.SECONDS)).as("the timer sends what waits").isTrue();
   }
 
-  /**  Regression test: every batch waited for requests that never arrived, which doubled the latency.
- */
+  /**
+   * Regression test: every batch waited for requests that never arrived, which doubled the latency.
+   */
   @Test
   void rarelyLingersForAsynchronousTraffic() {
     int waits = 0;

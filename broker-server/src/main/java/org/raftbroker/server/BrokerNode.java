@@ -93,8 +93,10 @@ public final class BrokerNode {
   private static final Duration READINESS_PERIOD = Duration.ofMillis(500);
   private static final Duration HURRIED_PERIOD = Duration.ofMillis(20);
 
-  /**  How long a node that can already serve one shard waits for the remaining shards to elect leaders.
- */
+  /**
+   * How long a node that can already serve one shard waits for the remaining shards to elect
+   * leaders.
+   */
   private static final Duration LEADER_WAIT = Duration.ofSeconds(30);
 
   private static final Set<ReplicaStatus.Role> VOTING =
@@ -452,8 +454,10 @@ public final class BrokerNode {
     return now.ready();
   }
 
-  /**  Returns whether this node is assigned a replica of the shard but is not a voter yet. Also returns true until this node has received the cluster map.
- */
+  /**
+   * Returns whether this node is assigned a replica of the shard but is not a voter yet. Also
+   * returns true until this node has received the cluster map.
+   */
   private boolean lacksVote(Shard shard) {
     return !map.isKnown()
         || (map.map().likelyPlacement(shard.number(), map.first()).contains(config.node().id())

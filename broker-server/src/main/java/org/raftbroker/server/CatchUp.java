@@ -6,7 +6,12 @@ import java.util.function.Predicate;
 import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
 
-/**  Tracks whether a started node has caught up. For each shard, the node must have applied all entries committed before it started. It must also be a voter wherever the cluster map requires. Until then, a rolling restart must not continue with the next node, because that node may be needed for a majority. 
+/**
+ * Tracks whether a started node has caught up. For each shard, the node must have applied all
+ * entries committed before it started. It must also be a voter wherever the cluster map requires.
+ * Until then, a rolling restart must not continue with the next node, because that node may be
+ * needed for a majority.
+ *
  * <p>One thread at a time calls {@link #check()}; the other methods are thread-safe.
  */
 final class CatchUp {

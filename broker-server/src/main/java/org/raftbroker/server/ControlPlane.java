@@ -145,8 +145,10 @@ final class ControlPlane {
                 diskCalls));
   }
 
-  /**  Returns whether any local shard is still reading the catalog. The shard's feature level cannot be raised until that read has finished.
- */
+  /**
+   * Returns whether any local shard is still reading the catalog. The shard's feature level cannot
+   * be raised until that read has finished.
+   */
   private boolean isOpening() {
     return ratis.shards().all().stream()
         .anyMatch(shard -> shard.servesLocally() && shard.awaitsArchiveInitialization());
@@ -283,8 +285,10 @@ final class ControlPlane {
     };
   }
 
-  /**  Returns a human-readable reason why this node has not joined the cluster, or null if nothing prevents it from joining.
- */
+  /**
+   * Returns a human-readable reason why this node has not joined the cluster, or null if nothing
+   * prevents it from joining.
+   */
   @Nullable String waitsFor() {
     if (join.isAloneInNewCluster() && !credentials.foreignNodes().isEmpty()) {
       return "this node bootstrapped a new cluster, but members of an earlier cluster have appeared; restart it with an empty directory (node.dataDir) to join them, or stop them";
@@ -293,8 +297,10 @@ final class ControlPlane {
     return restoring == null ? join.waitsFor() : restoring;
   }
 
-  /**  Returns a human-readable reason why an upgrade is stuck, or null if this node is not aware of a problem.
- */
+  /**
+   * Returns a human-readable reason why an upgrade is stuck, or null if this node is not aware of a
+   * problem.
+   */
   @Nullable String upgradeProblem() {
     return upgrade.problem();
   }

@@ -104,9 +104,12 @@ record ForceNewCluster(NodeConfig config) {
     disk().request(RecoveryPlans.encode(plan));
   }
 
-  /**  Prints the recovery plan. If {@code accepted} is true, also schedules the plan on all surviving nodes.
- * @throws IOException if no plan can be made; the message says what to do
- */
+  /**
+   * Prints the recovery plan. If {@code accepted} is true, also schedules the plan on all surviving
+   * nodes.
+   *
+   * @throws IOException if no plan can be made; the message says what to do
+   */
   void run(ClusterRecovery recovery, boolean accepted, PrintStream out) throws IOException {
     DiskReport own = inspect(config.cluster().members(), config.cluster().shards());
     if (own.getClusterId().isEmpty()) {
@@ -180,9 +183,12 @@ record ForceNewCluster(NodeConfig config) {
     return plan.getMembersList().stream().map(ClusterMember::getId).sorted().toList();
   }
 
-  /**  Collects disk reports from all known nodes, and recursively from the nodes that they know. This node's report comes first; this node need not be running.
- * @param known receives the IDs of all members that were found
- */
+  /**
+   * Collects disk reports from all known nodes, and recursively from the nodes that they know. This
+   * node's report comes first; this node need not be running.
+   *
+   * @param known receives the IDs of all members that were found
+   */
   private List<DiskReport> collect(DiskReport own, Set<String> known) throws IOException {
     List<DiskReport> reports = new ArrayList<>();
     known.add(config.node().id());

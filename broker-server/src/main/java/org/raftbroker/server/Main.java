@@ -60,8 +60,10 @@ public final class Main implements Callable<Integer> {
   private static final int EXIT_FAILED = 1;
   private static final int EXIT_USAGE = 2;
 
-  /**  How long the process may outlast the shutdown timeouts before it is killed. Killing it is safe because acknowledged messages are already on disk.
- */
+  /**
+   * How long the process may outlast the shutdown timeouts before it is killed. Killing it is safe
+   * because acknowledged messages are already on disk.
+   */
   private static final long STOP_GRACE_SECONDS = 10;
 
   /** How often a development node reports why it is not ready. */
@@ -106,8 +108,7 @@ public final class Main implements Callable<Integer> {
 
   @Spec private CommandSpec spec;
 
-  /**  Completes with the node once it can safely be stopped, or with null if no node was created.
- */
+  /** Completes with the node once it can safely be stopped, or with null if no node was created. */
   private final CompletableFuture<@Nullable BrokerNode> started = new CompletableFuture<>();
 
   private volatile Duration stopTimeout = ShutdownConfig.DEFAULT.timeout();

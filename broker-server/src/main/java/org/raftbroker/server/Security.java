@@ -28,8 +28,10 @@ final class Security {
 
   private static final Duration PERIOD = Duration.ofMillis(500);
 
-  /**  The delay before each tenant's subjects are counted again, as a multiple of the time that the previous count took.
- */
+  /**
+   * The delay before each tenant's subjects are counted again, as a multiple of the time that the
+   * previous count took.
+   */
   private static final int COUNT_PAUSE_FACTOR = 20;
 
   /** The timeout for counting the tenants' subjects once, including the delay that follows. */

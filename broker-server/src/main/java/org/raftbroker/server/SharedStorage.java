@@ -28,7 +28,9 @@ import org.raftbroker.storage.cassandra.CassandraArchive;
 import org.raftbroker.storage.postgres.PostgresCatalog;
 import org.raftbroker.time.Scheduler;
 
-/**  The databases that all nodes share, and the archiver that writes to them. The thread that owns the node starts and stops this component. Its methods work even while a database is down.
+/**
+ * The databases that all nodes share, and the archiver that writes to them. The thread that owns
+ * the node starts and stops this component. Its methods work even while a database is down.
  */
 final class SharedStorage implements StorageAdmin.Databases {
   private final NodeConfig config;

@@ -28,8 +28,7 @@ import org.slf4j.LoggerFactory;
 final class WarmUp {
   private static final Logger log = LoggerFactory.getLogger(WarmUp.class);
 
-  /**  The not-ready reason that is reported during the warm-up, if there is no other problem.
- */
+  /** The not-ready reason that is reported during the warm-up, if there is no other problem. */
   static final String REASON = "the node is warming up";
 
   /**

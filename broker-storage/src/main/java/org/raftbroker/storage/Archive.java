@@ -23,16 +23,25 @@ public interface Archive extends AutoCloseable {
    */
   int EXHAUSTIVE_IDS = 16_384;
 
-  /**  Writes messages, which may belong to different subjects. Completes when all of them can be read; after a failure, any subset may have been written. The archive limits how many writes are in progress at a time. 
- * <p>The archive keeps a message until {@link EvictedRange#keptUntilMillis}. A message that has expired at {@code nowMillis} is not written at all.
- * @param startIds for each subject, an ID below which no message is ever read or removed again
- * @return a receipt for {@link #durability}: until that method returns {@link Durability#DURABLE}, the archive can lose the messages
- */
+  /**
+   * Writes messages, which may belong to different subjects. Completes when all of them can be
+   * read; after a failure, any subset may have been written. The archive limits how many writes are
+   * in progress at a time.
+   *
+   * <p>The archive keeps a message until {@link EvictedRange#keptUntilMillis}. A message that has
+   * expired at {@code nowMillis} is not written at all.
+   *
+   * @param startIds for each subject, an ID below which no message is ever read or removed again
+   * @return a receipt for {@link #durability}: until that method returns {@link
+   *     Durability#DURABLE}, the archive can lose the messages
+   */
   CompletableFuture<Receipt> write(
       List<StoredMessage> messages, ToLongFunction<Subject> startIds, long nowMillis);
 
-  /**  Works like {@link #write} for messages that the archive should already contain. It assumes nothing about earlier writes, and overrides deletions made before {@code nowMillis}.
- */
+  /**
+   * Works like {@link #write} for messages that the archive should already contain. It assumes
+   * nothing about earlier writes, and overrides deletions made before {@code nowMillis}.
+   */
   CompletableFuture<Receipt> rewrite(
       List<StoredMessage> messages, ToLongFunction<Subject> startIds, long nowMillis);
 
@@ -96,12 +105,16 @@ public interface Archive extends AutoCloseable {
   CompletableFuture<Long> firstIdAtOrAfter(
       Subject subject, long fromId, long toId, long timeMillis);
 
-  /**  Removes messages permanently. Idempotent.
- * @param toId the last ID to remove; no message up to it is ever read or written again
- * @param isLast whether the subject has no later ID
- * @param writtenByMillis an upper bound on the times at which the messages were published or rewritten
- * @return the last removed ID. Each call removes at least one partition, or everything up to {@code toId}
- */
+  /**
+   * Removes messages permanently. Idempotent.
+   *
+   * @param toId the last ID to remove; no message up to it is ever read or written again
+   * @param isLast whether the subject has no later ID
+   * @param writtenByMillis an upper bound on the times at which the messages were published or
+   *     rewritten
+   * @return the last removed ID. Each call removes at least one partition, or everything up to
+   *     {@code toId}
+   */
   CompletableFuture<Long> remove(
       Subject subject, long fromId, long toId, boolean isLast, long writtenByMillis);
 

@@ -18,8 +18,10 @@ public record ArchiveQuery(Subject subject, long fromId, long toId, List<Evicted
     expected = List.copyOf(expected);
   }
 
-  /**  Plans a read that starts at an evicted ID. The query may start at a later ID if there are no messages in between. May access the disk.
- */
+  /**
+   * Plans a read that starts at an evicted ID. The query may start at a later ID if there are no
+   * messages in between. May access the disk.
+   */
   public static ArchiveQuery from(
       ShardReader reader, Subject subject, long fromId, long nowMillis) {
     // Read the subject state before the evicted ranges, so that the ranges cover that state even if

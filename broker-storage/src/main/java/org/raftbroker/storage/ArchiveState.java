@@ -3,8 +3,11 @@ package org.raftbroker.storage;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.retention.Retention;
 
-/**  A shard's archiving progress. Without an archive it stays {@link #NONE}.
- * @param open whether IDs may be assigned; while false, the catalog may contain IDs that are not in this log yet
+/**
+ * A shard's archiving progress. Without an archive it stays {@link #NONE}.
+ *
+ * @param open whether IDs may be assigned; while false, the catalog may contain IDs that are not in
+ *     this log yet
  * @param archivedIndex log index up to which everything is archived; -1 if nothing is
  * @param backlogMessages the number of messages in the store that are not archived yet
  * @param backlogIds the number of IDs that are not archived yet, including reserved ones
@@ -40,14 +43,16 @@ public record ArchiveState(
     this(incarnation, open, -1, 0, 0, 0, false);
   }
 
-  /**  Returns the ID floor set by recoveries performed with release 1.1. The message IDs of a new subject start above this floor. Later recoveries move this floor to {@link Retention#restoreFloor}.
- */
+  /**
+   * Returns the ID floor set by recoveries performed with release 1.1. The message IDs of a new
+   * subject start above this floor. Later recoveries move this floor to {@link
+   * Retention#restoreFloor}.
+   */
   public long idFloor() {
     return incarnation.isOfRecovery() ? 0 : Math.max(0, incarnation.number() - 1) * SKIPPED_IDS;
   }
 
-  /**  Returns whether a shard at this feature level keeps local copies of archived messages.
- */
+  /** Returns whether a shard at this feature level keeps local copies of archived messages. */
   public boolean isTiered(int level) {
     return open && level >= FeatureLevel.ISOLATION;
   }

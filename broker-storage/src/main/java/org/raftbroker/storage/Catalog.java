@@ -47,19 +47,30 @@ public interface Catalog extends AutoCloseable {
    */
   void open(int shard, Incarnation incarnation);
 
-  /**  Records one archiver step (a batch of archived log entries) in a single transaction. Has no effect unless the step advances the recorded progress; a stale leader may send such an outdated step.
- * @throws ArchiveException if the database fails, the step's incarnation is not the latest, or the catalog is missing an earlier step
- */
+  /**
+   * Records one archiver step (a batch of archived log entries) in a single transaction. Has no
+   * effect unless the step advances the recorded progress; a stale leader may send such an outdated
+   * step.
+   *
+   * @throws ArchiveException if the database fails, the step's incarnation is not the latest, or
+   *     the catalog is missing an earlier step
+   */
   void record(ArchiveStep step);
 
-  /**  Brings the catalog up to a shard's archived index if the catalog is empty or has lost updates, for example in a database failover. Uses one transaction, so that a second failover cannot keep only some of the pages. After a recovery, it also replaces the rows of the previous incarnation, whose archivers are rejected from then on.
- * @param range the hash range of the shard's store; the full range if the shard was never split
- * @param recoveryPointMillis see {@link ArchiveStep}
- * @param pages the shard's whole state; read only if the catalog is behind
- * @param isForgotten tests whether a subject listed in the catalog belongs to this shard but no longer exists
- * @return whether the catalog was behind
- * @throws ArchiveException if the database fails, or the shard's incarnation is not the latest
- */
+  /**
+   * Brings the catalog up to a shard's archived index if the catalog is empty or has lost updates,
+   * for example in a database failover. Uses one transaction, so that a second failover cannot keep
+   * only some of the pages. After a recovery, it also replaces the rows of the previous
+   * incarnation, whose archivers are rejected from then on.
+   *
+   * @param range the hash range of the shard's store; the full range if the shard was never split
+   * @param recoveryPointMillis see {@link ArchiveStep}
+   * @param pages the shard's whole state; read only if the catalog is behind
+   * @param isForgotten tests whether a subject listed in the catalog belongs to this shard but no
+   *     longer exists
+   * @return whether the catalog was behind
+   * @throws ArchiveException if the database fails, or the shard's incarnation is not the latest
+   */
   boolean resynchronize(
       int shard,
       HashRange range,
@@ -75,12 +86,14 @@ public interface Catalog extends AutoCloseable {
   @Override
   void close();
 
-  /**  A shard's archiving progress.
- * @param incarnation number of the newest incarnation
- * @param archivedIndex log index of the last entry that is completely archived; -1 if none
- * @param archivedAtMillis the recovery point of that index; 0 if none was recorded
- * @param backlogMessages the number of unarchived messages at that time
- */
+  /**
+   * A shard's archiving progress.
+   *
+   * @param incarnation number of the newest incarnation
+   * @param archivedIndex log index of the last entry that is completely archived; -1 if none
+   * @param archivedAtMillis the recovery point of that index; 0 if none was recorded
+   * @param backlogMessages the number of unarchived messages at that time
+   */
   record ArchivedShard(
       int shard,
       long incarnation,
@@ -89,15 +102,20 @@ public interface Catalog extends AutoCloseable {
       long backlogMessages,
       long subjects) {}
 
-  /**  A subject's archiving state in the catalog.
- * @param lastId the highest ID in use when this state was recorded; at least {@code archivedId}
- * @param archivedId every message up to this ID is in the archive, or expired before it was archived
- * @param archivedMessageId the highest ID up to {@code archivedId} that belongs to a message; 0 if none. In an archiver step, 0 also means that the step archives no message: the recorded value is then left unchanged
- * @param messages the number of retained archived messages
- * @param bytes the total frame size of those messages; an estimate if older messages were removed
- * @param firstId the lowest readable ID
- * @param createdAtMillis when the subject was created; 0 if it was deleted
- */
+  /**
+   * A subject's archiving state in the catalog.
+   *
+   * @param lastId the highest ID in use when this state was recorded; at least {@code archivedId}
+   * @param archivedId every message up to this ID is in the archive, or expired before it was
+   *     archived
+   * @param archivedMessageId the highest ID up to {@code archivedId} that belongs to a message; 0
+   *     if none. In an archiver step, 0 also means that the step archives no message: the recorded
+   *     value is then left unchanged
+   * @param messages the number of retained archived messages
+   * @param bytes the total frame size of those messages; an estimate if older messages were removed
+   * @param firstId the lowest readable ID
+   * @param createdAtMillis when the subject was created; 0 if it was deleted
+   */
   record ArchivedSubject(
       Subject subject,
       long lastId,
@@ -110,14 +128,17 @@ public interface Catalog extends AutoCloseable {
       long createdAtMillis,
       SubjectSettings settings) {}
 
-  /**  A progress update from a shard's archiver. It states that all log entries after {@code afterIndex}, up to {@code upToIndex}, have been archived.
- * @param afterIndex the log index at which the previous step ended; -1 if there was none
- * @param forgotten the subjects to delete before {@code subjects} are written
- * @param subjects the subjects that the step changed, with absolute values
- * @param reserved ranges of reserved IDs that are new or were extended
- * @param backlogMessages the number of messages that are not archived yet
- * @param recoveryPointMillis the log time up to which all messages are archived after this step
- */
+  /**
+   * A progress update from a shard's archiver. It states that all log entries after {@code
+   * afterIndex}, up to {@code upToIndex}, have been archived.
+   *
+   * @param afterIndex the log index at which the previous step ended; -1 if there was none
+   * @param forgotten the subjects to delete before {@code subjects} are written
+   * @param subjects the subjects that the step changed, with absolute values
+   * @param reserved ranges of reserved IDs that are new or were extended
+   * @param backlogMessages the number of messages that are not archived yet
+   * @param recoveryPointMillis the log time up to which all messages are archived after this step
+   */
   record ArchiveStep(
       int shard,
       Incarnation incarnation,

@@ -10,16 +10,22 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.retention.Retention;
 
-/**  Everything that one log entry changes in a shard, written atomically. Values are absolute, so that writing the same changes twice is idempotent.
+/**
+ * Everything that one log entry changes in a shard, written atomically. Values are absolute, so
+ * that writing the same changes twice is idempotent.
+ *
  * @param timeMillis log time after the entry
  * @param level feature level after the entry
  * @param messages new messages, in ID assignment order
  * @param reserved reserved ID ranges that are new or were extended
- * @param origins new states of origins (producer sessions), each containing only the result of its latest submission
+ * @param origins new states of origins (producer sessions), each containing only the result of its
+ *     latest submission
  * @param forgottenOrigins the producer sessions to delete before {@code origins} are written
- * @param expiredKeys the rows from which expired idempotency keys are removed, before {@code keys} are written
+ * @param expiredKeys the rows from which expired idempotency keys are removed, before {@code keys}
+ *     are written
  * @param backlog IDs that the entry assigned and that must be archived
- * @param archived ranges that are archived and leave the backlog; below feature level 3, their messages also leave the store
+ * @param archived ranges that are archived and leave the backlog; below feature level 3, their
+ *     messages also leave the store
  * @param clusterMap the cluster map, if the entry replaced it
  * @param split the state of the last split, if the entry changed it
  */
@@ -60,13 +66,18 @@ public record Changes(
 
   public record ReservedRange(Subject subject, long fromId, long toId) {}
 
-  /**  Changes to subject settings and retention.
- * @param removals for each subject, whether it still has unreadable messages that must be removed
- * @param removed the ranges removed from the store; for each subject, the range begins where the last removal ended
- * @param aging the ID up to which a subject may have messages that outlive its maximum age; 0 if no such messages remain
- * @param forgotten subjects whose rows are deleted; their final states are included in the entry's changed subject states
- * @param policies the retention policies, if the entry changed them or their ID floors
- */
+  /**
+   * Changes to subject settings and retention.
+   *
+   * @param removals for each subject, whether it still has unreadable messages that must be removed
+   * @param removed the ranges removed from the store; for each subject, the range begins where the
+   *     last removal ended
+   * @param aging the ID up to which a subject may have messages that outlive its maximum age; 0 if
+   *     no such messages remain
+   * @param forgotten subjects whose rows are deleted; their final states are included in the
+   *     entry's changed subject states
+   * @param policies the retention policies, if the entry changed them or their ID floors
+   */
   public record Kept(
       Map<Subject, SubjectSettings> settings,
       List<SizeMark> marks,
@@ -88,11 +99,13 @@ public record Changes(
     }
   }
 
-  /**  Changes to the replicated archive metadata.
- * @param evicted ranges that are new, or that replace the range with the same first ID
- * @param removals for each subject, whether it still has unreadable messages in the archive
- * @param removed IDs that were removed from the archive
- */
+  /**
+   * Changes to the replicated archive metadata.
+   *
+   * @param evicted ranges that are new, or that replace the range with the same first ID
+   * @param removals for each subject, whether it still has unreadable messages in the archive
+   * @param removed IDs that were removed from the archive
+   */
   public record Tier(
       Map<Subject, List<EvictedRange>> evicted,
       Map<Subject, Boolean> removals,

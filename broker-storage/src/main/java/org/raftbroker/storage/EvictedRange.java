@@ -5,9 +5,14 @@ import java.util.List;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 
-/**  Consecutive IDs of one subject whose messages exist only in the archive. These ranges are the log's record of what the archive must contain, so that a lost row is never mistaken for an expired message.
+/**
+ * Consecutive IDs of one subject whose messages exist only in the archive. These ranges are the
+ * log's record of what the archive must contain, so that a lost row is never mistaken for an
+ * expired message.
+ *
  * @param expiresFromMillis the time until which every message in the range must exist
- * @param expiresByMillis the time by which all messages have expired, or {@link #NEVER} if any message never expires
+ * @param expiresByMillis the time by which all messages have expired, or {@link #NEVER} if any
+ *     message never expires
  * @param isSkipped whether the messages were lost, and an operator has skipped them
  */
 public record EvictedRange(
@@ -33,14 +38,19 @@ public record EvictedRange(
     return ranges;
   }
 
-  /**  Returns the time until which the archive must keep a message, or 0 if it never expires. All messages in a range are kept until the whole range has expired, so a missing message is always a lost message.
- */
+  /**
+   * Returns the time until which the archive must keep a message, or 0 if it never expires. All
+   * messages in a range are kept until the whole range has expired, so a missing message is always
+   * a lost message.
+   */
   public static long keptUntilMillis(StoredMessage message) {
     return message.expiresAtMillis() == 0 ? 0 : withExactTtl(message).expiresByMillis;
   }
 
-  /**  Returns the evicted range for a message that may have been archived by release 1.1. That release set the TTL to end exactly when the message expires.
- */
+  /**
+   * Returns the evicted range for a message that may have been archived by release 1.1. That
+   * release set the TTL to end exactly when the message expires.
+   */
   public static EvictedRange withExactTtl(StoredMessage message) {
     long expiresAt = message.expiresAtMillis();
     if (expiresAt == 0) {

@@ -11,13 +11,16 @@ import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogDeadLetter;
 
-/**  One log entry's changes to groups. In the maps, empty values are rows to delete.
+/**
+ * One log entry's changes to groups. In the maps, empty values are rows to delete.
+ *
  * @param reasons why the last attempt of an unsettled message failed
  * @param deletedReasons the failure reasons to delete before {@code reasons} are written
  * @param resent changes to resent dead letters, in the order in which they must be written
  * @param workers the generation of each worker that may hold leases
  * @param endedEpochs epochs whose rows are deleted, including rows that this entry changed
- * @param endedGroups IDs of groups whose dead letters are deleted, including dead letters that this entry added
+ * @param endedGroups IDs of groups whose dead letters are deleted, including dead letters that this
+ *     entry added
  * @param wakeups notifications for the leader, which are not stored
  */
 public record GroupChanges(

@@ -3,9 +3,12 @@ package org.raftbroker.storage;
 import java.util.List;
 import org.raftbroker.message.StoredMessage;
 
-/**  The result of one read of a subject.
+/**
+ * The result of one read of a subject.
+ *
  * @param messages the messages read, in ascending ID order
- * @param completeTo the last ID that the read covers; covered IDs that were not returned have no message
+ * @param completeTo the last ID that the read covers; covered IDs that were not returned have no
+ *     message
  */
 public record MessageRange(List<StoredMessage> messages, long completeTo) {
   public static final MessageRange EMPTY = new MessageRange(List.of(), 0);

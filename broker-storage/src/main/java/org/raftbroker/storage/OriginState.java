@@ -4,7 +4,10 @@ import java.util.Collections;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
-/**  A shard's deduplication state for one origin (producer session): its progress and its latest results.
+/**
+ * A shard's deduplication state for one origin (producer session): its progress and its latest
+ * results.
+ *
  * @param lastTimeMillis the log time of the last submission
  * @param outcomes the results of the latest {@link #WINDOW} submissions, keyed by sequence number
  */
@@ -15,8 +18,10 @@ public record OriginState(
 
   public static final OriginState NEW = new OriginState(0, 0, new TreeMap<>());
 
-  /**  The sequence number of a retired producer session. It exceeds any real sequence number, so all further submissions are rejected.
- */
+  /**
+   * The sequence number of a retired producer session. It exceeds any real sequence number, so all
+   * further submissions are rejected.
+   */
   private static final long RETIRED_SEQUENCE = Long.MAX_VALUE - 1;
 
   public OriginState {
@@ -32,14 +37,15 @@ public record OriginState(
     return new OriginState(sequence, timeMillis, latest);
   }
 
-  /**  Returns the total number of message IDs in the results that are retained for deduplication.
- */
+  /** Returns the total number of message IDs in the results that are retained for deduplication. */
   public long ids() {
     return outcomes.values().stream().mapToLong(Outcome::size).sum();
   }
 
-  /**  Returns a retired copy of this state, without its stored results. A retired producer session accepts no further submissions, so a late retry fails instead of being applied twice.
- */
+  /**
+   * Returns a retired copy of this state, without its stored results. A retired producer session
+   * accepts no further submissions, so a late retry fails instead of being applied twice.
+   */
   public OriginState retired() {
     return NEW.applied(RETIRED_SEQUENCE, lastTimeMillis, Outcome.NO_IDS);
   }

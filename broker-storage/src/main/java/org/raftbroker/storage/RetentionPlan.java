@@ -9,8 +9,13 @@ import org.raftbroker.retention.Retention;
 import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 
-/**  The current effect of a retention policy on a subject, excluding message and byte limits. The leader uses it to find subjects with removable data, and every replica recomputes it when it applies the entry. Messages needed by a concurrent seek or a new group are therefore not removed.
- * @param upToId the last ID to remove; less than the subject's first ID if there is nothing to remove
+/**
+ * The current effect of a retention policy on a subject, excluding message and byte limits. The
+ * leader uses it to find subjects with removable data, and every replica recomputes it when it
+ * applies the entry. Messages needed by a concurrent seek or a new group are therefore not removed.
+ *
+ * @param upToId the last ID to remove; less than the subject's first ID if there is nothing to
+ *     remove
  * @param forgets whether the subject's rows are deleted
  */
 public record RetentionPlan(long upToId, boolean forgets) {
@@ -81,8 +86,10 @@ public record RetentionPlan(long upToId, boolean forgets) {
     return limitSeconds > 0 && millis >= TimeUnit.SECONDS.toMillis(limitSeconds);
   }
 
-  /**  Returns whether a group still needs an empty subject. This is the case if the group's cursor in the subject is stopped, or if a dead letter was resent to the subject.
- */
+  /**
+   * Returns whether a group still needs an empty subject. This is the case if the group's cursor in
+   * the subject is stopped, or if a dead letter was resent to the subject.
+   */
   private static boolean isNeeded(Subject subject, SubjectState state, GroupView groups) {
     for (Group group : groups.groupsOf(subject)) {
       Cursor cursor = groups.cursor(group, subject);

@@ -13,9 +13,17 @@ import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.retention.Retention;
 
-/**  Reads this replica's applied state. Thread-safe; each call sees a consistent state that is at least as new as the last entry whose {@code onApplied} began before the call. May access the disk, except where noted. Expired messages are returned until they are removed, so the caller must check their expiration times. 
- * <p>Every method throws {@link StoreException} if the disk fails or a checksum does not match; nothing partial is returned. 
- * <p>After a split, listings omit the {@linkplain SplitState foreign} subjects, except for the backlog and the journal. The results of point lookups for foreign subjects are undefined.
+/**
+ * Reads this replica's applied state. Thread-safe; each call sees a consistent state that is at
+ * least as new as the last entry whose {@code onApplied} began before the call. May access the
+ * disk, except where noted. Expired messages are returned until they are removed, so the caller
+ * must check their expiration times.
+ *
+ * <p>Every method throws {@link StoreException} if the disk fails or a checksum does not match;
+ * nothing partial is returned.
+ *
+ * <p>After a split, listings omit the {@linkplain SplitState foreign} subjects, except for the
+ * backlog and the journal. The results of point lookups for foreign subjects are undefined.
  */
 public interface ShardReader extends GroupView {
   /**
@@ -91,24 +99,31 @@ public interface ShardReader extends GroupView {
    */
   OptionalInt maxBodyBytesInMemory(Subject subject);
 
-  /**  Returns subjects, including deleted subjects, sorted by name in UTF-8 byte order.
- * @param afterName the exclusive lower bound on names; empty to start at the beginning
- */
+  /**
+   * Returns subjects, including deleted subjects, sorted by name in UTF-8 byte order.
+   *
+   * @param afterName the exclusive lower bound on names; empty to start at the beginning
+   */
   List<KnownSubject> subjects(String prefix, String afterName, int limit);
 
   /** Returns subjects that have unreadable messages to remove, in order of first use. */
   List<KnownSubject> removalsDue(int limit);
 
-  /**  Returns subjects that have unreadable messages in the archive. Subjects without a backup hold come first, followed by the remaining subjects, oldest hold first.
- * @param after the last state of the previous page; null for the first page
- * @param heldBeforeMillis excludes holds that started at or after this time
- */
+  /**
+   * Returns subjects that have unreadable messages in the archive. Subjects without a backup hold
+   * come first, followed by the remaining subjects, oldest hold first.
+   *
+   * @param after the last state of the previous page; null for the first page
+   * @param heldBeforeMillis excludes holds that started at or after this time
+   */
   List<KnownSubject> archiveRemovalsDue(
       @Nullable SubjectState after, long heldBeforeMillis, int limit);
 
-  /**  Returns subjects with messages that may outlive their maximum age, in order of first use.
- * @param afterNumber the exclusive lower bound on subject numbers; 0 to start at the beginning
- */
+  /**
+   * Returns subjects with messages that may outlive their maximum age, in order of first use.
+   *
+   * @param afterNumber the exclusive lower bound on subject numbers; 0 to start at the beginning
+   */
   List<AgingSubject> aging(long afterNumber, int limit);
 
   /**
@@ -164,11 +179,14 @@ public interface ShardReader extends GroupView {
   /** Returns the cluster map, if this shard stores it; initially {@link VersionedMap#NONE}. */
   VersionedMap clusterMap();
 
-  /**  Returns the oldest part of the backlog, in log order and in whole entries.
- * @param afterIndex the exclusive lower bound on log indexes; -1 to start at the beginning
- * @param maxMessages stop after the entry that brings the total to this many messages; a range without messages counts as one message
- * @param maxBytes stop after the entry that brings the total frame size to this many bytes
- */
+  /**
+   * Returns the oldest part of the backlog, in log order and in whole entries.
+   *
+   * @param afterIndex the exclusive lower bound on log indexes; -1 to start at the beginning
+   * @param maxMessages stop after the entry that brings the total to this many messages; a range
+   *     without messages counts as one message
+   * @param maxBytes stop after the entry that brings the total frame size to this many bytes
+   */
   List<BacklogRange> backlog(long afterIndex, long maxMessages, long maxBytes);
 
   /**
@@ -186,8 +204,7 @@ public interface ShardReader extends GroupView {
    */
   List<Pending> pending(Pending from, int limit);
 
-  /**  Returns the generation of each worker that may hold leases in a group, keyed by session ID.
- */
+  /** Returns the generation of each worker that may hold leases in a group, keyed by session ID. */
   Map<Long, Long> workers(Group group);
 
   /** Returns the first resent dead letter in a range of IDs, or null if there is none. */
@@ -201,8 +218,7 @@ public interface ShardReader extends GroupView {
 
   record Failure(Subject subject, long id, String reason) {}
 
-  /**  Returns groups in name order, starting after {@code afterName}. Never accesses the disk.
- */
+  /** Returns groups in name order, starting after {@code afterName}. Never accesses the disk. */
   List<Group> groups(String afterName, int limit);
 
   /**
@@ -216,8 +232,11 @@ public interface ShardReader extends GroupView {
    */
   List<LogDeadLetter> deadLetters(Group group, String afterSubject, long afterId, int limit);
 
-  /**  Returns the total size of the dead letters whose subjects start with a prefix. Resent dead letters count until they are settled. Beyond the first 16 MiB, the result is an estimate of the size on disk.
- */
+  /**
+   * Returns the total size of the dead letters whose subjects start with a prefix. Resent dead
+   * letters count until they are settled. Beyond the first 16 MiB, the result is an estimate of the
+   * size on disk.
+   */
   long deadLetterBytes(String prefix);
 
   /**

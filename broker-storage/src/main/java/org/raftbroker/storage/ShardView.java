@@ -59,12 +59,16 @@ public interface ShardView extends GroupView {
 
   SplitState split();
 
-  /**  Returns subjects in name order, starting after {@code afterName}. Includes deleted subjects and subjects that a split has moved to another shard.
- */
+  /**
+   * Returns subjects in name order, starting after {@code afterName}. Includes deleted subjects and
+   * subjects that a split has moved to another shard.
+   */
   List<Subject> allSubjects(String afterName, int limit);
 
-  /**  Like {@link ShardReader#deadLetters}, but includes subjects that a split has moved to another shard.
- */
+  /**
+   * Like {@link ShardReader#deadLetters}, but includes subjects that a split has moved to another
+   * shard.
+   */
   List<LogDeadLetter> allDeadLetters(Group group, String afterSubject, long afterId, int limit);
 
   /** See {@link ShardReader#groups}. */
@@ -93,10 +97,15 @@ public interface ShardView extends GroupView {
    */
   Changes.@Nullable SizeMark lastSizeMark(Subject subject, long fromId, long maxPublishedBytes);
 
-  /**  Returns unreadable or evicted messages that are still in the store. The ranges are grouped by subject, in order of each subject's first use. A subject that retains no messages is returned as a single range, and counts as one zero-byte message towards the limits.
- * @param maxMessages stop after this many messages; the last range then ends before its subject's first ID
- * @param maxBytes stop when the frames add up to this many bytes
- */
+  /**
+   * Returns unreadable or evicted messages that are still in the store. The ranges are grouped by
+   * subject, in order of each subject's first use. A subject that retains no messages is returned
+   * as a single range, and counts as one zero-byte message towards the limits.
+   *
+   * @param maxMessages stop after this many messages; the last range then ends before its subject's
+   *     first ID
+   * @param maxBytes stop when the frames add up to this many bytes
+   */
   List<Changes.RemovedRange> unreadable(int maxMessages, long maxBytes);
 
   /** Returns the ID up to which messages may outlive the subject's maximum age, or 0 if none do. */

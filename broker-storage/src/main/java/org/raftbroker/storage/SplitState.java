@@ -3,10 +3,16 @@ package org.raftbroker.storage;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.HashRange;
 
-/**  A store's state after its last split. The store initially contains both halves of the split shard. Subjects that belong to the other half are <em>foreign</em>: they are hidden immediately, and pruned incrementally by later log entries.
+/**
+ * A store's state after its last split. The store initially contains both halves of the split
+ * shard. Subjects that belong to the other half are <em>foreign</em>: they are hidden immediately,
+ * and pruned incrementally by later log entries.
+ *
  * @param range the hash range that the store owns; the full range if the store was never split
  * @param logIndex the index of the split entry
- * @param isConfirmed whether the new shard is known to be running. Until then, the split entry must not be compacted into a snapshot, because other replicas may still need the entry to create their copy
+ * @param isConfirmed whether the new shard is known to be running. Until then, the split entry must
+ *     not be compacted into a snapshot, because other replicas may still need the entry to create
+ *     their copy
  * @param pruned the pruning progress; null if pruning has finished
  */
 public record SplitState(

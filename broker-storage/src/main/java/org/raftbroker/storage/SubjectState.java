@@ -9,10 +9,14 @@ import org.raftbroker.group.Cursor;
 import org.raftbroker.message.Subject;
 import org.raftbroker.retention.Retention;
 
-/**  A shard's stored state for one subject.
+/**
+ * A shard's stored state for one subject.
+ *
  * @param number the subject's shard-local number, assigned from 1 in order of first use
- * @param createdAtMillis the log time at which the subject was created, or 0 for a deleted subject, which retains only its IDs
- * @param tier the tiering state; null if there is no archive or the feature level is below 3. Below that level, a message leaves the store as soon as it is archived
+ * @param createdAtMillis the log time at which the subject was created, or 0 for a deleted subject,
+ *     which retains only its IDs
+ * @param tier the tiering state; null if there is no archive or the feature level is below 3. Below
+ *     that level, a message leaves the store as soon as it is archived
  */
 public record SubjectState(
     long number,
@@ -23,16 +27,22 @@ public record SubjectState(
     Kept kept,
     @Nullable Tier tier) {
 
-  /**  The threshold for detecting a restore performed with release 1.1. Such a restore skipped more than this many IDs without recording a {@link Gap}.
- */
+  /**
+   * The threshold for detecting a restore performed with release 1.1. Such a restore skipped more
+   * than this many IDs without recording a {@link Gap}.
+   */
   private static final long RESTORE_GAP = 1_000_000_000;
 
-  /**  The subject's highest assigned ID.
- * @param messageId the highest ID that was assigned to a message rather than reserved; 0 if none
- * @param checksum running CRC-32C up to that message, see {@code MessageResponse.checksum}
- * @param reservedFrom first ID of the reserved range that ends at the head; 0 if the head is a message
- * @param millis an upper bound on the log time at which the last ID was assigned; 0 if no ID was assigned
- */
+  /**
+   * The subject's highest assigned ID.
+   *
+   * @param messageId the highest ID that was assigned to a message rather than reserved; 0 if none
+   * @param checksum running CRC-32C up to that message, see {@code MessageResponse.checksum}
+   * @param reservedFrom first ID of the reserved range that ends at the head; 0 if the head is a
+   *     message
+   * @param millis an upper bound on the log time at which the last ID was assigned; 0 if no ID was
+   *     assigned
+   */
   public record Head(long id, long messageId, int checksum, long reservedFrom, long millis) {
     static final Head NONE = new Head(0, 0, 0, 0, 0);
   }
@@ -59,13 +69,16 @@ public record SubjectState(
     static final Archived NOTHING = new Archived(0, 0, 0, 0);
   }
 
-  /**  The messages retained after purges and limits.
- * @param firstId the lowest readable ID; at least 1
- * @param messages the number of messages published from {@code firstId} on
- * @param removedId the ID up to which messages have been removed from the store and, without a {@link Tier}, also from the archive
- * @param publishedBytes the size of all frames that were ever published
- * @param gaps the recovery gaps from {@code firstId} on, in ID order
- */
+  /**
+   * The messages retained after purges and limits.
+   *
+   * @param firstId the lowest readable ID; at least 1
+   * @param messages the number of messages published from {@code firstId} on
+   * @param removedId the ID up to which messages have been removed from the store and, without a
+   *     {@link Tier}, also from the archive
+   * @param publishedBytes the size of all frames that were ever published
+   * @param gaps the recovery gaps from {@code firstId} on, in ID order
+   */
   public record Kept(
       long firstId, long messages, long removedId, long publishedBytes, List<Gap> gaps) {
     static final Kept ALL = new Kept(1, 0, 0, 0);
@@ -95,14 +108,17 @@ public record SubjectState(
     public static final Hold NONE = new Hold(0, 0);
   }
 
-  /**  How a subject's messages are divided between the store and the archive.
- * @param evictedId messages up to this ID are read from the archive, later ones from the store
- * @param removedId the ID up to which messages have been removed from the archive
- * @param uncheckedFromId the first ID that was evicted without an {@link EvictedRange} being recorded, either below feature level 3 or before a recovery
- * @param uncheckedToId the last such ID; less than {@code uncheckedFromId} if there is none
- * @param expiresByMillis the time by which all messages in the evicted ranges have expired
- * @param backlogBytes the size of the frames that are not archived yet
- */
+  /**
+   * How a subject's messages are divided between the store and the archive.
+   *
+   * @param evictedId messages up to this ID are read from the archive, later ones from the store
+   * @param removedId the ID up to which messages have been removed from the archive
+   * @param uncheckedFromId the first ID that was evicted without an {@link EvictedRange} being
+   *     recorded, either below feature level 3 or before a recovery
+   * @param uncheckedToId the last such ID; less than {@code uncheckedFromId} if there is none
+   * @param expiresByMillis the time by which all messages in the evicted ranges have expired
+   * @param backlogBytes the size of the frames that are not archived yet
+   */
   public record Tier(
       long evictedId,
       long removedId,
@@ -150,9 +166,11 @@ public record SubjectState(
             new Kept(idFloor + 1, 0, idFloor, 0));
   }
 
-  /**  Returns the state of a subject imported from the archive, with nothing in the store.
- * @param keptMessages the number of messages published from the subject's first readable ID on
- */
+  /**
+   * Returns the state of a subject imported from the archive, with nothing in the store.
+   *
+   * @param keptMessages the number of messages published from the subject's first readable ID on
+   */
   public static SubjectState adopted(
       long number,
       Catalog.ArchivedSubject known,
@@ -173,9 +191,13 @@ public record SubjectState(
         new Kept(known.firstId(), keptMessages, 0, known.bytes()));
   }
 
-  /**  Returns this state with a {@link Tier}. Rows are converted as they are read, so neither an upgrade nor enabling the archive rewrites all subjects.
- * @param wasEmbedded see {@link ArchiveState#wasEmbedded}. If true, the subject's messages count as archived immediately, which is safe because eviction verifies each of them
- */
+  /**
+   * Returns this state with a {@link Tier}. Rows are converted as they are read, so neither an
+   * upgrade nor enabling the archive rewrites all subjects.
+   *
+   * @param wasEmbedded see {@link ArchiveState#wasEmbedded}. If true, the subject's messages count
+   *     as archived immediately, which is safe because eviction verifies each of them
+   */
   public SubjectState tiered(boolean wasEmbedded) {
     if (tier != null) {
       return this;
@@ -257,8 +279,11 @@ public record SubjectState(
     return head.id - kept.firstId >= RESTORE_GAP;
   }
 
-  /**  Returns how many IDs a cursor has left to settle. Reserved IDs are included, because excluding them would require reads. Recovery gaps are excluded. The result is an estimate if the backlog spans a restore performed with release 1.1.
- */
+  /**
+   * Returns how many IDs a cursor has left to settle. Reserved IDs are included, because excluding
+   * them would require reads. Recovery gaps are excluded. The result is an estimate if the backlog
+   * spans a restore performed with release 1.1.
+   */
   public long backlog(Cursor cursor) {
     long ids = cursor.backlog(kept.firstId, head.messageId);
     for (Gap gap : kept.gaps) {
@@ -375,8 +400,11 @@ public record SubjectState(
         : with(stored, after).with(tier.plusBacklog(-run.bytes()));
   }
 
-  /**  Returns the state after {@link EvictedRange}s were recorded up to an ID. The ranges cover either IDs that were previously evicted without a record, or the next messages in the store. Requires a non-null {@link Tier}.
- */
+  /**
+   * Returns the state after {@link EvictedRange}s were recorded up to an ID. The ranges cover
+   * either IDs that were previously evicted without a record, or the next messages in the store.
+   * Requires a non-null {@link Tier}.
+   */
   public SubjectState evictedUpTo(long id, long expiresByMillis) {
     Tier before = Objects.requireNonNull(tier);
     return with(

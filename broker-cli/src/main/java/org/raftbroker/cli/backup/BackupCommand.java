@@ -158,8 +158,10 @@ public final class BackupCommand {
         parent.servers().change(AdminGrpc.getRecordBackupMethod(), request, RetryPolicy.ALWAYS);
   }
 
-  /**  Runs continuous backups, and retries after any failure. After each backup, the Raft logs are copied continuously until the next backup is complete.
- */
+  /**
+   * Runs continuous backups, and retries after any failure. After each backup, the Raft logs are
+   * copied continuously until the next backup is complete.
+   */
   private void follow(Repository repository, Plan plan, BackupRun.Result first)
       throws InterruptedException {
     Duration every = plan.every == null ? Duration.ofHours(1) : plan.every;

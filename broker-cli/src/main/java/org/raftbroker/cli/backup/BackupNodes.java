@@ -113,8 +113,10 @@ record BackupNodes(Servers servers, String cluster, int shards, List<Node> nodes
   /** A response, and the node that sent it. */
   record Response<A>(Node node, A value) {}
 
-  /**  Sends a request to each replica of a shard in turn, until the request succeeds or fails with an error that other replicas would also return.
- */
+  /**
+   * Sends a request to each replica of a shard in turn, until the request succeeds or fails with an
+   * error that other replicas would also return.
+   */
   <Q, A> Response<A> ask(int shard, String preferredId, MethodDescriptor<Q, A> method, Q request)
       throws InterruptedException {
     List<Failure> failures = new ArrayList<>();

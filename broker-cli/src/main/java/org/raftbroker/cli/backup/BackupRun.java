@@ -42,10 +42,13 @@ final class BackupRun {
   private final Terminal terminal;
   private final List<Response<Checkpoint>> checkpoints = new ArrayList<>();
 
-  /**  A finished backup.
- * @param sentBytes the number of checkpoint bytes that had to be uploaded, out of a total of {@code bytes}
- * @param log the log copy, which the caller must close
- */
+  /**
+   * A finished backup.
+   *
+   * @param sentBytes the number of checkpoint bytes that had to be uploaded, out of a total of
+   *     {@code bytes}
+   * @param log the log copy, which the caller must close
+   */
   record Result(Instant time, long bytes, long sentBytes, LogCopy log) {}
 
   private record Missing(Response<Checkpoint> from, String file, Part part) {}
@@ -145,8 +148,7 @@ final class BackupRun {
     terminal.note("warning: " + text);
   }
 
-  /**  Returns the newest backup's manifest; null if no readable manifest exists.
- */
+  /** Returns the newest backup's manifest; null if no readable manifest exists. */
   private @Nullable Manifest previous() throws IOException {
     NavigableSet<Instant> times = repository.times();
     try {

@@ -63,9 +63,12 @@ final class LogCopy implements AutoCloseable {
   private volatile Instant neededUntil = Instant.MAX;
   private volatile boolean hasGap;
 
-  /**  The position up to which a shard's log has been read. The entries may not have been uploaded yet.
- * @param shards the shard count, including shards created by splits in the entries read so far
- */
+  /**
+   * The position up to which a shard's log has been read. The entries may not have been uploaded
+   * yet.
+   *
+   * @param shards the shard count, including shards created by splits in the entries read so far
+   */
   private record Progress(int shards, long lastIndex, long untilMillis, String lastNode) {}
 
   LogCopy(
@@ -137,8 +140,10 @@ final class LogCopy implements AutoCloseable {
     }
   }
 
-  /**  Copies the log. Returns null on success, or a description of the outage that prevented the copy.
- */
+  /**
+   * Copies the log. Returns null on success, or a description of the outage that prevented the
+   * copy.
+   */
   private @Nullable String copyDespiteOutage(boolean hasFailed) throws InterruptedException {
     try {
       if (hasFailed) {

@@ -353,8 +353,10 @@ public final class ClusterCommand implements Callable<Integer> {
     }
   }
 
-  /**  Prints a warning if rebalancing is paused, because replicas are not moved off a member until rebalancing resumes.
- */
+  /**
+   * Prints a warning if rebalancing is paused, because replicas are not moved off a member until
+   * rebalancing resumes.
+   */
   private void warnIfPaused(ClusterDescription map) {
     if (map.getPaused()) {
       parent.terminal.note(

@@ -20,8 +20,10 @@ import org.raftbroker.proto.admin.Replica;
  * Detects and describes cluster problems that need an operator's attention. Has no side effects.
  */
 final class ClusterProblems {
-  /**  The replication lag, in log entries, that is reported as a problem. It corresponds to about one second of writes at full load.
- */
+  /**
+   * The replication lag, in log entries, that is reported as a problem. It corresponds to about one
+   * second of writes at full load.
+   */
   static final long LARGE_LAG = 10_000;
 
   private ClusterProblems() {}

@@ -50,8 +50,9 @@ public record ClusterView(
     members = members.stream().sorted(Comparator.comparing(view -> view.member().getId())).toList();
   }
 
-  /**  Returns all shards that appear in the cluster map or in a member's status, sorted by number.
- */
+  /**
+   * Returns all shards that appear in the cluster map or in a member's status, sorted by number.
+   */
   public List<ShardReplicas> shards() {
     Map<Integer, List<String>> wantedByShard = wantedByShard();
     SortedMap<Integer, List<Placed>> replicasByShard = new TreeMap<>();
@@ -81,8 +82,10 @@ public record ClusterView(
     return shards().stream().filter(shard -> shard.number() == number).findFirst();
   }
 
-  /**  Returns whether the cluster has an archive. This is inferred from the presence of archived messages or an archive backlog.
- */
+  /**
+   * Returns whether the cluster has an archive. This is inferred from the presence of archived
+   * messages or an archive backlog.
+   */
   boolean archived() {
     return shards().stream()
         .flatMap(shard -> shard.replicas().stream())

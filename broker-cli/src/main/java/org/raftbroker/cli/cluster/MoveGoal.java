@@ -7,8 +7,7 @@ import org.raftbroker.cli.common.Failure;
 import org.raftbroker.cli.common.Quantity;
 import org.raftbroker.proto.admin.ClusterMember;
 
-/**  The replica placement that a command waits for. Has no side effects.
- */
+/** The replica placement that a command waits for. Has no side effects. */
 interface MoveGoal {
   /**
    * Describes the remaining work; empty if the goal is reached. Fails if another change made the

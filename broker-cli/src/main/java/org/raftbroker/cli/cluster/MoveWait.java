@@ -42,8 +42,10 @@ final class MoveWait {
     addNodesOf(changed);
   }
 
-  /**  Waits until the goal is reached. Fails on timeout, or if another change makes the goal unreachable.
- */
+  /**
+   * Waits until the goal is reached. Fails on timeout, or if another change makes the goal
+   * unreachable.
+   */
   void until(MoveGoal goal) throws InterruptedException {
     long deadline = System.nanoTime() + timeout.toNanos();
     try {

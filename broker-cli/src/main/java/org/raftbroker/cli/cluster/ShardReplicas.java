@@ -25,8 +25,10 @@ record ShardReplicas(
 
   record Placed(String memberId, Replica replica) {}
 
-  /**  A replica that is being added. Its lag is measured in log entries, and is null if the replica does not exist yet.
- */
+  /**
+   * A replica that is being added. Its lag is measured in log entries, and is null if the replica
+   * does not exist yet.
+   */
   record Arrival(String memberId, @Nullable Long behind) {
     private String text() {
       return "%s (%s)"

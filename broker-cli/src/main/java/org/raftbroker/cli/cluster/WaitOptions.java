@@ -19,8 +19,7 @@ final class WaitOptions {
               + " the moves continue in the background. Default: 30m.")
   Duration timeout;
 
-  /**  Waits for the goal unless waiting is turned off; returns whether the goal was reached.
- */
+  /** Waits for the goal unless waiting is turned off; returns whether the goal was reached. */
   boolean until(MoveGoal goal, ClusterDescription changed, CommandContext brokerctl)
       throws InterruptedException {
     if (noWait) {

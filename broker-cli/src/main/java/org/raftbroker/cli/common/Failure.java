@@ -7,7 +7,11 @@ import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.client.BrokerClientException;
 
-/**  A failed command, printed as one line: {@code error: CODE REASON message (hint)}. Code and reason come from the API. If the server gave no reason, this tool supplies its own: CONNECT, TLS, CONNECTION_LOST, TIMEOUT, NOT_A_BROKER. Commands that move replicas may also report SERVER_TOO_OLD, MOVE_CHANGED or STILL_MOVING.
+/**
+ * A failed command, printed as one line: {@code error: CODE REASON message (hint)}. Code and reason
+ * come from the API. If the server gave no reason, this tool supplies its own: CONNECT, TLS,
+ * CONNECTION_LOST, TIMEOUT, NOT_A_BROKER. Commands that move replicas may also report
+ * SERVER_TOO_OLD, MOVE_CHANGED or STILL_MOVING.
  */
 public final class Failure extends RuntimeException {
   private static final long serialVersionUID = 1L;

@@ -31,8 +31,10 @@ public final class StandardOutput extends PrintStream {
     return Optional.ofNullable(firstFailure.get()).filter(failure -> !isBrokenPipe(failure));
   }
 
-  /**  Returns whether the failure is a broken pipe. Java exposes only a localized message, so the message is compared with the message of a deliberately provoked broken pipe error.
- */
+  /**
+   * Returns whether the failure is a broken pipe. Java exposes only a localized message, so the
+   * message is compared with the message of a deliberately provoked broken pipe error.
+   */
   private static boolean isBrokenPipe(IOException failure) {
     try {
       Pipe pipe = Pipe.open();

@@ -11,7 +11,9 @@ import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;
 
-/**  The input and output of a command. Output is buffered, so a command must flush it before going idle. An interactive terminal can prompt the user.
+/**
+ * The input and output of a command. Output is buffered, so a command must flush it before going
+ * idle. An interactive terminal can prompt the user.
  */
 public record Terminal(InputStream in, StandardOutput out, PrintStream err, boolean interactive) {
   private static final int OUTPUT_BUFFER_BYTES = 64 * 1024;

@@ -65,8 +65,10 @@ final class LocalCluster {
     return Files.exists(certificates().resolve(OWN_CERTIFICATES));
   }
 
-  /**  Marks the cluster as secured. Fails if the directory holds credentials (certificates or a token) that were not created by {@code brokerctl dev}.
- */
+  /**
+   * Marks the cluster as secured. Fails if the directory holds credentials (certificates or a
+   * token) that were not created by {@code brokerctl dev}.
+   */
   void secure() throws IOException {
     if (isSecured()) {
       return;
@@ -189,8 +191,7 @@ final class LocalCluster {
     }
   }
 
-  /**  Deletes the cluster's files. Also deletes the directory if no other files remain.
- */
+  /** Deletes the cluster's files. Also deletes the directory if no other files remain. */
   void delete() throws IOException {
     Stream<Path> secrets = isSecured() ? Stream.of(certificates(), adminToken()) : Stream.empty();
     Stream<Path> data = nodes.stream().filter(LocalNode::isConfigured).map(LocalNode::directory);

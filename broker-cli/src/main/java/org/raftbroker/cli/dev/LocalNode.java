@@ -20,7 +20,9 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.raftbroker.cli.common.Failure;
 
-/**  One of the three nodes of a cluster on this machine: its files, its ports and its process.
+/**
+ * One of the three nodes of a cluster on this machine: its files, its ports and its process.
+ *
  * @param cluster the real path of the cluster's directory
  * @param number 1, 2 or 3; also the last digit of the node's port numbers
  */
@@ -85,8 +87,10 @@ record LocalNode(Path cluster, int number) {
     }
   }
 
-  /**  Rejects an existing configuration if this program cannot use it, or if it points to data in another directory. The latter happens when a cluster directory is moved or copied.
- */
+  /**
+   * Rejects an existing configuration if this program cannot use it, or if it points to data in
+   * another directory. The latter happens when a cluster directory is moved or copied.
+   */
   void requireUsable(String sections) throws IOException {
     if (!Files.exists(config())) {
       requireEmptyDirectory();
@@ -194,8 +198,10 @@ record LocalNode(Path cluster, int number) {
     return process;
   }
 
-  /**  Returns the node's process, or empty if the process has exited. An unrelated process that reuses the PID is ignored.
- */
+  /**
+   * Returns the node's process, or empty if the process has exited. An unrelated process that
+   * reuses the PID is ignored.
+   */
   Optional<ProcessHandle> process() throws IOException {
     String pid;
     try {

@@ -56,8 +56,9 @@ public final class DeadLettersCommand {
     }
   }
 
-  /**  Selects a group's dead letters: a single dead letter, all that match a filter, or all of them.
- */
+  /**
+   * Selects a group's dead letters: a single dead letter, all that match a filter, or all of them.
+   */
   static final class Selection {
     @Parameters(index = "0", paramLabel = "GROUP", description = "The group's name.")
     String group;

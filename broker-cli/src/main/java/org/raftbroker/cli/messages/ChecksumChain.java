@@ -20,8 +20,7 @@ import org.raftbroker.proto.MessageResponse;
 public final class ChecksumChain {
   private long messages;
 
-  /**  The number of reserved IDs (IDs without a message) between the verified messages.
- */
+  /** The number of reserved IDs (IDs without a message) between the verified messages. */
   private long reserved;
 
   /** The number of gaps in the chain caused by expired or removed messages. */

@@ -130,8 +130,12 @@ public final class Policy {
     return principalByKeyHash.get(keyHash);
   }
 
-  /**  Returns the client name under which node resources are allocated to a principal. If all of the principal's permissions lie within one tenant, this is the tenant name. Otherwise it is the name to which the permissions were granted. Only an administrator can create such names, so a principal cannot gain more resources by obtaining more tokens or certificates.
- */
+  /**
+   * Returns the client name under which node resources are allocated to a principal. If all of the
+   * principal's permissions lie within one tenant, this is the tenant name. Otherwise it is the
+   * name to which the permissions were granted. Only an administrator can create such names, so a
+   * principal cannot gain more resources by obtaining more tokens or certificates.
+   */
   public String clientOf(Principal who) {
     for (String name : who.names()) {
       String client = clientByName.get(name);
@@ -184,8 +188,11 @@ public final class Policy {
     return tenants;
   }
 
-  /**  Returns the share of the cluster-wide limit that a new group or retention policy counts against. The share covers the tenants that own the given patterns. It also covers all other subjects that the principal administers, unless the principal administers the whole cluster.
- */
+  /**
+   * Returns the share of the cluster-wide limit that a new group or retention policy counts
+   * against. The share covers the tenants that own the given patterns. It also covers all other
+   * subjects that the principal administers, unless the principal administers the whole cluster.
+   */
   public Share shareOf(Principal who, List<SubjectPattern> patterns) {
     Stream<SubjectPattern> ofTenants =
         patterns.stream()

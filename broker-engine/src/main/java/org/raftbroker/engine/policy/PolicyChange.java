@@ -95,8 +95,10 @@ public final class PolicyChange {
     policy.addKeys(key);
   }
 
-  /**  Revokes a key and removes its permissions, so that a later key with the same name does not inherit them.
- */
+  /**
+   * Revokes a key and removes its permissions, so that a later key with the same name does not
+   * inherit them.
+   */
   private void revokeKey(String name) {
     policy.removeKeys(existing(key(name), "key", name));
     List<Permission> others =

@@ -166,8 +166,10 @@ public record GroupService(
     return change(group, before -> Optional.empty());
   }
 
-  /**  Changes a group. Fails if the group has been deleted or recreated since the caller checked permissions for it.
- */
+  /**
+   * Changes a group. Fails if the group has been deleted or recreated since the caller checked
+   * permissions for it.
+   */
   private CompletableFuture<Void> change(Group group, Function<Group, Optional<Group>> change) {
     return changeInTurn(
         group,
@@ -252,8 +254,10 @@ public record GroupService(
     return leaders.scheduler().random().nextLong(1, Long.MAX_VALUE);
   }
 
-  /**  Starts a task that reconciles a shard's group definitions with shard 0 whenever this node leads the shard. The task runs until the scheduler is closed.
- */
+  /**
+   * Starts a task that reconciles a shard's group definitions with shard 0 whenever this node leads
+   * the shard. The task runs until the scheduler is closed.
+   */
   public void startRepairs(int shard) {
     if (shard != SHARD) {
       repairLater(leaders.scheduler().tasks().register("group-repair", shard), shard, "");
@@ -354,8 +358,10 @@ public record GroupService(
     return sums.values().stream().map(GroupDescription.Builder::build).toList();
   }
 
-  /**  Adds one shard's counts to the group descriptions, which are keyed by group ID. Must be called for shard 0 first.
- */
+  /**
+   * Adds one shard's counts to the group descriptions, which are keyed by group ID. Must be called
+   * for shard 0 first.
+   */
   private static void addDescriptions(
       Map<Long, GroupDescription.Builder> sums, int shard, GroupResponse response) {
     for (GroupState part : response.getGroupsList()) {
@@ -463,8 +469,7 @@ public record GroupService(
                     : failedFuture(failure));
   }
 
-  /**  Returns the messages that have a failed attempt, sorted like {@link #deadLetters}.
- */
+  /** Returns the messages that have a failed attempt, sorted like {@link #deadLetters}. */
   public CompletableFuture<List<Retry>> retries(Group group, SubjectId after, int limit) {
     return mergedPage(
         group,

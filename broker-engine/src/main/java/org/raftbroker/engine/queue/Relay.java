@@ -21,8 +21,15 @@ import org.raftbroker.proto.peer.DispatchedBatch;
 import org.raftbroker.proto.peer.SettleStatus;
 import org.raftbroker.time.Scheduler;
 
-/**  Relays one worker's stream on the node that the worker is connected to. It maintains a {@link ShardLink} to each shard leader, which hides shards, elections and splits from the worker. 
- * <p>A worker has one slot for each batch that it can process concurrently. With multiple shards, the relay holds the worker's slots until a leader reports work. Slots are then lent round-robin, and each slot is returned when its batch ends. An idle shard therefore never holds a slot, and a busy shard cannot monopolize it. 
+/**
+ * Relays one worker's stream on the node that the worker is connected to. It maintains a {@link
+ * ShardLink} to each shard leader, which hides shards, elections and splits from the worker.
+ *
+ * <p>A worker has one slot for each batch that it can process concurrently. With multiple shards,
+ * the relay holds the worker's slots until a leader reports work. Slots are then lent round-robin,
+ * and each slot is returned when its batch ends. An idle shard therefore never holds a slot, and a
+ * busy shard cannot monopolize it.
+ *
  * <p>Confined to the call's event loop.
  */
 public final class Relay {
@@ -43,8 +50,9 @@ public final class Relay {
 
   private static final Duration TICK = Duration.ofMillis(250);
 
-  /**  The number of ticks between status frames. The public API guarantees a status frame every 2 s.
- */
+  /**
+   * The number of ticks between status frames. The public API guarantees a status frame every 2 s.
+   */
   private static final int TICKS_PER_STATUS = 4;
 
   /**
@@ -218,9 +226,13 @@ public final class Relay {
     }
   }
 
-  /**  Lends all free slots to the next shard that has work, so that the shard can send several batches per frame.
- * @param asking the link that requested slots. This link receives a response even if no slot is free, so that the shard leader can try another worker
- */
+  /**
+   * Lends all free slots to the next shard that has work, so that the shard can send several
+   * batches per frame.
+   *
+   * @param asking the link that requested slots. This link receives a response even if no slot is
+   *     free, so that the shard leader can try another worker
+   */
   void lend(@Nullable ShardLink asking) {
     boolean isIsolated = isolate();
     if (!lends()) {
@@ -245,8 +257,10 @@ public final class Relay {
     return worker.getConcurrency() - stuckHandlers;
   }
 
-  /**  Confirms a leader's request for exclusive use of the worker (isolation) once the worker holds no batches from other shards. Returns whether any leader is requesting isolation.
- */
+  /**
+   * Confirms a leader's request for exclusive use of the worker (isolation) once the worker holds
+   * no batches from other shards. Returns whether any leader is requesting isolation.
+   */
   private boolean isolate() {
     ShardLink asking = null;
     for (ShardLink link : links) {

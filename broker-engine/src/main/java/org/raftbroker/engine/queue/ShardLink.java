@@ -101,8 +101,11 @@ final class ShardLink {
     leasesByToken.computeIfAbsent(lease.getToken(), token -> new ArrayList<>(1)).add(lease);
   }
 
-  /**  Disconnects, and returns a new link to the child shard. The new link takes over the state for the subjects that have moved. To both leaders, this looks like a worker reconnecting after an election.
- */
+  /**
+   * Disconnects, and returns a new link to the child shard. The new link takes over the state for
+   * the subjects that have moved. To both leaders, this looks like a worker reconnecting after an
+   * election.
+   */
   ShardLink split() {
     disconnect();
     ShardLink child = new ShardLink(relay, range.child());
@@ -402,8 +405,10 @@ final class ShardLink {
     return hasLeft;
   }
 
-  /**  Returns whether the shard's leader has gone without quorum confirmation for longer than an election takes.
- */
+  /**
+   * Returns whether the shard's leader has gone without quorum confirmation for longer than an
+   * election takes.
+   */
   boolean isCutOff() {
     return !hasLeft && heldNanos() < MOVE_NANOS;
   }

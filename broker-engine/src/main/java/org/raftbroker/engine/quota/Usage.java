@@ -20,8 +20,7 @@ final class Usage {
    */
   private static final long MIN_RETRY_MILLIS = 250;
 
-  /**  The retry delay when a quota stays exhausted until the tenant frees resources.
- */
+  /** The retry delay when a quota stays exhausted until the tenant frees resources. */
   private static final long FULL_RETRY_MILLIS = 5_000;
 
   private final LongSupplier nanos;

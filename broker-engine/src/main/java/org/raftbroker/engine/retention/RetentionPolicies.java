@@ -83,8 +83,10 @@ public record RetentionPolicies(
         });
   }
 
-  /**  Deletes the policy for a pattern. Fails with {@link Reason#RETENTION_NOT_FOUND} if there is no such policy.
- */
+  /**
+   * Deletes the policy for a pattern. Fails with {@link Reason#RETENTION_NOT_FOUND} if there is no
+   * such policy.
+   */
   public CompletableFuture<Void> delete(SubjectPattern subjects) {
     return change(
         MAX_ATTEMPTS,
@@ -165,8 +167,10 @@ public record RetentionPolicies(
         .build();
   }
 
-  /**  Starts a task that reconciles a shard's policies with shard 0 whenever this node leads the shard. The task runs until the scheduler is closed.
- */
+  /**
+   * Starts a task that reconciles a shard's policies with shard 0 whenever this node leads the
+   * shard. The task runs until the scheduler is closed.
+   */
   public void startRepairs(int shard) {
     if (shard != 0) {
       repairLater(scheduler.tasks().register("retention-repair", shard), shard);

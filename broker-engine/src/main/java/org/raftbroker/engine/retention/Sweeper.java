@@ -55,8 +55,10 @@ final class Sweeper {
   /** The pause after scanning a page, as a multiple of the time that the page took. */
   private static final int PAUSE_FACTOR = 3;
 
-  /**  The number of scans per retention period. Removal may be delayed by one scan interval: the period divided by this value, but at most an hour.
- */
+  /**
+   * The number of scans per retention period. Removal may be delayed by one scan interval: the
+   * period divided by this value, but at most an hour.
+   */
   private static final int WALKS_PER_LIMIT = 4;
 
   private static final long MAX_WALK_PAUSE_SECONDS = 3_600;

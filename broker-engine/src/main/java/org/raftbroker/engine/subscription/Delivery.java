@@ -8,9 +8,14 @@ import org.raftbroker.raft.ApplyListener;
 
 /** Manages all subscriptions on this node. Thread-safe and non-blocking. */
 public interface Delivery extends ApplyListener {
-  /**  Starts a subscription. The future completes on the outbound's executor when the subscription is established: every message published after that is delivered, and nothing is sent before then. It fails with a {@link BrokerException} if the start position cannot be determined.
- * @param progress whether to also send progress frames. They are sent at least every 10 s, and are ordered with the messages
- */
+  /**
+   * Starts a subscription. The future completes on the outbound's executor when the subscription is
+   * established: every message published after that is delivered, and nothing is sent before then.
+   * It fails with a {@link BrokerException} if the start position cannot be determined.
+   *
+   * @param progress whether to also send progress frames. They are sent at least every 10 s, and
+   *     are ordered with the messages
+   */
   CompletableFuture<Subscription> subscribe(
       Subject subject, Start start, boolean progress, Outbound outbound);
 
@@ -23,8 +28,10 @@ public interface Delivery extends ApplyListener {
    */
   CompletableFuture<Subscription> follow(Subject subject, long fromId, Outbound outbound);
 
-  /**  Hands an encoded {@code MessageResponse} with ID 0 to this node's current subscriptions to a subject, and returns how many received it. Subscriptions that are not ready are skipped.
- */
+  /**
+   * Hands an encoded {@code MessageResponse} with ID 0 to this node's current subscriptions to a
+   * subject, and returns how many received it. Subscriptions that are not ready are skipped.
+   */
   int broadcast(Subject subject, byte[] frame);
 
   int subscriptions();

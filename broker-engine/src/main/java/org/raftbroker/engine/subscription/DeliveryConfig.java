@@ -7,12 +7,23 @@ import static org.raftbroker.config.ConfigSection.MIB;
 import java.time.Duration;
 import org.raftbroker.config.ConfigSection;
 
-/**  The memory and threads that delivery may use on a node. The YAML section {@code delivery} sets {@code tailBytes}.
- * @param tailBytes maximum memory for caching the newest messages of all subjects with subscriptions; 256 KiB to 16 GiB, default a seventh of the heap, but at least 32 MiB. Subscriptions that keep up read from this cache instead of the store. The oldest messages are dropped first
- * @param subjectTailBytes maximum tail memory per subject; a quarter of the total, so that one busy subject cannot use all of it
- * @param readBytes maximum size of one store read for a lagging subscription; 256 KiB. A single message may be larger. Larger reads catch up faster. All subscriptions together have at most {@value ReadThreads#RUNS_PER_THREAD} times {@code readThreads} such reads in memory
- * @param readThreads the number of threads that read the store for subscriptions; half of the CPUs, from 2 to 8. More threads would hold more messages in memory
- * @param progressInterval maximum time between two progress frames for a caught-up subscription; 10 s, as the public API guarantees
+/**
+ * The memory and threads that delivery may use on a node. The YAML section {@code delivery} sets
+ * {@code tailBytes}.
+ *
+ * @param tailBytes maximum memory for caching the newest messages of all subjects with
+ *     subscriptions; 256 KiB to 16 GiB, default a seventh of the heap, but at least 32 MiB.
+ *     Subscriptions that keep up read from this cache instead of the store. The oldest messages are
+ *     dropped first
+ * @param subjectTailBytes maximum tail memory per subject; a quarter of the total, so that one busy
+ *     subject cannot use all of it
+ * @param readBytes maximum size of one store read for a lagging subscription; 256 KiB. A single
+ *     message may be larger. Larger reads catch up faster. All subscriptions together have at most
+ *     {@value ReadThreads#RUNS_PER_THREAD} times {@code readThreads} such reads in memory
+ * @param readThreads the number of threads that read the store for subscriptions; half of the CPUs,
+ *     from 2 to 8. More threads would hold more messages in memory
+ * @param progressInterval maximum time between two progress frames for a caught-up subscription; 10
+ *     s, as the public API guarantees
  */
 public record DeliveryConfig(
     long tailBytes,

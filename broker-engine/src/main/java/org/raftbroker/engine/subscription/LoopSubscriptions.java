@@ -9,11 +9,16 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
 import org.raftbroker.message.BrokerException;
 
-/**  The subscriptions to one subject that share an event loop. They are woken together, because a hand-off to another thread costs more than sending a message: a hundred subscriptions need at most one hand-off. Thread-safe, unless stated otherwise.
+/**
+ * The subscriptions to one subject that share an event loop. They are woken together, because a
+ * hand-off to another thread costs more than sending a message: a hundred subscriptions need at
+ * most one hand-off. Thread-safe, unless stated otherwise.
  */
 final class LoopSubscriptions {
-  /**  Maximum size of broadcasts queued for the event loop. Above this limit, broadcasts to the loop's clients are dropped.
- */
+  /**
+   * Maximum size of broadcasts queued for the event loop. Above this limit, broadcasts to the
+   * loop's clients are dropped.
+   */
   private static final long MAX_WAITING_BROADCAST_BYTES = 4 << 20;
 
   private final Executor loop;

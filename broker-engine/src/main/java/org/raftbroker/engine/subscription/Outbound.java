@@ -28,8 +28,10 @@ public interface Outbound {
   /** Sends one stored message. Its frame is shared and must not be changed. */
   void send(StoredMessage message);
 
-  /**  Sends an encoded {@code MessageResponse} with ID 0: an ephemeral message, or a pattern subscription's progress frame.
- */
+  /**
+   * Sends an encoded {@code MessageResponse} with ID 0: an ephemeral message, or a pattern
+   * subscription's progress frame.
+   */
   void sendBroadcast(byte[] frame);
 
   /** Sends a progress frame: everything up to {@code headId} has been sent. */

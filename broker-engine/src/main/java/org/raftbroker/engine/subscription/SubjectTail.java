@@ -34,9 +34,13 @@ final class SubjectTail {
     this.memory = memory;
   }
 
-  /**  Adds messages of this subject. Duplicates are ignored, because a replica that is being rebuilt replays its log. If there is a gap before a new message, all older messages are dropped, so that no reader skips the gap.
- * @param messages the new messages, in ascending ID order
- */
+  /**
+   * Adds messages of this subject. Duplicates are ignored, because a replica that is being rebuilt
+   * replays its log. If there is a gap before a new message, all older messages are dropped, so
+   * that no reader skips the gap.
+   *
+   * @param messages the new messages, in ascending ID order
+   */
   void append(List<StoredMessage> messages) {
     synchronized (memory) {
       if (closed) {

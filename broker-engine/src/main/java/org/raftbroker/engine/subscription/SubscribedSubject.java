@@ -201,9 +201,14 @@ final class SubscribedSubject implements Feeds.Receiver {
     raiseHead(shard().localHead(subject));
   }
 
-  /**  Reads messages for a subscription. May read from disk before it returns.
- * @return a future that fails with a {@link BrokerException} if the messages are archived and the archive does not respond, or if no replica has reached this subject's head. The latter happens while the shard is rebuilt after losing its store, when waiting would mean retrying the read indefinitely
- */
+  /**
+   * Reads messages for a subscription. May read from disk before it returns.
+   *
+   * @return a future that fails with a {@link BrokerException} if the messages are archived and the
+   *     archive does not respond, or if no replica has reached this subject's head. The latter
+   *     happens while the shard is rebuilt after losing its store, when waiting would mean retrying
+   *     the read indefinitely
+   */
   CompletableFuture<MessageRange> read(long fromId, int maxBytes) {
     long known = head();
     return shard()
@@ -271,8 +276,7 @@ final class SubscribedSubject implements Feeds.Receiver {
         });
   }
 
-  /**  Reverts {@link #add} and the preceding {@link SubscribedSubjects#join}.
- */
+  /** Reverts {@link #add} and the preceding {@link SubscribedSubjects#join}. */
   void remove(Subscription subscription, Executor executor) {
     loops.computeIfPresent(
         executor,

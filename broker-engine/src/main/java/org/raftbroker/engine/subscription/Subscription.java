@@ -11,9 +11,22 @@ import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.storage.MessageRange;
 
-/**  One client's subscription, implemented as a cursor (a subject and the next ID) without a queue. While the transport is ready, the subscription sends the next message, from the subject's tail or, if the cursor is further behind, from the store. While the transport is not ready, the subscription holds no messages. 
- * <p>After a store read, the subscription sends as many messages as the transport accepts, drops the rest and reads them again when the transport is ready. The next read is limited to the accepted size. The read size grows again while the transport keeps up. 
- * <p>A progress frame is sent only after all messages up to the head have been sent: when the subscription first catches up, and after each call of {@link #progress}. A lagging subscription sends no progress frames, because its messages already show that the stream is alive. A progress frame thus always means what the public API says: no more messages will come up to the reported head. 
+/**
+ * One client's subscription, implemented as a cursor (a subject and the next ID) without a queue.
+ * While the transport is ready, the subscription sends the next message, from the subject's tail
+ * or, if the cursor is further behind, from the store. While the transport is not ready, the
+ * subscription holds no messages.
+ *
+ * <p>After a store read, the subscription sends as many messages as the transport accepts, drops
+ * the rest and reads them again when the transport is ready. The next read is limited to the
+ * accepted size. The read size grows again while the transport keeps up.
+ *
+ * <p>A progress frame is sent only after all messages up to the head have been sent: when the
+ * subscription first catches up, and after each call of {@link #progress}. A lagging subscription
+ * sends no progress frames, because its messages already show that the stream is alive. A progress
+ * frame thus always means what the public API says: no more messages will come up to the reported
+ * head.
+ *
  * <p>All methods run on the transport's executor, unless stated otherwise.
  */
 public final class Subscription {
@@ -262,8 +275,7 @@ public final class Subscription {
     }
   }
 
-  /**  Reads one batch of messages. Runs on a read thread.
- */
+  /** Reads one batch of messages. Runs on a read thread. */
   private void readRun(ReadThreads.Permits permits, long fromId, int maxBytes) {
     CompletableFuture<MessageRange> read;
     try {
@@ -282,8 +294,9 @@ public final class Subscription {
             });
   }
 
-  /**  Passes a read result to the transport's executor. Runs on the thread that performed the read.
- */
+  /**
+   * Passes a read result to the transport's executor. Runs on the thread that performed the read.
+   */
   private void handOver(ReadThreads.Permits permits, Runnable result) {
     boolean accepted =
         onExecutor(

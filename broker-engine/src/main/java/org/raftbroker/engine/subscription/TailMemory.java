@@ -3,8 +3,12 @@ package org.raftbroker.engine.subscription;
 import java.util.LinkedHashSet;
 import java.util.Set;
 
-/**  Limits the total memory of a node's tail caches. At the limit, the oldest chunk is dropped, whichever subject it belongs to, so busy subjects reclaim memory from idle subjects. 
- * <p>This object's monitor guards all changes to all tails. A thread holds it for one batch of messages of one subject, only as long as it takes to store references. Readers never take it.
+/**
+ * Limits the total memory of a node's tail caches. At the limit, the oldest chunk is dropped,
+ * whichever subject it belongs to, so busy subjects reclaim memory from idle subjects.
+ *
+ * <p>This object's monitor guards all changes to all tails. A thread holds it for one batch of
+ * messages of one subject, only as long as it takes to store references. Readers never take it.
  */
 final class TailMemory {
   private static final int MAX_CHUNK_BYTES = 64 * 1024;

@@ -198,8 +198,7 @@ final class SubjectTailTest {
     assertThat(memory.bytes()).isPositive();
   }
 
-  /**  A subject's messages and reserved IDs, and the writer's progress.
- */
+  /** A subject's messages and reserved IDs, and the writer's progress. */
   private static final class History {
     private final StoredMessage[] messages;
     private volatile int written;

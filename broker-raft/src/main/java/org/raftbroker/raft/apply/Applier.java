@@ -73,9 +73,14 @@ import org.raftbroker.storage.SubjectState;
 import org.raftbroker.storage.SubjectState.Gap;
 import org.raftbroker.storage.VersionedMap;
 
-/**  Computes the changes of one committed entry. It is a pure function: the same view and entry give the same result, on every node and in every replay. Only this class assigns IDs. 
- * <p>Each instance processes one entry, and layers that entry's pending changes over the view. 
- * <p>The apply logic must never change once released, because replicas run different versions during an upgrade. New behavior must be gated on {@link ShardView#level}.
+/**
+ * Computes the changes of one committed entry. It is a pure function: the same view and entry give
+ * the same result, on every node and in every replay. Only this class assigns IDs.
+ *
+ * <p>Each instance processes one entry, and layers that entry's pending changes over the view.
+ *
+ * <p>The apply logic must never change once released, because replicas run different versions
+ * during an upgrade. New behavior must be gated on {@link ShardView#level}.
  */
 public final class Applier {
   /**
@@ -91,12 +96,16 @@ public final class Applier {
    */
   private static final long MAX_REMOVED_BYTES = 8 * 1024 * 1024;
 
-  /**  Maximum total number of message IDs (4 MiB) in the results that are cached to respond to duplicate submissions. This is enough for 16 nodes to fill their deduplication windows.
- */
+  /**
+   * Maximum total number of message IDs (4 MiB) in the results that are cached to respond to
+   * duplicate submissions. This is enough for 16 nodes to fill their deduplication windows.
+   */
   private static final long MAX_ORIGIN_IDS = 512 * 1024;
 
-  /**  Maximum amount by which deleting a subject without a tenant may raise the starting ID (ID floor) of other subjects.
- */
+  /**
+   * Maximum amount by which deleting a subject without a tenant may raise the starting ID (ID
+   * floor) of other subjects.
+   */
   private static final long MAX_SHARED_FLOOR_STEP = 100_000;
 
   private static final long MICROS_PER_MILLI = 1_000;
@@ -535,8 +544,10 @@ public final class Applier {
     return id;
   }
 
-  /**  Returns whether the maximum age is enforced by purges rather than by per-message expiration times. With purges, raising the maximum age also affects existing messages.
- */
+  /**
+   * Returns whether the maximum age is enforced by purges rather than by per-message expiration
+   * times. With purges, raising the maximum age also affects existing messages.
+   */
   private boolean sweepsMaxAge() {
     return view.level() >= FeatureLevel.ISOLATION;
   }

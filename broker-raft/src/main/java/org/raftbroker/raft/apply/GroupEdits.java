@@ -22,7 +22,10 @@ import org.raftbroker.storage.GroupChanges.Wakeup;
 import org.raftbroker.storage.GroupChanges.WorkerKey;
 import org.raftbroker.storage.GroupView;
 
-/**  A view of the group rows, overlaid with the pending changes of the entry being applied. The returned groups carry their progress from before the entry; {@link #counts} has the current progress.
+/**
+ * A view of the group rows, overlaid with the pending changes of the entry being applied. The
+ * returned groups carry their progress from before the entry; {@link #counts} has the current
+ * progress.
  */
 final class GroupEdits implements GroupView {
   /**

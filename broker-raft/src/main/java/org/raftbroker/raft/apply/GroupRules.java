@@ -203,8 +203,11 @@ record GroupRules(
     return StepResult.APPLIED;
   }
 
-  /**  Resends a dead letter under a newly reserved ID. Exactly-once processing requires an ID above every ID that the group's workers have seen. Other groups and subscribers see no message at the new ID.
- */
+  /**
+   * Resends a dead letter under a newly reserved ID. Exactly-once processing requires an ID above
+   * every ID that the group's workers have seen. Other groups and subscribers see no message at the
+   * new ID.
+   */
   private StepResult resend(Group group, Subject subject, LogDeadLetter letter, Cursor cursor) {
     boolean staysInPlace = cursor.isStoppedBy(letter.getId());
     long id = staysInPlace ? letter.getId() : subjects.reserveId(subject);

@@ -10,10 +10,16 @@ import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.SubjectState;
 
-/**  Determines how many IDs a recovery skips, based on an estimated upper bound on the IDs that each subject has used since the recovery point. The bound is {@code minIds} or twice the number projected from the subject's earlier rate, whichever is larger.
+/**
+ * Determines how many IDs a recovery skips, based on an estimated upper bound on the IDs that each
+ * subject has used since the recovery point. The bound is {@code minIds} or twice the number
+ * projected from the subject's earlier rate, whichever is larger.
+ *
  * @param minIds the minimum number of IDs to skip in every subject
- * @param followsRates whether to skip more IDs for busy subjects; false if the operator specified the count
- * @param earlierTotal the highest {@code Retention.skippedIds} value produced by any other recovery since the recovery point. This recovery skips beyond that value
+ * @param followsRates whether to skip more IDs for busy subjects; false if the operator specified
+ *     the count
+ * @param earlierTotal the highest {@code Retention.skippedIds} value produced by any other recovery
+ *     since the recovery point. This recovery skips beyond that value
  */
 public record IdSkip(long minIds, boolean followsRates, long earlierTotal) {
   private static final int RATE_FACTOR = 2;

@@ -93,8 +93,11 @@ final class PendingWork {
     wake(group, subject);
   }
 
-  /**  Advances a new cursor past the IDs that precede the group's start, and returns whether the cursor changed. If finding the boundary requires the archive, the leader advances the cursor instead.
- */
+  /**
+   * Advances a new cursor past the IDs that precede the group's start, and returns whether the
+   * cursor changed. If finding the boundary requires the archive, the leader advances the cursor
+   * instead.
+   */
   boolean start(Group group, Subject subject, Cursor cursor, SubjectState state) {
     long startMillis = group.startMillis();
     if (!cursor.isEmpty() || (startMillis == 0 && state.lastId() == 0)) {

@@ -32,8 +32,10 @@ record Pruning(ShardView view, GroupEdits edits, Function<Subject, SubjectState>
    */
   private static final int DEAD_LETTERS = 256;
 
-  /**  Limits on the cursors and dead-letter bytes pruned per entry. They apply at feature level 3 and above.
- */
+  /**
+   * Limits on the cursors and dead-letter bytes pruned per entry. They apply at feature level 3 and
+   * above.
+   */
   private static final int CURSORS = 2_048;
 
   private static final int DEAD_LETTER_BYTES = 8 << 20;

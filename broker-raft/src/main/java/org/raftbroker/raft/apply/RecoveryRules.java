@@ -67,10 +67,13 @@ public final class RecoveryRules {
     this.archive = view.archive();
   }
 
-  /**  Skips IDs, pauses groups and retention, and starts a new incarnation of the archive. It also raises the feature level, because older releases would ignore the skipped IDs.
- * @param range the subjects that the shard keeps; the store may predate a split
- * @param newMap the cluster map for shard 0; null for other shards
- */
+  /**
+   * Skips IDs, pauses groups and retention, and starts a new incarnation of the archive. It also
+   * raises the feature level, because older releases would ignore the skipped IDs.
+   *
+   * @param range the subjects that the shard keeps; the store may predate a split
+   * @param newMap the cluster map for shard 0; null for other shards
+   */
   public Changes recover(Recovery recovery, HashRange range, @Nullable ByteString newMap) {
     timeMillis = recovery.logMillis();
     level = Math.max(level, FeatureLevel.ISOLATION);

@@ -6,14 +6,29 @@ import static org.raftbroker.config.ConfigSection.MIB;
 import java.time.Duration;
 import org.raftbroker.config.ConfigSection;
 
-/**  Whether and how messages move to an archive that all nodes share. YAML section {@code archive}; sections {@code cassandra} and {@code postgres} configure its location.
- * @param enabled whether to archive messages; default false, which keeps messages in the nodes' own stores. A running cluster starts to use the archive once all members have enabled it, and it cannot be disabled afterwards
- * @param maxBacklogBytes maximum size of unarchived data on this node, divided evenly among the shards; 16 MiB to 16 TiB, default 8 GiB. Above this limit, publishes are rejected with ARCHIVE_BACKLOG_FULL. A one-hour database outage, at 5,000 messages of 256 bytes per second, needs about 6 GiB
- * @param interval how long messages accumulate before they are archived as a batch; 10 ms to 1 h, default 1 s. Shorter intervals cause more and smaller transactions
- * @param localRetention how long nodes keep their copy of an archived message, if their disks have enough free space; 0 s to 365 d, default 4 h. Copies that a consumer group still needs are kept longer
- * @param backupWindow how long the archive keeps evicted messages after their removal, so that backups up to this age can restore them; 0 s to 365 d, default 7 d. Has no effect unless the cluster has such a backup
- * @param maxStepMessages maximum number of messages archived per step, rounded to whole log entries; fixed at 20,000
- * @param maxStepBytes maximum number of bytes archived per step; fixed at 8 MiB. Each archiver holds this much in memory, and there is one archiver per shard that this node leads
+/**
+ * Whether and how messages move to an archive that all nodes share. YAML section {@code archive};
+ * sections {@code cassandra} and {@code postgres} configure its location.
+ *
+ * @param enabled whether to archive messages; default false, which keeps messages in the nodes' own
+ *     stores. A running cluster starts to use the archive once all members have enabled it, and it
+ *     cannot be disabled afterwards
+ * @param maxBacklogBytes maximum size of unarchived data on this node, divided evenly among the
+ *     shards; 16 MiB to 16 TiB, default 8 GiB. Above this limit, publishes are rejected with
+ *     ARCHIVE_BACKLOG_FULL. A one-hour database outage, at 5,000 messages of 256 bytes per second,
+ *     needs about 6 GiB
+ * @param interval how long messages accumulate before they are archived as a batch; 10 ms to 1 h,
+ *     default 1 s. Shorter intervals cause more and smaller transactions
+ * @param localRetention how long nodes keep their copy of an archived message, if their disks have
+ *     enough free space; 0 s to 365 d, default 4 h. Copies that a consumer group still needs are
+ *     kept longer
+ * @param backupWindow how long the archive keeps evicted messages after their removal, so that
+ *     backups up to this age can restore them; 0 s to 365 d, default 7 d. Has no effect unless the
+ *     cluster has such a backup
+ * @param maxStepMessages maximum number of messages archived per step, rounded to whole log
+ *     entries; fixed at 20,000
+ * @param maxStepBytes maximum number of bytes archived per step; fixed at 8 MiB. Each archiver
+ *     holds this much in memory, and there is one archiver per shard that this node leads
  */
 public record ArchiveConfig(
     boolean enabled,

@@ -5,8 +5,11 @@ import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.storage.Archive;
 import org.raftbroker.storage.Catalog;
 
-/**  Dependencies shared by a node's archivers.
- * @param lastBackupMillis the latest point in time that can be restored from a backup; 0 if there is no backup
+/**
+ * Dependencies shared by a node's archivers.
+ *
+ * @param lastBackupMillis the latest point in time that can be restored from a backup; 0 if there
+ *     is no backup
  * @param localBudgetBytes the current limit on message bytes kept on the node's disk
  */
 public record ArchiveContext(

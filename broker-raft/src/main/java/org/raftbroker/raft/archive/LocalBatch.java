@@ -89,8 +89,10 @@ final class LocalBatch {
         .toList();
   }
 
-  /**  Returns the unexpired messages in an ID range, grouped by consecutive IDs. Gaps are excluded because the archive may hold any number of unrelated messages within a gap.
- */
+  /**
+   * Returns the unexpired messages in an ID range, grouped by consecutive IDs. Gaps are excluded
+   * because the archive may hold any number of unrelated messages within a gap.
+   */
   private Collection<List<StoredMessage>> unexpiredBetweenGaps(Run run, long nowMillis) {
     Optional<SubjectState> state = Optional.ofNullable(reader.subject(run.subject));
     return run.messages.stream()

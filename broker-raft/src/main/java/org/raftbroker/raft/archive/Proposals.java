@@ -36,8 +36,10 @@ record Proposals(ReplicatedShard shard, Waiter waiter) {
     }
   }
 
-  /**  Indicates that a proposal failed. The command may still be applied; if so, the next leader detects it.
- */
+  /**
+   * Indicates that a proposal failed. The command may still be applied; if so, the next leader
+   * detects it.
+   */
   static final class NotProposedException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 

@@ -59,8 +59,11 @@ final class RemovalRepair {
     return !ranges.isEmpty() || subjects.current() != null;
   }
 
-  /**  Queues the ID ranges to check for a subject. The oldest rows have no index entry, so a single range read could miss them. A separate range therefore starts at each ID where such rows are likely to exist.
- */
+  /**
+   * Queues the ID ranges to check for a subject. The oldest rows have no index entry, so a single
+   * range read could miss them. A separate range therefore starts at each ID where such rows are
+   * likely to exist.
+   */
   private void addRanges(Subject subject, SubjectState state) {
     long toId = state.archiveRemovedId();
     long firstUsedId = state.archivedId() - state.archived().messages() + 1;

@@ -55,8 +55,10 @@ final class Resynchronizer {
     LOCAL_COPIES,
     EVICTED_RANGES,
     REMOVED_MESSAGES,
-    /**  The scan is complete, but either its repair writes are not durable yet or some messages are still missing.
- */
+    /**
+     * The scan is complete, but either its repair writes are not durable yet or some messages are
+     * still missing.
+     */
     CONFIRMING
   }
 
@@ -137,8 +139,10 @@ final class Resynchronizer {
         && isLive(reader.message(expected.subject, expected.id));
   }
 
-  /**  Chooses the sample message that an idle shard reads back to check the archive. Uses the next subject that still has a local copy of an archived message.
- */
+  /**
+   * Chooses the sample message that an idle shard reads back to check the archive. Uses the next
+   * subject that still has a local copy of an archived message.
+   */
   private void chooseSample() {
     if (subjects.current() == null) {
       subjects = new SubjectCursor(reader);
@@ -344,8 +348,10 @@ final class Resynchronizer {
         : archive.readIntact(query.subject(), query.fromId(), query.toId(), READ_BYTES);
   }
 
-  /**  Returns a command that records which of the queried IDs exist in the archive. A missing message may have expired or been lost. Its ID stays readable, in case a repair restores the message.
- */
+  /**
+   * Returns a command that records which of the queried IDs exist in the archive. A missing message
+   * may have expired or been lost. Its ID stays readable, in case a repair restores the message.
+   */
   private static Evict record(ArchiveQuery query, MessageRange response) {
     List<EvictedRange> ranges = new ArrayList<>();
     long id = query.fromId();

@@ -38,12 +38,22 @@ import org.raftbroker.storage.TakeoverException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Copies one shard's backlog to the archive, oldest first. It writes messages to the archive and, once they are durable, writes the subject metadata to the catalog. It then records its progress in the log; below feature level 3, this entry also deletes the local copies. It also deletes the archived copies of messages that were removed by a purge or a limit. An instance is used for one leadership term, on one thread. Its methods block. 
- * <p>Its in-memory state is disposable. The starting point is part of the shard's state, and the data written by each archiving step depends only on the log. Any node can therefore safely repeat a step. A step may be interrupted at any point, and two leaders may briefly run concurrently.
+/**
+ * Copies one shard's backlog to the archive, oldest first. It writes messages to the archive and,
+ * once they are durable, writes the subject metadata to the catalog. It then records its progress
+ * in the log; below feature level 3, this entry also deletes the local copies. It also deletes the
+ * archived copies of messages that were removed by a purge or a limit. An instance is used for one
+ * leadership term, on one thread. Its methods block.
+ *
+ * <p>Its in-memory state is disposable. The starting point is part of the shard's state, and the
+ * data written by each archiving step depends only on the log. Any node can therefore safely repeat
+ * a step. A step may be interrupted at any point, and two leaders may briefly run concurrently.
  */
 final class ShardArchiver {
-  /**  Heap usage per ID range while its batch waits to become durable. Includes the record of the range's last message, but not the subject name.
- */
+  /**
+   * Heap usage per ID range while its batch waits to become durable. Includes the record of the
+   * range's last message, but not the subject name.
+   */
   private static final int RUN_BYTES = 250;
 
   /** Heap budget, across all shards, for batches that are waiting for the archive to fsync. */

@@ -12,8 +12,14 @@ import org.raftbroker.storage.Incarnation;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Initializes (opens) a new shard's archive before the shard assigns its first ID. The log is assigned an incarnation, the cluster creates and claims both databases, and the catalog records the incarnation. The leader performs these steps on its archiver thread, and a new leader can resume after any step. 
- * <p>A shard that has run without an archive only claims the databases and opens the archive; see {@link #enable}.
+/**
+ * Initializes (opens) a new shard's archive before the shard assigns its first ID. The log is
+ * assigned an incarnation, the cluster creates and claims both databases, and the catalog records
+ * the incarnation. The leader performs these steps on its archiver thread, and a new leader can
+ * resume after any step.
+ *
+ * <p>A shard that has run without an archive only claims the databases and opens the archive; see
+ * {@link #enable}.
  */
 record ShardOpening(ReplicatedShard shard, ArchiveContext context) {
   private static final Logger log = LoggerFactory.getLogger(ShardOpening.class);

@@ -23,12 +23,13 @@ public sealed interface Command {
   /** Maximum encoded size of a submission, excluding its command payload. */
   int OVERHEAD_BYTES = 64;
 
-  /**  The encoded size of an ID range, in bytes.
- */
+  /** The encoded size of an ID range, in bytes. */
   int ID_RUN_BYTES = 24;
 
-  /**  Returns an upper bound on the command's size in the log. The estimate is also accurate enough for memory accounting.
- */
+  /**
+   * Returns an upper bound on the command's size in the log. The estimate is also accurate enough
+   * for memory accounting.
+   */
   default int estimatedBytes() {
     return OVERHEAD_BYTES;
   }
@@ -115,10 +116,13 @@ public sealed interface Command {
    */
   record RaiseLevel(int level) implements SingleCommand {}
 
-  /**  Splits the shard after this entry, unless it has already been split. Each voter creates its replica of the new shard from its own store.
- * @param range the shard's hash range before the split
- * @param voters the voters' Raft addresses, keyed by member ID
- */
+  /**
+   * Splits the shard after this entry, unless it has already been split. Each voter creates its
+   * replica of the new shard from its own store.
+   *
+   * @param range the shard's hash range before the split
+   * @param voters the voters' Raft addresses, keyed by member ID
+   */
   record SplitShard(HashRange range, Map<String, String> voters) implements Command {
     public SplitShard {
       voters = Map.copyOf(voters);
@@ -196,8 +200,11 @@ public sealed interface Command {
    */
   record DeleteSubject(Subject subject) implements SubjectCommand {}
 
-  /**  Creates, updates or deletes a group, provided that its current revision is {@code basedOnRevision}. A null {@code group} deletes it. The start time is capped at the log time. Returns 1 on success, or 0 on a revision conflict.
- */
+  /**
+   * Creates, updates or deletes a group, provided that its current revision is {@code
+   * basedOnRevision}. A null {@code group} deletes it. The start time is capped at the log time.
+   * Returns 1 on success, or 0 on a revision conflict.
+   */
   record ReplaceGroup(String name, long basedOnRevision, @Nullable Group group) implements Command {
     @Override
     public int estimatedBytes() {
@@ -257,9 +264,12 @@ public sealed interface Command {
     }
   }
 
-  /**  Enforces the retention policies of the given subjects.
- * @param tenantPrefixes the subject prefixes of the tenants that own these subjects, used to keep each tenant's ID floors separate
- */
+  /**
+   * Enforces the retention policies of the given subjects.
+   *
+   * @param tenantPrefixes the subject prefixes of the tenants that own these subjects, used to keep
+   *     each tenant's ID floors separate
+   */
   record ApplyRetention(List<Subject> subjects, List<String> tenantPrefixes) implements Command {
     public ApplyRetention {
       subjects = List.copyOf(subjects);
@@ -290,13 +300,19 @@ public sealed interface Command {
    */
   record Expire(int maxRows) implements Command {}
 
-  /**  Skips every ID that a restored shard may have assigned after its backup. New IDs start above the next entry's timestamp in microseconds. A fixed offset would reuse IDs if the same backup were restored twice.
- */
+  /**
+   * Skips every ID that a restored shard may have assigned after its backup. New IDs start above
+   * the next entry's timestamp in microseconds. A fixed offset would reuse IDs if the same backup
+   * were restored twice.
+   */
   record SkipIds() implements Command {}
 
-  /**  Imports subjects from the archive before the shard's archive is marked as initialized. Subjects that already exist are reimported. Has an effect only if {@link OpenArchive} would take effect.
- * @param incarnation the log's incarnation; only the value in the first such command is used
- */
+  /**
+   * Imports subjects from the archive before the shard's archive is marked as initialized. Subjects
+   * that already exist are reimported. Has an effect only if {@link OpenArchive} would take effect.
+   *
+   * @param incarnation the log's incarnation; only the value in the first such command is used
+   */
   record AdoptSubjects(Incarnation incarnation, List<AdoptedSubject> subjects) implements Command {
     public AdoptSubjects {
       subjects = List.copyOf(subjects);
@@ -315,10 +331,15 @@ public sealed interface Command {
     }
   }
 
-  /**  A subject that a new log imports from the archive.
- * @param reserved the reserved ranges in ascending ID order; a range that ends at the head can still grow
- * @param continued whether this record only adds {@code reserved} to a previously imported subject. Continuation records are needed because a subject can have more ranges than one log entry can hold
- */
+  /**
+   * A subject that a new log imports from the archive.
+   *
+   * @param reserved the reserved ranges in ascending ID order; a range that ends at the head can
+   *     still grow
+   * @param continued whether this record only adds {@code reserved} to a previously imported
+   *     subject. Continuation records are needed because a subject can have more ranges than one
+   *     log entry can hold
+   */
   record AdoptedSubject(ArchivedSubject known, List<ReservedRange> reserved, boolean continued) {
     public AdoptedSubject {
       reserved = List.copyOf(reserved);
@@ -349,9 +370,14 @@ public sealed interface Command {
    */
   record MarkArchived(long upToIndex) implements Command {}
 
-  /**  Lets replicas delete their copies of a subject's oldest local messages, which the leader has verified in the archive. The command is also used to backfill the evicted ranges of messages that were deleted from the store without being recorded. It has no effect unless it starts where the subject's previous eviction ended.
- * @param ranges the subranges that contain messages, in ID order
- */
+  /**
+   * Lets replicas delete their copies of a subject's oldest local messages, which the leader has
+   * verified in the archive. The command is also used to backfill the evicted ranges of messages
+   * that were deleted from the store without being recorded. It has no effect unless it starts
+   * where the subject's previous eviction ended.
+   *
+   * @param ranges the subranges that contain messages, in ID order
+   */
   record Evict(Subject subject, long fromId, long toId, List<EvictedRange> ranges)
       implements Command {
     public Evict {

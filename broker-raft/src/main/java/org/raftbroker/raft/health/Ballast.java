@@ -9,7 +9,10 @@ import java.util.concurrent.ThreadLocalRandom;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  A placeholder file that reserves disk space, like CockroachDB's ballast file. If another program fills the disk, the node deletes the file so that it can still take part in elections and purge messages. Not thread-safe.
+/**
+ * A placeholder file that reserves disk space, like CockroachDB's ballast file. If another program
+ * fills the disk, the node deletes the file so that it can still take part in elections and purge
+ * messages. Not thread-safe.
  */
 final class Ballast {
   private static final Logger log = LoggerFactory.getLogger(Ballast.class);

@@ -27,8 +27,7 @@ public final class Disk implements AutoCloseable {
 
   private static final long PERIOD_MILLIS = 1_000;
 
-  /**  The interval between free space checks when the free space is close to the reserve.
- */
+  /** The interval between free space checks when the free space is close to the reserve. */
   private static final long MIN_PERIOD_MILLIS = 50;
 
   /** An upper bound on the rate at which a node fills its disk: 2 GB per second. */

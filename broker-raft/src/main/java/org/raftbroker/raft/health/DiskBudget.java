@@ -3,15 +3,22 @@ package org.raftbroker.raft.health;
 import static org.raftbroker.config.ConfigSection.GIB;
 import static org.raftbroker.config.ConfigSection.MIB;
 
-/**  The allocation of a node's disk space. The reserve must hold all data that is written after the node starts rejecting publishes: in-flight publishes, the write buffers and one compaction. On disks of 20 GiB or more, the resulting limits exceed the single-shard defaults and have no effect. Free of side effects.
+/**
+ * The allocation of a node's disk space. The reserve must hold all data that is written after the
+ * node starts rejecting publishes: in-flight publishes, the write buffers and one compaction. On
+ * disks of 20 GiB or more, the resulting limits exceed the single-shard defaults and have no
+ * effect. Free of side effects.
+ *
  * @param reserveBytes free space below which the disk counts as low
  */
 public record DiskBudget(long totalBytes, long reserveBytes) {
   private static final long MIN_RESERVE_BYTES = 96L * MIB;
   private static final long MAX_RESERVE_BYTES = 2 * GIB;
 
-  /**  Maximum ballast size. Deleting a ballast file of this size frees enough space to flush the stores' write buffers, after which a purge can free more.
- */
+  /**
+   * Maximum ballast size. Deleting a ballast file of this size frees enough space to flush the
+   * stores' write buffers, after which a purge can free more.
+   */
   private static final long MAX_BALLAST_BYTES = 64L * MIB;
 
   /**
@@ -33,8 +40,10 @@ public record DiskBudget(long totalBytes, long reserveBytes) {
     return reserveBytes + reserveBytes / 8;
   }
 
-  /**  Returns the maximum size of a shard's log between snapshots. The same limit applies to the shard's journal.
- */
+  /**
+   * Returns the maximum size of a shard's log between snapshots. The same limit applies to the
+   * shard's journal.
+   */
   public long logBytes(int shards) {
     return Math.max(MIB, totalBytes / 32 / shards);
   }
@@ -44,8 +53,11 @@ public record DiskBudget(long totalBytes, long reserveBytes) {
     return Math.max(MIB, reserveBytes / 16 / shards);
   }
 
-  /**  Returns the disk budget for local copies of archived messages. The budget is half of the disk, which leaves space for the backlog during an archive outage. It drops to 0 when the free space is close to the reserve.
- */
+  /**
+   * Returns the disk budget for local copies of archived messages. The budget is half of the disk,
+   * which leaves space for the backlog during an archive outage. It drops to 0 when the free space
+   * is close to the reserve.
+   */
   public long localCopyBytes(long freeBytes) {
     return freeBytes < 2 * reserveBytes ? 0 : totalBytes / 2;
   }

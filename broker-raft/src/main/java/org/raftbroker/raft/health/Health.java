@@ -2,7 +2,9 @@ package org.raftbroker.raft.health;
 
 import org.raftbroker.proto.cluster.HealthReport;
 
-/**  A replica's health report to its leader.
+/**
+ * A replica's health report to its leader.
+ *
  * @param isLow whether its free disk space has dropped to the reserve
  * @param delayMillis its write latency, or the duration of the current stall
  * @param reachesLeader whether its node can forward publishes to the leader

@@ -69,8 +69,10 @@ public record ShardHealth(
         : Optional.of(new HandOver(cause, successors));
   }
 
-  /**  Returns the error with which to reject publishes if a required disk is low on space. A disk is required if it belongs to the leader or is needed for a majority.
- */
+  /**
+   * Returns the error with which to reject publishes if a required disk is low on space. A disk is
+   * required if it belongs to the leader or is needed for a majority.
+   */
   public Optional<BrokerException> diskFull() {
     if (leader.isLow()) {
       return Optional.of(diskFull(leaderId, leader));
@@ -93,8 +95,11 @@ public record ShardHealth(
             memberId, disk.freeBytes(), DiskBudget.resumeBytes(disk.reserveBytes())));
   }
 
-  /**  Returns whether to pause replication to a follower. Replication is paused if more entries would fill the follower's disk and the other voters form a majority without it. This leaves the follower enough space to receive a snapshot after a purge.
- */
+  /**
+   * Returns whether to pause replication to a follower. Replication is paused if more entries would
+   * fill the follower's disk and the other voters form a majority without it. This leaves the
+   * follower enough space to receive a snapshot after a purge.
+   */
   public boolean holdsBack(String followerId) {
     Health follower = followers.get(followerId);
     return follower != null && follower.isNearlyFull() && isMajority(one -> !one.isNearlyFull());

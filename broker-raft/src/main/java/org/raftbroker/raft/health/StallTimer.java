@@ -1,6 +1,9 @@
 package org.raftbroker.raft.health;
 
-/**  Measures how long work has made no progress. It counts observations instead of reading a clock. A process-wide pause therefore counts as a single observation, and is not mistaken for a long stall. Not thread-safe.
+/**
+ * Measures how long work has made no progress. It counts observations instead of reading a clock. A
+ * process-wide pause therefore counts as a single observation, and is not mistaken for a long
+ * stall. Not thread-safe.
  */
 public final class StallTimer {
   private final long periodMillis;

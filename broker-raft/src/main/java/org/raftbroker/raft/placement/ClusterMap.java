@@ -11,15 +11,22 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.Layout;
 
-/**  The cluster's members and replica placement. The map describes the desired state; the Raft groups converge on it step by step, and report their own progress.
+/**
+ * The cluster's members and replica placement. The map describes the desired state; the Raft groups
+ * converge on it step by step, and report their own progress.
+ *
  * @param replicas the desired replication factor; at least 1
  * @param members the members, keyed by ID
- * @param placements for each shard, the members that should have a replica, without duplicates; the first is the preferred leader
- * @param accessPolicy the keys, permissions and tenants that are distributed to every node; opaque to this class
+ * @param placements for each shard, the members that should have a replica, without duplicates; the
+ *     first is the preferred leader
+ * @param accessPolicy the keys, permissions and tenants that are distributed to every node; opaque
+ *     to this class
  * @param id the cluster's ID; empty until the first node has registered
- * @param backupMillis the latest point in time that can be restored from a backup; 0 if there is no backup
+ * @param backupMillis the latest point in time that can be restored from a backup; 0 if there is no
+ *     backup
  * @param targetShards the shard count to reach by splitting; 0 if no shard was ever split
- * @param archiveId the archive ID, which is also recorded in both databases; empty until the cluster has claimed them
+ * @param archiveId the archive ID, which is also recorded in both databases; empty until the
+ *     cluster has claimed them
  * @param originId the ID of the cluster before its first recovery; empty if it was never recovered
  */
 public record ClusterMap(

@@ -1,10 +1,13 @@
 package org.raftbroker.raft.placement;
 
-/**  A member, as recorded in the cluster map.
+/**
+ * A member, as recorded in the cluster map.
+ *
  * @param grpc address for clients and peers, as {@code host:port}
  * @param raft address for Raft traffic
  * @param http address of the metrics and health endpoints
- * @param disk the random identifier of its data directory, which changes when the member loses its disk
+ * @param disk the random identifier of its data directory, which changes when the member loses its
+ *     disk
  * @param version the version of the binary that it last ran; empty until it has registered
  * @param supportedLevel the highest feature level of that binary; 0 until it has registered
  * @param hasArchive whether that binary had archiving enabled

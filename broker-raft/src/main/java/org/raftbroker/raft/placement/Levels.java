@@ -5,10 +5,14 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Reason;
 
-/**  The cluster's {@link FeatureLevel} and the progress of an upgrade.
+/**
+ * The cluster's {@link FeatureLevel} and the progress of an upgrade.
+ *
  * @param level the level that all shards and the archive have reached; its features may be used
- * @param target the level that every member must support; above {@code level} while an upgrade is being finalized
- * @param supportedSinceMillis the start time of the finalization timer, or 0 if it is not running. The timer starts once all members support a level above {@code target}
+ * @param target the level that every member must support; above {@code level} while an upgrade is
+ *     being finalized
+ * @param supportedSinceMillis the start time of the finalization timer, or 0 if it is not running.
+ *     The timer starts once all members support a level above {@code target}
  * @param finalizeAtMillis when the cluster will finalize automatically; 0 if that is not scheduled
  */
 public record Levels(int level, int target, long supportedSinceMillis, long finalizeAtMillis) {

@@ -12,8 +12,13 @@ import java.util.NavigableSet;
 import java.util.Objects;
 import java.util.TreeSet;
 
-/**  Computes the replica placement of all shards. Deterministic: the same map gives the same result on every node. 
- * <p>The replica counts of any two active members differ by at most one. Preferred leaders are balanced in the same way, as far as the replica locations allow. Existing replicas move only as much as this balance requires. Each instance computes one placement.
+/**
+ * Computes the replica placement of all shards. Deterministic: the same map gives the same result
+ * on every node.
+ *
+ * <p>The replica counts of any two active members differ by at most one. Preferred leaders are
+ * balanced in the same way, as far as the replica locations allow. Existing replicas move only as
+ * much as this balance requires. Each instance computes one placement.
  */
 public final class Placement {
   private final Map<String, NavigableSet<Integer>> shardsByMember = new HashMap<>();
@@ -184,8 +189,10 @@ public final class Placement {
     }
   }
 
-  /**  Tries to move the leadership of one shard away from a member through a chain of transfers. Uses breadth-first search to minimize the number of leader changes.
- */
+  /**
+   * Tries to move the leadership of one shard away from a member through a chain of transfers. Uses
+   * breadth-first search to minimize the number of leader changes.
+   */
   private boolean shiftFrom(String from, Map<String, List<Integer>> shardsByLeader) {
     Map<String, Shift> shiftByTarget = new HashMap<>();
     Deque<String> reached = new ArrayDeque<>(List.of(from));

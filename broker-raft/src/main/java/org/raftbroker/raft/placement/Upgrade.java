@@ -41,9 +41,13 @@ public final class Upgrade {
             .formatted(highest, behind));
   }
 
-  /**  Starts the timer once all members support a higher level, and finalizes the upgrade when the timer expires. If the configured delay becomes shorter, for example after a leader change, the timer restarts. This keeps the rollback window from closing without notice.
- * @param finalizeAfter the delay before automatic finalization; zero disables the timer
- */
+  /**
+   * Starts the timer once all members support a higher level, and finalizes the upgrade when the
+   * timer expires. If the configured delay becomes shorter, for example after a leader change, the
+   * timer restarts. This keeps the rollback window from closing without notice.
+   *
+   * @param finalizeAfter the delay before automatic finalization; zero disables the timer
+   */
   public static ClusterMap timed(ClusterMap map, Duration finalizeAfter, long nowMillis) {
     Levels levels = map.levels();
     if (map.commonLevel() <= levels.target()) {

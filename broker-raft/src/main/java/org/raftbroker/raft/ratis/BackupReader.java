@@ -36,7 +36,11 @@ import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Reads replicas for backups without ever blocking the cluster. A checkpoint pins files that the store would otherwise delete, so the checkpoint is released when its reader disappears or half of the disk reserve is used. Checkpoints and the log are read on separate threads, so that a large copy does not delay log reads.
+/**
+ * Reads replicas for backups without ever blocking the cluster. A checkpoint pins files that the
+ * store would otherwise delete, so the checkpoint is released when its reader disappears or half of
+ * the disk reserve is used. Checkpoints and the log are read on separate threads, so that a large
+ * copy does not delay log reads.
  */
 final class BackupReader implements BackupSource, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(BackupReader.class);
@@ -44,8 +48,11 @@ final class BackupReader implements BackupSource, AutoCloseable {
   private static final Duration UNREAD_LIMIT = Duration.ofMinutes(10);
   private static final Duration CHECK_PERIOD = Duration.ofSeconds(2);
 
-  /**  Maximum clock skew. A log timestamp that is further in the future than this indicates a faulty clock. A backup with that timestamp would wait until that time, and then prune all other backups.
- */
+  /**
+   * Maximum clock skew. A log timestamp that is further in the future than this indicates a faulty
+   * clock. A backup with that timestamp would wait until that time, and then prune all other
+   * backups.
+   */
   private static final Duration MAX_SKEW = Duration.ofSeconds(20);
 
   private static final int MAX_CHECKPOINTS_OF_SHARD = 4;

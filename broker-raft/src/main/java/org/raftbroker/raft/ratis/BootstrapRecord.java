@@ -16,8 +16,14 @@ import java.util.stream.IntStream;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Layout;
 
-/**  Records how a disk joined its cluster: at bootstrap, or later. The record is written before the first vote. A node without a record must not vote until all initial members agree that the cluster is new. The node may have lost its disk, and a voter that has lost acknowledged entries could cause the others to lose them too. 
- * <p>The record also stores the cluster's ID, feature level and shards, so that a node knows them before it opens a store or a connection. Thread-safe.
+/**
+ * Records how a disk joined its cluster: at bootstrap, or later. The record is written before the
+ * first vote. A node without a record must not vote until all initial members agree that the
+ * cluster is new. The node may have lost its disk, and a voter that has lost acknowledged entries
+ * could cause the others to lose them too.
+ *
+ * <p>The record also stores the cluster's ID, feature level and shards, so that a node knows them
+ * before it opens a store or a connection. Thread-safe.
  */
 final class BootstrapRecord {
   private static final String STATE = "state";
@@ -138,9 +144,15 @@ final class BootstrapRecord {
     return firstVoters.containsKey(child);
   }
 
-  /**  Records whether this node's first replica of a child shard is cloned from the parent or copied from other nodes. Returns false if that has already been decided. Cloning is allowed only if this disk has never held a replica of the child shard, because a clone would lack the earlier replica's votes and log entries.
- * @param voters the initial voters and their Raft addresses if the replica is cloned, or an empty map if it must be copied from other nodes
- */
+  /**
+   * Records whether this node's first replica of a child shard is cloned from the parent or copied
+   * from other nodes. Returns false if that has already been decided. Cloning is allowed only if
+   * this disk has never held a replica of the child shard, because a clone would lack the earlier
+   * replica's votes and log entries.
+   *
+   * @param voters the initial voters and their Raft addresses if the replica is cloned, or an empty
+   *     map if it must be copied from other nodes
+   */
   synchronized boolean claim(int child, Map<String, String> voters) throws IOException {
     if (hasChildReplica(child)) {
       return false;
@@ -224,8 +236,10 @@ final class BootstrapRecord {
     }
   }
 
-  /**  Records that a shard's log has been created on this disk. From then on, a missing log indicates data loss.
- */
+  /**
+   * Records that a shard's log has been created on this disk. From then on, a missing log indicates
+   * data loss.
+   */
   synchronized void started(int shard) throws IOException {
     if (pending.remove(shard)) {
       write(state, clusterId, level);

@@ -9,9 +9,12 @@ import java.util.stream.Collectors;
 public final class ClusterId {
   private ClusterId() {}
 
-  /**  Derives the cluster ID from the initial disks. Disk names are random and agreed on by the initial members, so each member computes the same ID before its first vote.
- * @param firstDisks the disk names, keyed by member ID
- */
+  /**
+   * Derives the cluster ID from the initial disks. Disk names are random and agreed on by the
+   * initial members, so each member computes the same ID before its first vote.
+   *
+   * @param firstDisks the disk names, keyed by member ID
+   */
   public static String of(SortedMap<String, String> firstDisks) {
     String disks =
         firstDisks.entrySet().stream()

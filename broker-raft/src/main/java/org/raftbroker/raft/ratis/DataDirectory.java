@@ -129,8 +129,12 @@ public final class DataDirectory implements AutoCloseable {
     }
   }
 
-  /**  Makes the directory inaccessible to other users. The group of a setgid directory keeps its access, because Kubernetes grants a pod's {@code fsGroup} access that way. A shared directory such as /tmp is left unchanged. If the directory is shared or owned by another user, the launcher's umask protects the files instead.
- */
+  /**
+   * Makes the directory inaccessible to other users. The group of a setgid directory keeps its
+   * access, because Kubernetes grants a pod's {@code fsGroup} access that way. A shared directory
+   * such as /tmp is left unchanged. If the directory is shared or owned by another user, the
+   * launcher's umask protects the files instead.
+   */
   private static void makePrivate(Path root) throws IOException {
     int mode = (Integer) Files.getAttribute(root, "unix:mode");
     int denied = (mode & SETGID) == 0 ? GROUP_ACCESS | OTHER_ACCESS : OTHER_ACCESS;
@@ -203,8 +207,9 @@ public final class DataDirectory implements AutoCloseable {
     return found;
   }
 
-  /**  Returns the directory's random identifier. The identifier changes if the node loses its disk.
- */
+  /**
+   * Returns the directory's random identifier. The identifier changes if the node loses its disk.
+   */
   public String disk() {
     return name;
   }

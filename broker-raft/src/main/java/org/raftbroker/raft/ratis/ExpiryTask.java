@@ -9,7 +9,10 @@ import org.raftbroker.raft.command.Command.Expire;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.StoreException;
 
-/**  Removes expired and logically deleted data from a shard that this node leads, one log entry at a time. Each entry removes more data than was published while the previous entry was in flight, so removal keeps up with any publish rate. One thread calls {@link #removeSome}, which blocks.
+/**
+ * Removes expired and logically deleted data from a shard that this node leads, one log entry at a
+ * time. Each entry removes more data than was published while the previous entry was in flight, so
+ * removal keeps up with any publish rate. One thread calls {@link #removeSome}, which blocks.
  */
 final class ExpiryTask {
   /**

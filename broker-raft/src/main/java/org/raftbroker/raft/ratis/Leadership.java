@@ -16,7 +16,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
-/**  Moves a shard's leadership to the most suitable replica. A leader transfers leadership when {@link ShardHealth} calls for it. The preferred leader requests leadership once it has been healthy for a while. It must make the request itself, because no other replica knows whether it is about to shut down. 
+/**
+ * Moves a shard's leadership to the most suitable replica. A leader transfers leadership when
+ * {@link ShardHealth} calls for it. The preferred leader requests leadership once it has been
+ * healthy for a while. It must make the request itself, because no other replica knows whether it
+ * is about to shut down.
+ *
  * <p>One thread calls {@link #check}, which does not block. Transfers run on other threads.
  */
 final class Leadership {

@@ -9,8 +9,14 @@ import org.raftbroker.raft.health.Disk;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 
-/**  Bounds the disk usage of a replica. It takes a snapshot when the log has grown, and purges the preceding log entries. Deleted messages occupy space in three places: the store's files, the snapshot's hard links to them, and the log. To reclaim that space, this class compacts a store that has shrunk, and then takes a new snapshot. 
- * <p>One thread calls {@link #limitLog}, and another thread calls {@link #compactStore}. Both block.
+/**
+ * Bounds the disk usage of a replica. It takes a snapshot when the log has grown, and purges the
+ * preceding log entries. Deleted messages occupy space in three places: the store's files, the
+ * snapshot's hard links to them, and the log. To reclaim that space, this class compacts a store
+ * that has shrunk, and then takes a new snapshot.
+ *
+ * <p>One thread calls {@link #limitLog}, and another thread calls {@link #compactStore}. Both
+ * block.
  */
 final class LogCompaction {
 
@@ -19,8 +25,10 @@ final class LogCompaction {
 
   private static final long MIN_BYTES_IF_LOW = 128L << 10;
 
-  /**  A snapshot is replaced when the ratio of the store size to the size of the obsolete files pinned by the snapshot drops to this value.
- */
+  /**
+   * A snapshot is replaced when the ratio of the store size to the size of the obsolete files
+   * pinned by the snapshot drops to this value.
+   */
   private static final long STORE_PER_PINNED = 16;
 
   /**
@@ -114,8 +122,12 @@ final class LogCompaction {
         || machine.entriesSinceSnapshot.get() >= config.snapshotEveryEntries();
   }
 
-  /**  Returns whether to postpone the next snapshot because a follower is still receiving the latest snapshot or the subsequent log entries. A new snapshot would remove both, and the follower would keep starting over as long as clients publish. The wait ends when the log has grown to a quarter of the free disk space, or the free space has dropped to the reserve.
- */
+  /**
+   * Returns whether to postpone the next snapshot because a follower is still receiving the latest
+   * snapshot or the subsequent log entries. A new snapshot would remove both, and the follower
+   * would keep starting over as long as clients publish. The wait ends when the log has grown to a
+   * quarter of the free disk space, or the free space has dropped to the reserve.
+   */
   private boolean isWaitingForFollower(ShardStateMachine machine, RaftConfig config) {
     return (machine.snapshotsBeingSent.get() > 0 || followerLag() > config.keepEntries())
         && machine.bytesSinceSnapshot.get() < disk.freeBytes() / 4
@@ -142,8 +154,12 @@ final class LogCompaction {
     droppableIndex = firstKept(machine.snapshotIndex(), config);
   }
 
-  /**  Returns the index of the first entry to keep. Some entries before the snapshot are kept for followers that reconnect. Their total size is limited to a quarter of {@code snapshotEveryBytes} or the size of the store, whichever is smaller. Entries kept for a backup that tails the log may exceed the size of the store.
- */
+  /**
+   * Returns the index of the first entry to keep. Some entries before the snapshot are kept for
+   * followers that reconnect. Their total size is limited to a quarter of {@code
+   * snapshotEveryBytes} or the size of the store, whichever is smaller. Entries kept for a backup
+   * that tails the log may exceed the size of the store.
+   */
   private long firstKept(long snapshotIndex, RaftConfig config) throws IOException {
     long storeBytes = Math.max(MIN_BYTES, replica.reader.extent().diskBytes());
     long byBytes =

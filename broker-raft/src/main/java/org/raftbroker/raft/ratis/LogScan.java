@@ -11,11 +11,21 @@ import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.thirdparty.com.google.protobuf.InvalidProtocolBufferException;
 import org.jspecify.annotations.Nullable;
 
-/**  The result of scanning a log segment: its entries and the state of its tail. Free of side effects. 
- * <p>The file has an 8-byte header; then for each entry its length as a varint, its bytes, and a CRC32C of both; then zeros, because Ratis preallocates space. An fsync makes everything before it durable, and nothing is acknowledged before its fsync. So entries after the last fsync may be truncated, and after a power failure any of their sectors may be missing, in any order; see "All File Systems Are Not Created Equal" (Pillai et al., OSDI 2014). Any other checksum mismatch is treated as corruption.
+/**
+ * The result of scanning a log segment: its entries and the state of its tail. Free of side
+ * effects.
+ *
+ * <p>The file has an 8-byte header; then for each entry its length as a varint, its bytes, and a
+ * CRC32C of both; then zeros, because Ratis preallocates space. An fsync makes everything before it
+ * durable, and nothing is acknowledged before its fsync. So entries after the last fsync may be
+ * truncated, and after a power failure any of their sectors may be missing, in any order; see "All
+ * File Systems Are Not Created Equal" (Pillai et al., OSDI 2014). Any other checksum mismatch is
+ * treated as corruption.
+ *
  * @param entries number of complete entries at the start of the segment
  * @param lastTerm term of the last complete entry; 0 if there is none
- * @param end the byte offset at which the complete entries end; if the tail is torn, the remainder was never fsynced
+ * @param end the byte offset at which the complete entries end; if the tail is torn, the remainder
+ *     was never fsynced
  */
 record LogScan(int entries, long lastTerm, int end, Ending ending) {
   /** The state of a segment's tail. */

@@ -35,8 +35,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
-/**  Replicates the log to one follower, or sends a snapshot if the required entries have been purged. It sends one request at a time, each with all available entries, on a dedicated thread and connection. Each entry costs two thread hand-offs: one to send it, and one to learn that it is written. 
- * <p>It reports the commit index to the follower promptly, either with the next entry or separately after a short delay, so the follower's subscribers need not wait for a heartbeat. By default, Ratis propagates the commit index by writing an extra log entry after each commit, which costs every node a second fsync.
+/**
+ * Replicates the log to one follower, or sends a snapshot if the required entries have been purged.
+ * It sends one request at a time, each with all available entries, on a dedicated thread and
+ * connection. Each entry costs two thread hand-offs: one to send it, and one to learn that it is
+ * written.
+ *
+ * <p>It reports the commit index to the follower promptly, either with the next entry or separately
+ * after a short delay, so the follower's subscribers need not wait for a heartbeat. By default,
+ * Ratis propagates the commit index by writing an extra log entry after each commit, which costs
+ * every node a second fsync.
  */
 final class LogSender extends LogAppenderBase {
   private static final Logger log = LoggerFactory.getLogger(LogSender.class);
@@ -135,8 +143,11 @@ final class LogSender extends LogAppenderBase {
     return !isHeldBack && super.hasAppendEntries();
   }
 
-  /**  Returns the snapshot to send to a follower whose replication is paused. A snapshot is sent only if the follower does not have it yet and has free space for twice its size. After a purge, the snapshot replaces the follower's larger store.
- */
+  /**
+   * Returns the snapshot to send to a follower whose replication is paused. A snapshot is sent only
+   * if the follower does not have it yet and has free space for twice its size. After a purge, the
+   * snapshot replaces the follower's larger store.
+   */
   private @Nullable SnapshotInfo snapshotThatFits() {
     return stateMachine().getLatestSnapshot() instanceof VerifiedSnapshot latest
             && latest.getIndex() >= getFollower().getNextIndex()
@@ -169,9 +180,13 @@ final class LogSender extends LogAppenderBase {
     handle(reply, entries == 0 ? RaftLog.INVALID_LOG_INDEX : request.getEntries(0).getIndex());
   }
 
-  /**  Builds the follower's next request, which either carries entries or is a heartbeat. Returns null if there are no entries to send or they have been purged from the log. 
- * <p>Overrides the Ratis implementation, which permanently stops sending entries after a failed read. Reads can fail at any time, because a snapshot may remove the segment that is being read.
- */
+  /**
+   * Builds the follower's next request, which either carries entries or is a heartbeat. Returns
+   * null if there are no entries to send or they have been purged from the log.
+   *
+   * <p>Overrides the Ratis implementation, which permanently stops sending entries after a failed
+   * read. Reads can fail at any time, because a snapshot may remove the segment that is being read.
+   */
   @Override
   public @Nullable AppendEntriesRequestProto newAppendEntriesRequest(long callId, boolean heartbeat)
       throws RaftLogIOException {
@@ -314,8 +329,11 @@ final class LogSender extends LogAppenderBase {
     }
   }
 
-  /**  Sets how long to delay a commit index update so that it can be piggybacked on the next entry. The delay is twice the idle time that preceded the last entry, because under load the next entry arrives soon.
- */
+  /**
+   * Sets how long to delay a commit index update so that it can be piggybacked on the next entry.
+   * The delay is twice the idle time that preceded the last entry, because under load the next
+   * entry arrives soon.
+   */
   private void expectNextEntry(long pauseNanos) {
     long wanted = pauseNanos > MAX_TIMEOUT_NANOS ? 0 : 2 * pauseNanos;
     lastWrittenNanos = System.nanoTime();

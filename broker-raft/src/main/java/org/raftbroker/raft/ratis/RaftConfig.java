@@ -6,14 +6,30 @@ import static org.raftbroker.config.ConfigSection.MIB;
 import java.time.Duration;
 import org.raftbroker.config.ConfigSection;
 
-/**  Election, log and snapshot settings. YAML section {@code raft}; sizes and counts are per shard.
- * @param electionTimeout the minimum time without contact from the leader before a follower starts an election; 200 ms to 1 m, default 700 ms. Must exceed JVM and machine pauses. {@link RaftSettings} explains how long an election takes to start
- * @param segmentBytes maximum size of a log segment; fixed at 2 MiB. The newest two segments of each log are cached in memory; with larger segments, entries would live long enough to require full garbage collections
- * @param logMemoryBytes heap budget for the cached segments of all shards; 16 MiB to 64 GiB, default 96 MiB. With more than eight shards, this makes segments smaller than {@code segmentBytes}
- * @param snapshotEveryBytes the log growth after which the store is persisted as a snapshot and the preceding log is purged; 1 MiB to 64 GiB, default 256 MiB. A restart replays at most this many bytes
- * @param snapshotEveryEntries the number of new log entries that triggers a snapshot regardless of their size; fixed at 200,000. A restart replays at most this many entries, however small they are. With many shards, snapshots are taken sooner, because the per-entry metadata must fit in a quarter of {@code logMemoryBytes}
- * @param keepEntries maximum number of entries retained before a snapshot, so that a slightly lagging follower does not need the whole store; fixed at 2,000. Their size is limited to a quarter of {@code snapshotEveryBytes}
- * @param catchUpBytesPerSecond maximum total rate at which this node receives data for learners; 8 MiB to 64 GiB, default 64 MiB. Leaves the remaining disk and network bandwidth for publishing
+/**
+ * Election, log and snapshot settings. YAML section {@code raft}; sizes and counts are per shard.
+ *
+ * @param electionTimeout the minimum time without contact from the leader before a follower starts
+ *     an election; 200 ms to 1 m, default 700 ms. Must exceed JVM and machine pauses. {@link
+ *     RaftSettings} explains how long an election takes to start
+ * @param segmentBytes maximum size of a log segment; fixed at 2 MiB. The newest two segments of
+ *     each log are cached in memory; with larger segments, entries would live long enough to
+ *     require full garbage collections
+ * @param logMemoryBytes heap budget for the cached segments of all shards; 16 MiB to 64 GiB,
+ *     default 96 MiB. With more than eight shards, this makes segments smaller than {@code
+ *     segmentBytes}
+ * @param snapshotEveryBytes the log growth after which the store is persisted as a snapshot and the
+ *     preceding log is purged; 1 MiB to 64 GiB, default 256 MiB. A restart replays at most this
+ *     many bytes
+ * @param snapshotEveryEntries the number of new log entries that triggers a snapshot regardless of
+ *     their size; fixed at 200,000. A restart replays at most this many entries, however small they
+ *     are. With many shards, snapshots are taken sooner, because the per-entry metadata must fit in
+ *     a quarter of {@code logMemoryBytes}
+ * @param keepEntries maximum number of entries retained before a snapshot, so that a slightly
+ *     lagging follower does not need the whole store; fixed at 2,000. Their size is limited to a
+ *     quarter of {@code snapshotEveryBytes}
+ * @param catchUpBytesPerSecond maximum total rate at which this node receives data for learners; 8
+ *     MiB to 64 GiB, default 64 MiB. Leaves the remaining disk and network bandwidth for publishing
  */
 public record RaftConfig(
     Duration electionTimeout,

@@ -41,8 +41,10 @@ import org.raftbroker.message.Reason;
  * its view of the leader, voters and followers. Thread-safe.
  */
 final class RaftGroupHandle {
-  /**  The leadership transfer timeout. If no other replica has taken over by then, the old leader resumes.
- */
+  /**
+   * The leadership transfer timeout. If no other replica has taken over by then, the old leader
+   * resumes.
+   */
   private static final long TRANSFER_MILLIS = 1_000;
 
   /**
@@ -344,8 +346,10 @@ final class RaftGroupHandle {
             .orElse(Long.MAX_VALUE);
   }
 
-  /**  Returns the largest {@link #lag} of any responsive follower that matches the predicate, or 0 if there is no such follower.
- */
+  /**
+   * Returns the largest {@link #lag} of any responsive follower that matches the predicate, or 0 if
+   * there is no such follower.
+   */
   long largestLag(Predicate<String> among) {
     return followers().stream()
         .filter(follower -> hasLeaderContact(follower) && among.test(id(follower)))

@@ -38,8 +38,7 @@ final class RaftPeers {
     members.forEach(member -> peerById.putIfAbsent(member.getId().toString(), member));
   }
 
-  /**  Adds unknown members, given their addresses keyed by member ID.
- */
+  /** Adds unknown members, given their addresses keyed by member ID. */
   void learnUnknown(Map<String, String> addressById) {
     addressById.forEach(
         (id, address) -> {

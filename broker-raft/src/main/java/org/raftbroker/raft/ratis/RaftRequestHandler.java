@@ -55,8 +55,13 @@ final class RaftRequestHandler implements RpcServer.Responses {
   private final Function<HealthRequest, HealthReport> health;
   private final ClientId clientId = ClientId.randomId();
 
-  /**  One lock per running group, which serializes log writes and snapshot installations. A request from an old leader must be written completely before a request from the new leader is checked. Otherwise the old request could overwrite entries that the new leader believes to be stored here. Snapshots need the lock because installing a snapshot makes the log lose track of its pending writes.
- */
+  /**
+   * One lock per running group, which serializes log writes and snapshot installations. A request
+   * from an old leader must be written completely before a request from the new leader is checked.
+   * Otherwise the old request could overwrite entries that the new leader believes to be stored
+   * here. Snapshots need the lock because installing a snapshot makes the log lose track of its
+   * pending writes.
+   */
   private final Map<RaftServer.Division, Object> writes =
       Collections.synchronizedMap(new WeakHashMap<>());
 

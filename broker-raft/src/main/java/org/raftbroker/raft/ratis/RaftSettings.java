@@ -50,8 +50,12 @@ final class RaftSettings {
   /** Minimum log segment size. Smaller segments would roll over too often. */
   private static final int MIN_SEGMENT_BYTES = 256 << 10;
 
-  /**  Ratis preallocates this many zero bytes, or the size of an entry if that is larger. An fsync within preallocated space does not have to update the file size, which halves its latency. The trade-off is that the space may be written twice, first with zeros and then with entries. Writing the zeros delays the entry that triggered the preallocation.
- */
+  /**
+   * Ratis preallocates this many zero bytes, or the size of an entry if that is larger. An fsync
+   * within preallocated space does not have to update the file size, which halves its latency. The
+   * trade-off is that the space may be written twice, first with zeros and then with entries.
+   * Writing the zeros delays the entry that triggered the preallocation.
+   */
   private static final int PREALLOCATED_BYTES = 64 << 10;
 
   private static final int SNAPSHOT_CHUNK_BYTES = 1 << 20;

@@ -32,9 +32,12 @@ final class RatisLog implements ReplicatedLog {
   // When leaderlessMillis() first saw that there is no leader, or 0 if a leader is known.
   private volatile long leaderlessSinceNanos;
 
-  /** 
- * @param responses the executor that completes failed proposals. Ratis fails proposals while holding the locks used for leader step-down. A callback that immediately proposes another entry needs the same locks, and would deadlock on the Ratis thread. Successful proposals complete on the apply thread, which holds no lock
- */
+  /**
+   * @param responses the executor that completes failed proposals. Ratis fails proposals while
+   *     holding the locks used for leader step-down. A callback that immediately proposes another
+   *     entry needs the same locks, and would deadlock on the Ratis thread. Successful proposals
+   *     complete on the apply thread, which holds no lock
+   */
   RatisLog(RatisReplica replica, LongSupplier stampMillis, Executor responses) {
     this.replica = replica;
     this.stampMillis = stampMillis;

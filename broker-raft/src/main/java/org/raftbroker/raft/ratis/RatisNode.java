@@ -179,8 +179,10 @@ public final class RatisNode implements AutoCloseable {
             scheduler);
   }
 
-  /**  Returns the map that drives replica moves, or null if there is none. A node creates no replicas until it knows its cluster's ID, because it cannot reject nodes from other clusters until then.
- */
+  /**
+   * Returns the map that drives replica moves, or null if there is none. A node creates no replicas
+   * until it knows its cluster's ID, because it cannot reject nodes from other clusters until then.
+   */
   private @Nullable ClusterMap mapToFollow() {
     ClusterMap map = wanted.get();
     String id = clusterId();
@@ -317,11 +319,15 @@ public final class RatisNode implements AutoCloseable {
     return bootstrap.firstDisks();
   }
 
-  /**  Starts this node's initial replicas, as one of the initial members of a new cluster.
- * @param firstDisks the disks of all initial members, as agreed among them
- * @param placements the replica placement of each shard, which must be identical on all initial members
- * @param restorePoint the recovery plan that was used to stage the replicas, or an empty string if they start without data
- */
+  /**
+   * Starts this node's initial replicas, as one of the initial members of a new cluster.
+   *
+   * @param firstDisks the disks of all initial members, as agreed among them
+   * @param placements the replica placement of each shard, which must be identical on all initial
+   *     members
+   * @param restorePoint the recovery plan that was used to stage the replicas, or an empty string
+   *     if they start without data
+   */
   public void bootstrap(
       SortedMap<String, String> firstDisks,
       List<List<String>> placements,

@@ -18,8 +18,14 @@ import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Creates the local replicas of child shards. Each replica of the parent copies its own store at the split entry, so the new shard has all its replicas from the start, and no data crosses the network. CockroachDB and YugabyteDB split ranges in the same way. The copy consists of hard links. 
- * <p>The new replica is durable before the split entry is written to the parent's store. If the node crashes before the new replica exists, the entry is therefore applied again. Thread-safe.
+/**
+ * Creates the local replicas of child shards. Each replica of the parent copies its own store at
+ * the split entry, so the new shard has all its replicas from the start, and no data crosses the
+ * network. CockroachDB and YugabyteDB split ranges in the same way. The copy consists of hard
+ * links.
+ *
+ * <p>The new replica is durable before the split entry is written to the parent's store. If the
+ * node crashes before the new replica exists, the entry is therefore applied again. Thread-safe.
  */
 final class ReplicaCloner {
   private static final Logger log = LoggerFactory.getLogger(ReplicaCloner.class);

@@ -29,8 +29,10 @@ final class ReplicaHealth {
    */
   private static final long FRESH_NANOS = TimeUnit.SECONDS.toNanos(2);
 
-  /**  The ratio of the stall threshold to the slow-disk threshold. A disk is slow if the latency of every write reaches the slow-disk threshold.
- */
+  /**
+   * The ratio of the stall threshold to the slow-disk threshold. A disk is slow if the latency of
+   * every write reaches the slow-disk threshold.
+   */
   private static final long SLOW_PER_STALL = 16;
 
   private final String selfId;

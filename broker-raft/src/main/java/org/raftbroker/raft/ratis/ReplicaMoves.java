@@ -56,9 +56,10 @@ final class ReplicaMoves {
   private final ProgressDeadline deadline = new ProgressDeadline(System::nanoTime);
   private int stepsOutOfService;
 
-  /** 
- * @param wanted supplies the desired state, or null if it is not known yet. Until it is known, the only action taken is to rebuild corrupt replicas
- */
+  /**
+   * @param wanted supplies the desired state, or null if it is not known yet. Until it is known,
+   *     the only action taken is to rebuild corrupt replicas
+   */
   ReplicaMoves(
       RaftPeerId self,
       RatisReplica replica,

@@ -10,7 +10,13 @@ import org.raftbroker.raft.ratis.Quarantine.Step;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Automatically adds a replica to its Raft group, whether the replica is new, is corrupt or has lost its disk. First, the other replicas remove it from the voters, if necessary. Its remaining files are then set aside. It starts empty, and becomes a voter only after the leader has sent it a snapshot and the subsequent log. Each step is idempotent, so a crash between steps is harmless. If the remaining voters have no quorum, nothing happens, and an operator must intervene. 
+/**
+ * Automatically adds a replica to its Raft group, whether the replica is new, is corrupt or has
+ * lost its disk. First, the other replicas remove it from the voters, if necessary. Its remaining
+ * files are then set aside. It starts empty, and becomes a voter only after the leader has sent it
+ * a snapshot and the subsequent log. Each step is idempotent, so a crash between steps is harmless.
+ * If the remaining voters have no quorum, nothing happens, and an operator must intervene.
+ *
  * <p>Not thread-safe; may block for half a minute.
  */
 record ReplicaRecovery(RatisReplica replica, RaftPeerId self) {

@@ -145,8 +145,11 @@ final class Scrubber implements AutoCloseable {
     return heads;
   }
 
-  /**  Compares a subject's checksum across replicas. This replica is considered corrupt if two other replicas agree on a different checksum. With only one other comparable replica, it is impossible to tell which is correct.
- */
+  /**
+   * Compares a subject's checksum across replicas. This replica is considered corrupt if two other
+   * replicas agree on a different checksum. With only one other comparable replica, it is
+   * impossible to tell which is correct.
+   */
   private static void compare(
       RatisReplica replica, KnownSubject known, List<Map<Subject, Head>> headsElsewhere) {
     Head own = known.state().head();

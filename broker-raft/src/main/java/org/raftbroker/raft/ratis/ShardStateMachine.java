@@ -76,8 +76,10 @@ final class ShardStateMachine extends BaseStateMachine {
    */
   volatile boolean isApplying;
 
-  /**  The number of snapshot transfers in progress, including transfers whose snapshot is still being verified.
- */
+  /**
+   * The number of snapshot transfers in progress, including transfers whose snapshot is still being
+   * verified.
+   */
   final AtomicInteger snapshotsBeingSent = new AtomicInteger();
 
   /**

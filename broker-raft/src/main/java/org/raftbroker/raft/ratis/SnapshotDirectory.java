@@ -42,9 +42,10 @@ final class SnapshotDirectory implements StateMachineStorage {
   private volatile @Nullable Path directory;
   private volatile @Nullable VerifiedSnapshot latest;
 
-  /** 
- * @param verifier reads a whole snapshot before it is sent to another node; throws a {@link org.raftbroker.storage.StoreException} if the snapshot is corrupt or unreadable
- */
+  /**
+   * @param verifier reads a whole snapshot before it is sent to another node; throws a {@link
+   *     org.raftbroker.storage.StoreException} if the snapshot is corrupt or unreadable
+   */
   SnapshotDirectory(CheckedConsumer<Path, IOException> verifier) {
     this.verifier = verifier;
   }

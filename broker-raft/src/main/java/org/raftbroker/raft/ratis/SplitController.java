@@ -15,7 +15,11 @@ import org.raftbroker.raft.placement.ClusterMap;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.time.ProgressDeadline;
 
-/**  Performs a replica's periodic work for splits. Before the shard is split, it flushes the write buffers, so that little remains to be flushed while the split blocks publishes. On the leader, it starts the {@link Splitter} once all voters can participate. One thread calls {@link #step}, which blocks.
+/**
+ * Performs a replica's periodic work for splits. Before the shard is split, it flushes the write
+ * buffers, so that little remains to be flushed while the split blocks publishes. On the leader, it
+ * starts the {@link Splitter} once all voters can participate. One thread calls {@link #step},
+ * which blocks.
  */
 final class SplitController {
   /**

@@ -151,9 +151,12 @@ public final class StagedShards implements AutoCloseable {
     return atCheckpoints.atLeast(ranges.size());
   }
 
-  /**  Returns this node's replicas, keyed by shard number. A store may still contain subjects outside its shard's hash range.
- * @throws IOException if the shards do not cover all subjects
- */
+  /**
+   * Returns this node's replicas, keyed by shard number. A store may still contain subjects outside
+   * its shard's hash range.
+   *
+   * @throws IOException if the shards do not cover all subjects
+   */
   public Map<Integer, StagedReplica> replicas() throws IOException {
     for (int shard = 0; shard < ranges.size(); shard++) {
       HashRange expected = layout().range(shard);

@@ -16,7 +16,11 @@ import org.raftbroker.storage.rocksdb.RocksStores;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  The data directory of a node after a shard has permanently lost its quorum. If a recovery is requested, the node applies the recovery plan at its next startup, and then runs under a new cluster ID. A lost disk that later reappears still has the old ID, and is therefore rejected.
+/**
+ * The data directory of a node after a shard has permanently lost its quorum. If a recovery is
+ * requested, the node applies the recovery plan at its next startup, and then runs under a new
+ * cluster ID. A lost disk that later reappears still has the old ID, and is therefore rejected.
+ *
  * @param root the data directory; a running node may be using it
  */
 public record Survivor(Path root, String cluster, int firstShards) {
@@ -102,8 +106,10 @@ public record Survivor(Path root, String cluster, int firstShards) {
     return bootstrap().restorePoint();
   }
 
-  /**  Requests that a recovery plan be applied at the next startup. The request expires after {@link #REQUEST_LIFE}.
- */
+  /**
+   * Requests that a recovery plan be applied at the next startup. The request expires after {@link
+   * #REQUEST_LIFE}.
+   */
   public void request(String plan) throws IOException {
     Properties request = new Properties();
     request.setProperty(PLAN, plan);

@@ -9,8 +9,15 @@ import java.util.Properties;
 import java.util.zip.CRC32C;
 import org.apache.ratis.io.CorruptedFileException;
 
-/**  The highest term in which a replica has voted or led. A replica that forgot its term could vote twice, and two leaders in the same term could each acknowledge different messages under the same IDs. 
- * <p>Ratis stores the term and vote in its own file, without a checksum, and does not fsync the directory. This class therefore persists the term before another node learns of the vote, and restores it before Ratis starts. The vote itself need not be restored, because Ratis casts no second vote in the same term after a restart.
+/**
+ * The highest term in which a replica has voted or led. A replica that forgot its term could vote
+ * twice, and two leaders in the same term could each acknowledge different messages under the same
+ * IDs.
+ *
+ * <p>Ratis stores the term and vote in its own file, without a checksum, and does not fsync the
+ * directory. This class therefore persists the term before another node learns of the vote, and
+ * restores it before Ratis starts. The vote itself need not be restored, because Ratis casts no
+ * second vote in the same term after a restart.
  */
 final class TermRecord {
   private static final String TERM = "term";

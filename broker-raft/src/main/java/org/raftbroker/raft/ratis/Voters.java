@@ -20,7 +20,11 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Queries and changes the voters of a shard's Raft group through its local or remote leader, one step at a time. A change based on a stale voter set is rejected, so concurrent changes from two nodes never undo each other. Thread-safe; blocks.
+/**
+ * Queries and changes the voters of a shard's Raft group through its local or remote leader, one
+ * step at a time. A change based on a stale voter set is rejected, so concurrent changes from two
+ * nodes never undo each other. Thread-safe; blocks.
+ *
  * @param likely supplies the members to try first, because they probably have a replica
  */
 record Voters(RaftGroupId group, PeerCalls calls, Supplier<List<String>> likely) {
@@ -103,8 +107,10 @@ record Voters(RaftGroupId group, PeerCalls calls, Supplier<List<String>> likely)
             .build());
   }
 
-  /**  Removes the voters that do not match {@code kept}. Fails if the membership has changed since {@code known} was obtained, or if the result is unknown.
- */
+  /**
+   * Removes the voters that do not match {@code kept}. Fails if the membership has changed since
+   * {@code known} was obtained, or if the result is unknown.
+   */
   void keepOnly(Known known, Predicate<RaftPeerId> kept) throws IOException {
     change(
         known,

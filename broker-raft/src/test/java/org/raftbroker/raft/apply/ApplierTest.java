@@ -423,8 +423,10 @@ final class ApplierTest {
     assertThat(store.view().origins()).containsOnlyKeys(2L, 3L);
   }
 
-  /**  Regression test: each rejected submission left behind a producer session, and its cached results were retained for an hour.
- */
+  /**
+   * Regression test: each rejected submission left behind a producer session, and its cached
+   * results were retained for an hour.
+   */
   @Test
   void retiredSessionNeverAppliesSubmissionTwice() {
     apply(1, new RaiseLevel(FeatureLevel.ISOLATION));
@@ -581,8 +583,10 @@ final class ApplierTest {
     assertThat(store.reader().archive().backlogIds()).isEqualTo(2);
   }
 
-  /**  Regression test: one entry contained all reserved ranges of 500 subjects. It exceeded the maximum entry size, so recovery never finished.
- */
+  /**
+   * Regression test: one entry contained all reserved ranges of 500 subjects. It exceeded the
+   * maximum entry size, so recovery never finished.
+   */
   @Test
   void importsSubjectWithManyReservedRangesAcrossEntries() {
     ArchivedSubject known =
@@ -743,8 +747,7 @@ final class ApplierTest {
     assertThat(store.reader().firstId(ORDERS)).isEqualTo(1_022);
   }
 
-  /**  Regression test: IDs restarted at 1 in a subject that had not been archived yet.
- */
+  /** Regression test: IDs restarted at 1 in a subject that had not been archived yet. */
   @Test
   void newSubjectDoesNotReuseIdsAfterRecoveries() {
     long floor = 2 * ArchiveState.SKIPPED_IDS;

@@ -168,8 +168,10 @@ final class PendingWorkTest {
     assertThat(apply(publish(new Subject("other"), 0)).get(0).id(0)).isEqualTo(1);
   }
 
-  /**  Regression test: the ID reserved for a resend was counted as a removed message, and caused a group created later to retain older messages.
- */
+  /**
+   * Regression test: the ID reserved for a resend was counted as a removed message, and caused a
+   * group created later to retain older messages.
+   */
   @Test
   void resendDoesNotAffectOtherGroups() {
     Group first = group("g", false, 0);

@@ -109,8 +109,7 @@ final class ShardModel {
   private boolean archiving;
   private final List<ByteString> mapVersions = new ArrayList<>();
 
-  /**  Returns the next sequence number expected from a producer session.
- */
+  /** Returns the next sequence number expected from a producer session. */
   long nextSequence(long origin) {
     OriginModel known = origins.get(origin);
     return known == null ? 1 : known.last + 1;

@@ -10,7 +10,9 @@ import java.util.Set;
 import java.util.stream.IntStream;
 import org.raftbroker.raft.placement.ClusterMember.State;
 
-/**  Simulates placement in clusters that are too large for one machine, including a member that joins and one that leaves. {@link #main} prints the figures in docs/operations/scaling.md.
+/**
+ * Simulates placement in clusters that are too large for one machine, including a member that joins
+ * and one that leaves. {@link #main} prints the figures in docs/operations/scaling.md.
  */
 final class PlacementSimulation {
   private static final int REPLICAS = 3;
@@ -19,10 +21,12 @@ final class PlacementSimulation {
 
   private PlacementSimulation() {}
 
-  /**  The effect of adding or removing a member.
- * @param moves the number of replicas moved
- * @param ideal the minimum number of moves needed to rebalance
- */
+  /**
+   * The effect of adding or removing a member.
+   *
+   * @param moves the number of replicas moved
+   * @param ideal the minimum number of moves needed to rebalance
+   */
   record Change(Duration time, int moves, int ideal, Spread spread) {}
 
   /** The imbalance of replicas and leaders: the highest count of any member minus the lowest. */

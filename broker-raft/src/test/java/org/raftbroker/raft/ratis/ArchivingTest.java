@@ -459,8 +459,10 @@ final class ArchivingTest {
     }
   }
 
-  /**  Cassandra acknowledges writes before it fsyncs its commit log. Previously, a power failure at Cassandra's site lost messages that every broker had already deleted.
- */
+  /**
+   * Cassandra acknowledges writes before it fsyncs its commit log. Previously, a power failure at
+   * Cassandra's site lost messages that every broker had already deleted.
+   */
   @Test
   void retainsAndRewritesMessagesThatArchiveHasNotFsynced() throws Exception {
     level = FeatureLevel.FIRST; // higher levels verify messages before eviction
@@ -483,8 +485,10 @@ final class ArchivingTest {
     }
   }
 
-  /**  Regression test: a search timed out after half a second and started over. On a busy machine, the maximum age was never enforced.
- */
+  /**
+   * Regression test: a search timed out after half a second and started over. On a busy machine,
+   * the maximum age was never enforced.
+   */
   @Test
   void enforcesMaxAgeWithSlowArchive() throws Exception {
     try (ThreeReplicas cluster = start("slow")) {

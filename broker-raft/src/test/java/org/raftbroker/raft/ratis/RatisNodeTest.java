@@ -105,8 +105,10 @@ class RatisNodeTest {
     }
   }
 
-  /**  Ratis completes futures under locks that a leader needs to step down. Requesting the next barrier directly from such a callback would deadlock the replica.
- */
+  /**
+   * Ratis completes futures under locks that a leader needs to step down. Requesting the next
+   * barrier directly from such a callback would deadlock the replica.
+   */
   @Test
   @Timeout(120)
   void readBarriersDoNotBlockLeaderStepDown() throws Exception {

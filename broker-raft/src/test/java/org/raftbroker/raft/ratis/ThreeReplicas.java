@@ -51,7 +51,10 @@ import org.raftbroker.storage.rocksdb.StoreConfig;
 import org.raftbroker.time.SystemScheduler;
 import org.raftbroker.tls.NodeCredentials;
 
-/**  Replicas on three nodes in one process, and on up to two nodes that join later: real Ratis servers over loopback sockets, with real stores. Only forwarded submissions bypass the network, although they are still encoded and decoded.
+/**
+ * Replicas on three nodes in one process, and on up to two nodes that join later: real Ratis
+ * servers over loopback sockets, with real stores. Only forwarded submissions bypass the network,
+ * although they are still encoded and decoded.
  */
 final class ThreeReplicas implements AutoCloseable {
   static final Duration TIMEOUT = Duration.ofSeconds(30);
@@ -190,8 +193,7 @@ final class ThreeReplicas implements AutoCloseable {
         .untilAsserted(() -> node(awaitLeader(shard)).shard(shard).propose(command).join());
   }
 
-  /**  Waits until every running node has applied a subject's messages up to {@code head}.
- */
+  /** Waits until every running node has applied a subject's messages up to {@code head}. */
   void awaitSameHead(Subject subject, long head) {
     for (Node node : running()) {
       await()

@@ -89,8 +89,10 @@ public final class Access {
     };
   }
 
-  /**  Looks up the owner of an API key by the key's hash. Keys have 256 random bits, so a fast hash is sufficient and the lookup leaks no useful information.
- */
+  /**
+   * Looks up the owner of an API key by the key's hash. Keys have 256 random bits, so a fast hash
+   * is sufficient and the lookup leaks no useful information.
+   */
   private Principal ownerOf(String key) {
     requirePolicy();
     Principal owner =

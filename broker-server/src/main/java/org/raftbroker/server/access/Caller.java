@@ -65,10 +65,13 @@ public record Caller(
     return access.policy.get().visibleTo(principal);
   }
 
-  /**  Watches an open stream, and calls {@code end} once, on any thread, if the stream is no longer authorized.
- * @param permitted throws if the caller lacks a permission that the stream requires
- * @return a cleanup task that must be run when the stream closes
- */
+  /**
+   * Watches an open stream, and calls {@code end} once, on any thread, if the stream is no longer
+   * authorized.
+   *
+   * @param permitted throws if the caller lacks a permission that the stream requires
+   * @return a cleanup task that must be run when the stream closes
+   */
   public Runnable watch(Runnable permitted, Consumer<BrokerException> end) {
     Runnable check =
         new Runnable() {

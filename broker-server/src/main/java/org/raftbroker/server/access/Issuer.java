@@ -59,8 +59,10 @@ final class Issuer {
           JWSAlgorithm.ES384,
           JWSAlgorithm.ES512);
 
-  /**  The rate limit interval for reloading signing keys. Keys are loaded at most twice per interval, regardless of how many tokens with unknown key IDs arrive.
- */
+  /**
+   * The rate limit interval for reloading signing keys. Keys are loaded at most twice per interval,
+   * regardless of how many tokens with unknown key IDs arrive.
+   */
   private static final Duration LOAD_INTERVAL = Duration.ofSeconds(10);
 
   /** How long cached keys remain in use while the issuer is unreachable. */

@@ -82,8 +82,11 @@ public final class Tokens {
     return cached != null ? CompletableFuture.completedFuture(cached) : enqueue(token, address);
   }
 
-  /**  Returns a supplier that reports whether a verified token has become invalid. The supplier must be polled: each call starts a new verification if one is due, and returns the previous verification's result.
- */
+  /**
+   * Returns a supplier that reports whether a verified token has become invalid. The supplier must
+   * be polled: each call starts a new verification if one is due, and returns the previous
+   * verification's result.
+   */
   BooleanSupplier withdrawal(String token) {
     AtomicBoolean isWithdrawn = new AtomicBoolean();
     return () -> {

@@ -13,9 +13,18 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.cluster.BootstrapResponse;
 
-/**  Decides whether a node with an empty disk bootstraps, joins or waits, based on what it has learned about the other nodes. Has no side effects. 
- * <p>An empty disk belongs either to a new cluster, or to a node that has lost everything it ever acknowledged. In the first case the node may vote immediately. In the second case its vote could cause message loss. The cluster is new only if all initial members report that they have no data either. If any initial member may have voted, the cluster already exists. The exception is a member that lists this disk among the disks with which the cluster was bootstrapped. 
- * <p>Members that joined later are considered too, because they may be the only nodes that still have data.
+/**
+ * Decides whether a node with an empty disk bootstraps, joins or waits, based on what it has
+ * learned about the other nodes. Has no side effects.
+ *
+ * <p>An empty disk belongs either to a new cluster, or to a node that has lost everything it ever
+ * acknowledged. In the first case the node may vote immediately. In the second case its vote could
+ * cause message loss. The cluster is new only if all initial members report that they have no data
+ * either. If any initial member may have voted, the cluster already exists. The exception is a
+ * member that lists this disk among the disks with which the cluster was bootstrapped.
+ *
+ * <p>Members that joined later are considered too, because they may be the only nodes that still
+ * have data.
  */
 final class Bootstrap {
   private Bootstrap() {}
@@ -34,17 +43,23 @@ final class Bootstrap {
   /** The responses are inconclusive: query the members again. */
   record Wait(String why) implements Decision {}
 
-  /**  What this node has learned about the nodes that are not initial members.
- * @param withData nodes that belong to an existing cluster
- * @param unreachable nodes that are expected to exist, but do not respond
- * @param isComplete whether the membership provider has responded and any undiscovered nodes have had time to announce themselves
- */
+  /**
+   * What this node has learned about the nodes that are not initial members.
+   *
+   * @param withData nodes that belong to an existing cluster
+   * @param unreachable nodes that are expected to exist, but do not respond
+   * @param isComplete whether the membership provider has responded and any undiscovered nodes have
+   *     had time to announce themselves
+   */
   record Discovery(SortedSet<String> withData, SortedSet<String> unreachable, boolean isComplete) {}
 
-  /**  Decides this node's next action.
- * @param own this node's own bootstrap response
- * @param responses the responses of all other initial members, keyed by member ID; null for a member that did not respond
- */
+  /**
+   * Decides this node's next action.
+   *
+   * @param own this node's own bootstrap response
+   * @param responses the responses of all other initial members, keyed by member ID; null for a
+   *     member that did not respond
+   */
   static Decision decide(
       BootstrapResponse own,
       SortedMap<String, @Nullable BootstrapResponse> responses,
@@ -95,8 +110,11 @@ final class Bootstrap {
                 String.join(", ", silent), silent.size() == 1 ? " does" : " do"));
   }
 
-  /**  Returns whether a peer's response proves that a cluster already exists. A peer that is still joining and has a different list of initial members proves nothing: it may be joining only because its configuration omits it.
- */
+  /**
+   * Returns whether a peer's response proves that a cluster already exists. A peer that is still
+   * joining and has a different list of initial members proves nothing: it may be joining only
+   * because its configuration omits it.
+   */
   private static boolean indicatesCluster(BootstrapResponse own, BootstrapResponse other) {
     return other.getBootstrapped()
         && (!other.getJoining() || other.getFirstMembersList().equals(own.getFirstMembersList()));

@@ -22,8 +22,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
-/**  The time source for log entry timestamps and message expiry. It follows this node's clock, but switches to the other nodes' clocks if they show that the local clock is wrong ({@link ClockVote}). Without this check, if a node whose clock is years ahead became leader, messages would expire irreversibly on all nodes. 
- * <p>If most clocks jump together, {@link ClusterTime} decides when to follow them. A node that restarts or was suspended takes the cluster time from the other nodes. Any thread may read the time; a separate thread compares the clocks.
+/**
+ * The time source for log entry timestamps and message expiry. It follows this node's clock, but
+ * switches to the other nodes' clocks if they show that the local clock is wrong ({@link
+ * ClockVote}). Without this check, if a node whose clock is years ahead became leader, messages
+ * would expire irreversibly on all nodes.
+ *
+ * <p>If most clocks jump together, {@link ClusterTime} decides when to follow them. A node that
+ * restarts or was suspended takes the cluster time from the other nodes. Any thread may read the
+ * time; a separate thread compares the clocks.
  */
 public final class ClusterClock implements InstantSource {
   private static final Logger log = LoggerFactory.getLogger(ClusterClock.class);
@@ -80,12 +87,14 @@ public final class ClusterClock implements InstantSource {
     }
   }
 
-  /**  Creates the clock.
- * @param nanoClock a monotonic clock
- * @param ask reads a member's clock
- * @param logMillis supplies the timestamp of this node's newest log entry; 0 if the log is empty
- * @param file persists the cluster time across restarts
- */
+  /**
+   * Creates the clock.
+   *
+   * @param nanoClock a monotonic clock
+   * @param ask reads a member's clock
+   * @param logMillis supplies the timestamp of this node's newest log entry; 0 if the log is empty
+   * @param file persists the cluster time across restarts
+   */
   public ClusterClock(
       InstantSource own,
       LongSupplier nanoClock,
@@ -198,8 +207,10 @@ public final class ClusterClock implements InstantSource {
     return ClockVote.agree(skew, 0) ? 0 : skew;
   }
 
-  /**  Returns whether the time is confirmed. After a long downtime, the node cannot append log entries until the time is confirmed.
- */
+  /**
+   * Returns whether the time is confirmed. After a long downtime, the node cannot append log
+   * entries until the time is confirmed.
+   */
   public boolean isConfirmed() {
     return known.time.isConfirmed();
   }

@@ -23,7 +23,11 @@ import org.raftbroker.tls.NodeCredentials;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Lets an initial member with an empty disk find an existing cluster whose members are not in the local configuration. Nodes with data announce themselves continuously. The empty node listens for a while, and queries every node that its membership provider knows. 
+/**
+ * Lets an initial member with an empty disk find an existing cluster whose members are not in the
+ * local configuration. Nodes with data announce themselves continuously. The empty node listens for
+ * a while, and queries every node that its membership provider knows.
+ *
  * <p>{@link #search} blocks, and must not be called concurrently.
  */
 public final class ClusterDiscovery {
@@ -73,8 +77,10 @@ public final class ClusterDiscovery {
     searchesLeft.set(0);
   }
 
-  /**  Announces this node to all initial members. Also announces it to the other members in round-robin order, because their configurations may differ.
- */
+  /**
+   * Announces this node to all initial members. Also announces it to the other members in
+   * round-robin order, because their configurations may differ.
+   */
   private void announce() {
     if (own.clusterId().get().isEmpty()) {
       return;

@@ -73,8 +73,10 @@ public final class ClusterJoin {
     /** Returns whether the configured databases contain data from a previous cluster. */
     boolean hasUsedDatabases();
 
-    /**  Applies the forced recovery recorded on this disk to the cluster map, if the map predates that recovery.
- */
+    /**
+     * Applies the forced recovery recorded on this disk to the cluster map, if the map predates
+     * that recovery.
+     */
     ClusterMap afterRecovery(ClusterMap map);
 
     void bootstrap(SortedMap<String, String> firstDisks, String restorePoint) throws IOException;
@@ -113,8 +115,10 @@ public final class ClusterJoin {
     maintenance.every(Duration.ZERO, PERIOD, () -> task.run(this::step));
   }
 
-  /**  Returns a human-readable reason why this node has not joined the cluster, or null if nothing prevents it from joining.
- */
+  /**
+   * Returns a human-readable reason why this node has not joined the cluster, or null if nothing
+   * prevents it from joining.
+   */
   public @Nullable String waitsFor() {
     return waitsFor;
   }
@@ -278,8 +282,10 @@ public final class ClusterJoin {
         : String.valueOf(root.getMessage());
   }
 
-  /**  Handles the case where this node's version is too old for the cluster. If the node has cluster data, it must stop, because it could otherwise vote, become leader and stall the upgrade.
- */
+  /**
+   * Handles the case where this node's version is too old for the cluster. If the node has cluster
+   * data, it must stop, because it could otherwise vote, become leader and stall the upgrade.
+   */
   private void reject(ClusterMap map) throws IOException {
     String why = FeatureLevel.tooHigh("the cluster", map.levels().target());
     wait(why);

@@ -4,8 +4,15 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 
-/**  The cluster time at one instant, and the rules by which it follows the wall clock. Has no side effects. 
- * <p>Advancing the time expires messages, and log timestamps can never decrease. After a wall clock jump, cluster time therefore follows the monotonic clock until the wall clock has been stable for {@link #HOLD}. If the wall clock is then ahead, cluster time steps forward. If it is behind, cluster time runs slower until the wall clock has caught up.
+/**
+ * The cluster time at one instant, and the rules by which it follows the wall clock. Has no side
+ * effects.
+ *
+ * <p>Advancing the time expires messages, and log timestamps can never decrease. After a wall clock
+ * jump, cluster time therefore follows the monotonic clock until the wall clock has been stable for
+ * {@link #HOLD}. If the wall clock is then ahead, cluster time steps forward. If it is behind,
+ * cluster time runs slower until the wall clock has caught up.
+ *
  * @param nanos the instant, on the monotonic clock
  * @param wallMillis the wall clock time on which most nodes agree
  * @param stableSinceNanos when the wall clock last jumped

@@ -21,10 +21,13 @@ public record MapEditor(CurrentMap current, Shard shard) {
   /** How long to wait for another node's change to reach this node. */
   private static final long PROPAGATION_TIMEOUT_MILLIS = 1_000;
 
-  /**  Applies a change to the newest map.
- * @param change may be called several times, each time with a newer map. If it throws a {@link BrokerException}, the returned future fails with that exception
- * @return the changed map
- */
+  /**
+   * Applies a change to the newest map.
+   *
+   * @param change may be called several times, each time with a newer map. If it throws a {@link
+   *     BrokerException}, the returned future fails with that exception
+   * @return the changed map
+   */
   public CompletableFuture<ClusterMap> change(UnaryOperator<ClusterMap> change) {
     return attempt(change, MAX_ATTEMPTS);
   }

@@ -24,7 +24,10 @@ import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Keeps {@link CurrentMap} up to date. The map is normally read from the local replica of the shard that stores it. If that replica is missing or behind, the map is fetched from other nodes. The background task may block.
+/**
+ * Keeps {@link CurrentMap} up to date. The map is normally read from the local replica of the shard
+ * that stores it. If that replica is missing or behind, the map is fetched from other nodes. The
+ * background task may block.
  */
 public final class MapWatcher {
   private static final Logger log = LoggerFactory.getLogger(MapWatcher.class);
@@ -42,10 +45,15 @@ public final class MapWatcher {
   // Confined to the background task.
   private final Map<String, String> lastRejectionByPeer = new HashMap<>();
 
-  /**  Creates the watcher.
- * @param own returns the map stored in this node's replica; {@link VersionedMap#NONE} if this node has no replica or its replica has no leader. A leaderless replica may have been removed from the voters, and then receives no more updates
- * @param ask asks a member for a map newer than the given version; must complete within a few seconds
- */
+  /**
+   * Creates the watcher.
+   *
+   * @param own returns the map stored in this node's replica; {@link VersionedMap#NONE} if this
+   *     node has no replica or its replica has no leader. A leaderless replica may have been
+   *     removed from the voters, and then receives no more updates
+   * @param ask asks a member for a map newer than the given version; must complete within a few
+   *     seconds
+   */
   public MapWatcher(
       CurrentMap current,
       Supplier<VersionedMap> own,

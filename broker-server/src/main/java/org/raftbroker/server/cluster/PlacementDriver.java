@@ -24,7 +24,10 @@ import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Writes the initial cluster map, then changes it step by step until all replicas reach their target placement. Active on the node that leads the shard that stores the map. It keeps no important state, so the next leader can resume from the map alone. The background task may block.
+/**
+ * Writes the initial cluster map, then changes it step by step until all replicas reach their
+ * target placement. Active on the node that leads the shard that stores the map. It keeps no
+ * important state, so the next leader can resume from the map alone. The background task may block.
  */
 public final class PlacementDriver {
   private static final Logger log = LoggerFactory.getLogger(PlacementDriver.class);
@@ -41,10 +44,13 @@ public final class PlacementDriver {
   // Caches the placements that shards have already reached, to avoid repeated queries.
   private final Map<Integer, List<String>> settled = new HashMap<>();
 
-  /**  Creates the driver, which is idle until {@link #start} is called.
- * @param leadsTheMap whether this node leads the shard that stores the map
- * @param settledVoters returns a shard's voters, or null if they are unknown or changing. May block
- */
+  /**
+   * Creates the driver, which is idle until {@link #start} is called.
+   *
+   * @param leadsTheMap whether this node leads the shard that stores the map
+   * @param settledVoters returns a shard's voters, or null if they are unknown or changing. May
+   *     block
+   */
   public PlacementDriver(
       PlacementConfig config,
       MapEditor editor,

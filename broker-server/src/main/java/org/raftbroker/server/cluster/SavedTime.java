@@ -9,7 +9,10 @@ import java.nio.file.StandardOpenOption;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
-/**  The last cluster time that a node wrote to its disk. After a restart, the node checks its clock against this time.
+/**
+ * The last cluster time that a node wrote to its disk. After a restart, the node checks its clock
+ * against this time.
+ *
  * @param offsetMillis how far the wall clock was ahead of the cluster time
  */
 record SavedTime(long millis, long offsetMillis) {

@@ -20,7 +20,10 @@ import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Runs the finalization timer, and raises the archive and all shards to the map's target feature level. Active on the node that leads the shard that stores the map. Each step is idempotent, so the next leader can resume from the map alone. The background task may block.
+/**
+ * Runs the finalization timer, and raises the archive and all shards to the map's target feature
+ * level. Active on the node that leads the shard that stores the map. Each step is idempotent, so
+ * the next leader can resume from the map alone. The background task may block.
  */
 public final class UpgradeDriver {
   private static final Logger log = LoggerFactory.getLogger(UpgradeDriver.class);
@@ -47,9 +50,11 @@ public final class UpgradeDriver {
   private long failedNanos;
   private volatile @Nullable ExecutionException failure;
 
-  /**  Creates the driver, which is idle until {@link #start} is called.
- * @param raiseArchive migrates the shared databases, if any, to a feature level; blocks
- */
+  /**
+   * Creates the driver, which is idle until {@link #start} is called.
+   *
+   * @param raiseArchive migrates the shared databases, if any, to a feature level; blocks
+   */
   public UpgradeDriver(
       UpgradeConfig config,
       MapEditor editor,

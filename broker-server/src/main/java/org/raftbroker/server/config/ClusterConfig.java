@@ -13,11 +13,17 @@ import org.raftbroker.config.ConfigSection;
 import org.raftbroker.message.Layout;
 import org.raftbroker.server.membership.Member;
 
-/**  The settings that must be the same on all nodes of a cluster. YAML section {@code cluster}.
+/**
+ * The settings that must be the same on all nodes of a cluster. YAML section {@code cluster}.
+ *
  * @param name 1 to 64 characters from a-z, 0-9 and -
- * @param shards the number of Raft groups over which subjects are distributed by hash; 1 to 64, default 1. This is the initial shard count; splits do not change it
- * @param replicas how many members have a replica of each shard; 1 to 7, default 3. With fewer members, every member has a replica. Fixed when the cluster is created
- * @param members the initial members, which are also the seed nodes for later members. At least one is required. IDs have 1 to 64 characters from A-Z, a-z, 0-9 and -, and addresses must be unique
+ * @param shards the number of Raft groups over which subjects are distributed by hash; 1 to 64,
+ *     default 1. This is the initial shard count; splits do not change it
+ * @param replicas how many members have a replica of each shard; 1 to 7, default 3. With fewer
+ *     members, every member has a replica. Fixed when the cluster is created
+ * @param members the initial members, which are also the seed nodes for later members. At least one
+ *     is required. IDs have 1 to 64 characters from A-Z, a-z, 0-9 and -, and addresses must be
+ *     unique
  */
 public record ClusterConfig(String name, int shards, int replicas, List<Member> members) {
   private static final Pattern NAME = Pattern.compile("[a-z0-9-]{1,64}");

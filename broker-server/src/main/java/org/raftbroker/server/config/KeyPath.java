@@ -3,7 +3,10 @@ package org.raftbroker.server.config;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
-/**  The path of a configuration value. It has a name in the file, such as {@code cluster.members[0].id}, and an environment variable name, such as {@code BROKER_CLUSTER_MEMBERS_0_ID}. The root path has no parent.
+/**
+ * The path of a configuration value. It has a name in the file, such as {@code
+ * cluster.members[0].id}, and an environment variable name, such as {@code
+ * BROKER_CLUSTER_MEMBERS_0_ID}. The root path has no parent.
  */
 record KeyPath(@Nullable KeyPath parent, String name, String text, String variable) {
   static final String VARIABLE_PREFIX = "BROKER_";

@@ -173,8 +173,7 @@ public record NodeConfig(
     return cluster.members().stream().filter(m -> m.id().equals(node.id())).findFirst();
   }
 
-  /**  Returns warnings to log about settings that are valid but probably unintended.
- */
+  /** Returns warnings to log about settings that are valid but probably unintended. */
   public List<String> warnings() {
     List<String> warnings = new ArrayList<>();
     int copies = Math.min(cluster.replicas(), cluster.members().size());

@@ -11,10 +11,16 @@ import org.raftbroker.config.Address;
 import org.raftbroker.config.ConfigSection;
 import org.raftbroker.server.membership.Member;
 
-/**  This node's identity and data directory. YAML section {@code node}. A node that {@code cluster.members} does not list must set its gRPC, Raft and HTTP addresses in this section. If it is listed, the addresses must match its entry in that list.
- * @param dataDir the directory for the Raft log and the store; created if it does not exist. A relative path is resolved against the working directory of the process
+/**
+ * This node's identity and data directory. YAML section {@code node}. A node that {@code
+ * cluster.members} does not list must set its gRPC, Raft and HTTP addresses in this section. If it
+ * is listed, the addresses must match its entry in that list.
+ *
+ * @param dataDir the directory for the Raft log and the store; created if it does not exist. A
+ *     relative path is resolved against the working directory of the process
  * @param addresses the addresses set in this section, keyed by setting name
- * @param warmUp maximum JIT warm-up time before the node reports that it is ready; 0 s to 1 m, default 5 s
+ * @param warmUp maximum JIT warm-up time before the node reports that it is ready; 0 s to 1 m,
+ *     default 5 s
  */
 public record NodeIdentity(
     String id, Path dataDir, Map<String, Address> addresses, Duration warmUp) {

@@ -105,8 +105,9 @@ record YamlFile(YAMLParser parser, Problems problems, Map<KeyPath, YamlNode> nod
     return parser.currentTokenLocation().getLineNr();
   }
 
-  /**  Describes a parse error. Omits the parser's source excerpt, because it may contain a secret.
- */
+  /**
+   * Describes a parse error. Omits the parser's source excerpt, because it may contain a secret.
+   */
   private static String describe(JacksonException failure, String text) {
     if (failure.getCause() instanceof MarkedYamlEngineException cause) {
       Optional<Mark> mark = cause.getProblemMark().or(cause::getContextMark);

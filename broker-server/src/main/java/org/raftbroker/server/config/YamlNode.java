@@ -1,7 +1,10 @@
 package org.raftbroker.server.config;
 
-/**  The content of a YAML file at one path.
- * @param text a scalar exactly as written, so that a number keeps its leading and trailing zeros; empty for other kinds
+/**
+ * The content of a YAML file at one path.
+ *
+ * @param text a scalar exactly as written, so that a number keeps its leading and trailing zeros;
+ *     empty for other kinds
  * @param line the line number, for error messages
  */
 record YamlNode(Kind kind, String text, int line) {

@@ -41,7 +41,10 @@ import org.raftbroker.proto.admin.NodeDescription;
 import org.raftbroker.proto.admin.UpdateGroupRequest;
 import org.raftbroker.server.http.Exchange;
 
-/**  The JSON API behind the console. Requests are translated to gRPC calls. The only write operations are publishing, pausing groups, and resending or dropping dead letters. Calls block, so only the console's threads may use it.
+/**
+ * The JSON API behind the console. Requests are translated to gRPC calls. The only write operations
+ * are publishing, pausing groups, and resending or dropping dead letters. Calls block, so only the
+ * console's threads may use it.
  */
 record Api(LocalNodeClient node, OtherNodes others) {
   /**

@@ -39,8 +39,10 @@ public final class Console implements Pages, AutoCloseable {
    */
   private static final int MAX_REQUEST_BYTES = 64 * 1024;
 
-  /**  The Content Security Policy. It allows only this node's own assets and login requests, and forbids inline scripts and frames.
- */
+  /**
+   * The Content Security Policy. It allows only this node's own assets and login requests, and
+   * forbids inline scripts and frames.
+   */
   private static final String POLICY =
       "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'%s;"
           + " base-uri 'none'; form-action 'none'; frame-ancestors 'none'";

@@ -13,7 +13,11 @@ import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.SubscribeRequest;
 import org.raftbroker.server.http.Exchange;
 
-/**  Streams a subscription as server-sent events: a {@code message} event for each message, and a final {@code end} event with a reason. If a page reads slowly, the stream reads no further messages from the node, and other pages are not affected. Each stream occupies one thread for its whole lifetime.
+/**
+ * Streams a subscription as server-sent events: a {@code message} event for each message, and a
+ * final {@code end} event with a reason. If a page reads slowly, the stream reads no further
+ * messages from the node, and other pages are not affected. Each stream occupies one thread for its
+ * whole lifetime.
  */
 final class WatchStream {
   static final String CONTENT_TYPE = "text/event-stream; charset=utf-8";

@@ -40,7 +40,9 @@ import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.server.transport.PortTls;
 import org.raftbroker.tls.NodeCertificates;
 
-/**  The node's gRPC port. It hosts the public, admin, peer, health and reflection services, and limits the resources that gRPC leaves unbounded by default.
+/**
+ * The node's gRPC port. It hosts the public, admin, peer, health and reflection services, and
+ * limits the resources that gRPC leaves unbounded by default.
  */
 public final class GrpcServer {
 

@@ -28,7 +28,10 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
-/**  A request and its response. Not thread-safe. Reading the body and writing the response may block while waiting for the client. The event loop writes only short responses, and never blocks. If the response was not started when the exchange is closed, the connection is aborted.
+/**
+ * A request and its response. Not thread-safe. Reading the body and writing the response may block
+ * while waiting for the client. The event loop writes only short responses, and never blocks. If
+ * the response was not started when the exchange is closed, the connection is aborted.
  */
 public final class Exchange implements AutoCloseable {
   private static final byte[] END = {};

@@ -6,7 +6,11 @@ import java.util.List;
 import java.util.regex.Pattern;
 import org.slf4j.event.KeyValuePair;
 
-/**  Formats the key-value pairs of a log event as {@code key=value key=value}, with a space before each pair. Values are quoted only if a person or a program that splits on spaces would otherwise misread them. An event always stays on one line. 
+/**
+ * Formats the key-value pairs of a log event as {@code key=value key=value}, with a space before
+ * each pair. Values are quoted only if a person or a program that splits on spaces would otherwise
+ * misread them. An event always stays on one line.
+ *
  * <p>Public because logback instantiates it by class name.
  */
 public final class KeyValues extends ClassicConverter {

@@ -2,7 +2,9 @@ package org.raftbroker.server.membership;
 
 import org.jspecify.annotations.Nullable;
 
-/**  A membership change and the member's new state. For a member that was removed from the member list, this is its last known state.
+/**
+ * A membership change and the member's new state. For a member that was removed from the member
+ * list, this is its last known state.
  */
 public record MemberChange(Kind kind, MemberView now) {
   public enum Kind {

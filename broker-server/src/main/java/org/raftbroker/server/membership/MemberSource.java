@@ -13,8 +13,11 @@ public interface MemberSource {
    */
   void start(Membership membership, Scheduler scheduler) throws IOException;
 
-  /**  Returns the IDs of nodes that should exist, in addition to the members that this source has reported. Returns empty until the source has read its external registry. That registry may also list members that are down.
- */
+  /**
+   * Returns the IDs of nodes that should exist, in addition to the members that this source has
+   * reported. Returns empty until the source has read its external registry. That registry may also
+   * list members that are down.
+   */
   default Optional<Set<String>> expectedIds() {
     return Optional.of(Set.of());
   }

@@ -110,9 +110,13 @@ public final class Membership implements AutoCloseable {
     return view == null ? null : view.member();
   }
 
-  /**  Registers a listener for every change from now on.
- * @param listener called on the membership source's thread, one change at a time, in the order in which the changes happened. Must not block, and may only read from the membership. {@link #members} already includes the change, and possibly later ones
- */
+  /**
+   * Registers a listener for every change from now on.
+   *
+   * @param listener called on the membership source's thread, one change at a time, in the order in
+   *     which the changes happened. Must not block, and may only read from the membership. {@link
+   *     #members} already includes the change, and possibly later ones
+   */
   public void watch(Consumer<MemberChange> listener) {
     listeners.add(listener);
   }

@@ -28,8 +28,10 @@ public enum Presence {
     return text;
   }
 
-  /**  Returns whether a new report replaces this presence. The newer report normally wins. However, a member that announced its shutdown is not marked as failed when it then disappears.
- */
+  /**
+   * Returns whether a new report replaces this presence. The newer report normally wins. However, a
+   * member that announced its shutdown is not marked as failed when it then disappears.
+   */
   boolean yieldsTo(Presence news) {
     return switch (news) {
       case UP, LEFT -> this != news;

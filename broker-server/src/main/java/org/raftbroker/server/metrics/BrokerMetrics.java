@@ -49,8 +49,10 @@ public final class BrokerMetrics
   /** The content type of the {@link #scrape} output. */
   public static final String CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8";
 
-  /**  The buckets range from below the fsync latency of a fast disk to the longest default client timeout. About three buckets per power of ten are enough to estimate percentiles.
- */
+  /**
+   * The buckets range from below the fsync latency of a fast disk to the longest default client
+   * timeout. About three buckets per power of ten are enough to estimate percentiles.
+   */
   private static final double[] LATENCY_BUCKETS_MILLIS = {
     0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10_000
   };
@@ -166,8 +168,10 @@ public final class BrokerMetrics
         () -> delivery.lag().total());
   }
 
-  /**  Registers gauges for the number of members in each state, as seen by this node. States with no members report 0. Call once.
- */
+  /**
+   * Registers gauges for the number of members in each state, as seen by this node. States with no
+   * members report 0. Call once.
+   */
   public void watch(Membership membership) {
     for (Presence presence : Presence.values()) {
       gauge(

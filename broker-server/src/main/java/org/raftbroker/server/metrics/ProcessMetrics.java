@@ -12,8 +12,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/**  JVM and process metrics: memory, garbage collection, threads, CPU, files, uptime.
- */
+/** JVM and process metrics: memory, garbage collection, threads, CPU, files, uptime. */
 final class ProcessMetrics implements AutoCloseable {
   private static final Path STATUS = Path.of("/proc/self/status");
 

@@ -1,4 +1,6 @@
-/**  A node's metrics, in Prometheus format. Depends on the observer interfaces that it implements and on the state that it reports, but not on the HTTP port.
+/**
+ * A node's metrics, in Prometheus format. Depends on the observer interfaces that it implements and
+ * on the state that it reports, but not on the HTTP port.
  */
 @NullMarked
 package org.raftbroker.server.metrics;

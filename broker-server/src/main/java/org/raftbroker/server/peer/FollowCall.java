@@ -24,7 +24,10 @@ import org.raftbroker.raft.Shards;
 import org.raftbroker.time.Scheduler;
 import org.raftbroker.time.SystemScheduler;
 
-/**  Streams the messages of a shard's subjects from this node's replica to a peer. Each subject has its own subscription; all subscriptions share the call. The call ends when the replica stops serving. Confined to its event loop.
+/**
+ * Streams the messages of a shard's subjects from this node's replica to a peer. Each subject has
+ * its own subscription; all subscriptions share the call. The call ends when the replica stops
+ * serving. Confined to its event loop.
  */
 final class FollowCall extends ServerCall.Listener<FollowRequest> {
   static final long KEEPALIVE_MILLIS = 2_000;

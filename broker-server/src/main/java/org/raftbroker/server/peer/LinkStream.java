@@ -42,9 +42,10 @@ public final class LinkStream {
   private long lastKey;
   private @Nullable BrokerException ended;
 
-  /** 
- * @param call an unstarted call; null if the peer is unknown, in which case each link ends immediately
- */
+  /**
+   * @param call an unstarted call; null if the peer is unknown, in which case each link ends
+   *     immediately
+   */
   LinkStream(String peer, @Nullable ClientCall<LinkRequest, LinkResponse> call) {
     this.peer = peer;
     this.call = call;

@@ -98,8 +98,10 @@ final class PeerConnection {
     return call(method, CallOptions.DEFAULT);
   }
 
-  /**  Creates a call outside of the caller's gRPC context. Otherwise, if the caller is handling a client request, gRPC would cancel this call when that request is cancelled.
- */
+  /**
+   * Creates a call outside of the caller's gRPC context. Otherwise, if the caller is handling a
+   * client request, gRPC would cancel this call when that request is cancelled.
+   */
   private <Q, A> ClientCall<Q, A> call(MethodDescriptor<Q, A> method, CallOptions options) {
     resetBackoff();
     Context caller = Context.ROOT.attach();

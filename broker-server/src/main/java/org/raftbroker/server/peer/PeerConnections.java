@@ -40,8 +40,7 @@ import org.raftbroker.storage.Outcome;
 
 /** This node's connections to the other members. Thread-safe and non-blocking. */
 public final class PeerConnections implements Peers, RemoteDispatchers {
-  /**  The timeout for queries to which a peer responds immediately, unlike long polls.
- */
+  /** The timeout for queries to which a peer responds immediately, unlike long polls. */
   private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(1);
 
   /**
@@ -105,8 +104,10 @@ public final class PeerConnections implements Peers, RemoteDispatchers {
                     }));
   }
 
-  /**  Registers a listener that receives the shard count reported in each replica response. The listener is called before the response is used.
- */
+  /**
+   * Registers a listener that receives the shard count reported in each replica response. The
+   * listener is called before the response is used.
+   */
   public void reportShardsTo(IntConsumer listener) {
     shardCounts = listener;
   }

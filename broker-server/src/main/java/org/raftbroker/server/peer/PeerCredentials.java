@@ -6,9 +6,15 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.tls.NodeCredentials;
 
-/**  A node's name, its cluster's ID, and the settings that must be the same on all nodes. They are sent with every call between nodes. Each value has its own header, so that later versions can add more values.
- * @param shards the shard count; with a different count, a node would look for subjects in the wrong shards
- * @param archiveMayDiffer whether nodes may disagree on the archive setting. This is allowed once the cluster has opened its shards, so that the archive can be enabled one node at a time
+/**
+ * A node's name, its cluster's ID, and the settings that must be the same on all nodes. They are
+ * sent with every call between nodes. Each value has its own header, so that later versions can add
+ * more values.
+ *
+ * @param shards the shard count; with a different count, a node would look for subjects in the
+ *     wrong shards
+ * @param archiveMayDiffer whether nodes may disagree on the archive setting. This is allowed once
+ *     the cluster has opened its shards, so that the archive can be enabled one node at a time
  */
 public record PeerCredentials(
     NodeCredentials node, int shards, boolean archive, BooleanSupplier archiveMayDiffer) {

@@ -9,7 +9,9 @@ import org.raftbroker.raft.ReplicaDirectory;
 import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.time.SystemScheduler;
 
-/**  Streams subjects' messages from replicas on other nodes, with one {@link ShardFeed} per shard. Thread-safe.
+/**
+ * Streams subjects' messages from replicas on other nodes, with one {@link ShardFeed} per shard.
+ * Thread-safe.
  */
 public final class PeerFeeds implements Feeds {
   private static final Duration PERIOD = Duration.ofSeconds(1);

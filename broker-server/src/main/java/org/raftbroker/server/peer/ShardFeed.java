@@ -23,9 +23,17 @@ import org.raftbroker.raft.ReplicaDirectory;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Streams messages for one shard's subjects from a replica on another node. All subjects share one stream, so thousands of subjects use no more connection resources than a single subject. If the stream ends, or its heartbeats time out, all subjects resume on the next replica, each from its next ID. No message is lost or delivered twice. 
- * <p>No backpressure is needed, because received messages are kept only in the subjects' bounded tail caches. 
- * <p>Thread-safe. State is guarded by this. Receivers are called outside of the lock, on event loops.
+/**
+ * Streams messages for one shard's subjects from a replica on another node. All subjects share one
+ * stream, so thousands of subjects use no more connection resources than a single subject. If the
+ * stream ends, or its heartbeats time out, all subjects resume on the next replica, each from its
+ * next ID. No message is lost or delivered twice.
+ *
+ * <p>No backpressure is needed, because received messages are kept only in the subjects' bounded
+ * tail caches.
+ *
+ * <p>Thread-safe. State is guarded by this. Receivers are called outside of the lock, on event
+ * loops.
  */
 final class ShardFeed {
   private static final Logger log = LoggerFactory.getLogger(ShardFeed.class);
@@ -40,8 +48,7 @@ final class ShardFeed {
   private static final long FIRST_PAUSE_MILLIS = 20;
   private static final long MAX_PAUSE_MILLIS = 1_000;
 
-  /**  Maximum number of frames requested ahead of the frame that is being processed.
- */
+  /** Maximum number of frames requested ahead of the frame that is being processed. */
   private static final int FRAMES_AHEAD = 4;
 
   private final int shard;

@@ -112,8 +112,11 @@ public final class ClusterRecovery {
     return new RecoveryPlanner(config, System.currentTimeMillis(), stored);
   }
 
-  /**  Updates the plan with the number of IDs that earlier recoveries skipped. Recoveries that predate a shard's recovery point are ignored, because they are already reflected in the shard's state or belong to another cluster.
- */
+  /**
+   * Updates the plan with the number of IDs that earlier recoveries skipped. Recoveries that
+   * predate a shard's recovery point are ignored, because they are already reflected in the shard's
+   * state or belong to another cluster.
+   */
   private RecoveryPlan aboveEarlierRecoveries(RecoveryPlan plan) throws IOException {
     RecoveryPlan.Builder raised = plan.toBuilder();
     for (ShardRecovery.Builder shard : raised.getShardsBuilderList()) {
@@ -157,8 +160,10 @@ public final class ClusterRecovery {
     }
   }
 
-  /**  Applies the plan scheduled by {@code --force-new-cluster}, if any. Must be called before the replicas start.
- */
+  /**
+   * Applies the plan scheduled by {@code --force-new-cluster}, if any. Must be called before the
+   * replicas start.
+   */
   public void applyIfRequested(DataDirectory data, RocksStores stores) throws IOException {
     RecoveryPlan plan = RecoveryPlans.decode(disk.requestedPlan()).orElse(null);
     try {

@@ -31,8 +31,12 @@ import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.postgres.PostgresCatalog;
 import org.raftbroker.storage.postgres.RecoveryTables.Snapshot;
 
-/**  Restores shards from the catalog's subjects and from the {@link MetadataSnapshots}. Message bodies stay in Cassandra. Writes to neither database. Not thread-safe; blocks.
- * @param firstMap the cluster map to use if there is no snapshot, as in a catalog written by release 1.1
+/**
+ * Restores shards from the catalog's subjects and from the {@link MetadataSnapshots}. Message
+ * bodies stay in Cassandra. Writes to neither database. Not thread-safe; blocks.
+ *
+ * @param firstMap the cluster map to use if there is no snapshot, as in a catalog written by
+ *     release 1.1
  */
 record DatabaseRestore(PostgresCatalog catalog, ClusterMap firstMap) {
   private static final int PAGE_SUBJECTS = 500;

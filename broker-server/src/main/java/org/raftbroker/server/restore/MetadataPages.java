@@ -22,8 +22,12 @@ import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.SubjectState;
 
-/**  Reads a shard's metadata while the shard is being modified. Page boundaries depend on the rows' keys, so most pages stay the same from one snapshot to the next (content-defined chunking). 
- * <p>Cursors are read first, then dead letters, and then resent messages. A message that changes state during the read is therefore seen twice rather than missed.
+/**
+ * Reads a shard's metadata while the shard is being modified. Page boundaries depend on the rows'
+ * keys, so most pages stay the same from one snapshot to the next (content-defined chunking).
+ *
+ * <p>Cursors are read first, then dead letters, and then resent messages. A message that changes
+ * state during the read is therefore seen twice rather than missed.
  */
 final class MetadataPages {
   private static final int READ_ROWS = 1_000;

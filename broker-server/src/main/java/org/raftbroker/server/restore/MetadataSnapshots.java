@@ -17,7 +17,10 @@ import org.raftbroker.storage.postgres.RecoveryTables;
 import org.raftbroker.time.BackgroundTask;
 import org.raftbroker.time.Scheduler;
 
-/**  Saves the metadata that a recovery needs in addition to the catalog's subjects: groups, cursors, dead letters, retention policies and the cluster map with its access policy. Each node does this for the shards that it leads, and sends heartbeats for those shards.
+/**
+ * Saves the metadata that a recovery needs in addition to the catalog's subjects: groups, cursors,
+ * dead letters, retention policies and the cluster map with its access policy. Each node does this
+ * for the shards that it leads, and sends heartbeats for those shards.
  */
 public final class MetadataSnapshots {
   static final Duration HEARTBEAT_TIMEOUT = Duration.ofSeconds(20);
@@ -65,8 +68,10 @@ public final class MetadataSnapshots {
     scheduler.every(PERIOD, PERIOD, () -> task.run(this::saveIfDue));
   }
 
-  /**  Sends heartbeats for the shards that this node leads, and returns the shards that still own their catalog rows. If a shard has lost ownership, its archiver reports the problem.
- */
+  /**
+   * Sends heartbeats for the shards that this node leads, and returns the shards that still own
+   * their catalog rows. If a shard has lost ownership, its archiver reports the problem.
+   */
   private List<ReplicatedShard> sendHeartbeats() {
     List<ReplicatedShard> led =
         shards.all().stream()

@@ -33,8 +33,12 @@ record RecoveryPlanner(RestoreConfig config, long timeMillis, List<List<ShardRec
    */
   private static final long REPLICA_SKIP = 10_000_000;
 
-  /**  The number of IDs to skip when recovering from a backup or the databases: twice the maximum archive backlog. This also exceeds the IDs skipped by several earlier recoveries from replicas, which the backup target may not have recorded. The int32 ID range has room for 21 skips of this size.
- */
+  /**
+   * The number of IDs to skip when recovering from a backup or the databases: twice the maximum
+   * archive backlog. This also exceeds the IDs skipped by several earlier recoveries from replicas,
+   * which the backup target may not have recorded. The int32 ID range has room for 21 skips of this
+   * size.
+   */
   private static final long STORED_SKIP = 2 * ArchiveState.MAX_BACKLOG_IDS;
 
   private static final Comparator<ShardRecovery> BY_RECENCY =
@@ -65,10 +69,13 @@ record RecoveryPlanner(RestoreConfig config, long timeMillis, List<List<ShardRec
     return plan.build();
   }
 
-  /**  Plans a recovery onto the surviving nodes.
- * @param survivors the surviving nodes' disk reports. The first node restores the shards that have no replica
- * @throws IOException if a shard has no source, or if no shard needs a recovery
- */
+  /**
+   * Plans a recovery onto the surviving nodes.
+   *
+   * @param survivors the surviving nodes' disk reports. The first node restores the shards that
+   *     have no replica
+   * @throws IOException if a shard has no source, or if no shard needs a recovery
+   */
   RecoveryPlan forSurvivors(List<DiskReport> survivors, String newClusterId) throws IOException {
     if (config.drill()) {
       throw new IOException(
@@ -133,7 +140,8 @@ record RecoveryPlanner(RestoreConfig config, long timeMillis, List<List<ShardRec
             .filter(
                 copy ->
                     local.isEmpty()
-                        || local.get().getPointMillis() > 0) // if the replica's age is unknown, prefer it
+                        || local.get().getPointMillis()
+                            > 0) // if the replica's age is unknown, prefer it
             .filter(
                 copy ->
                     isOfThisCluster(copy, survivors.get(0))
@@ -180,8 +188,11 @@ record RecoveryPlanner(RestoreConfig config, long timeMillis, List<List<ShardRec
     return 2 * voters.stream().filter(holders::contains).count() > voters.size();
   }
 
-  /**  Returns the stored copies of a shard. Omits sources that have more than {@code shards} shards, because their copies may lack some of the shard's subjects. In a backup from before a split, the parent shard contains the new shard's data.
- */
+  /**
+   * Returns the stored copies of a shard. Omits sources that have more than {@code shards} shards,
+   * because their copies may lack some of the shard's subjects. In a backup from before a split,
+   * the parent shard contains the new shard's data.
+   */
   private Stream<ShardRecovery> storedCopies(int shard, int shards) {
     return stored.stream()
         .filter(source -> source.size() <= shards)

@@ -69,8 +69,10 @@ public final class RecoveryPlans {
         .withBackupMillis(backupMillis);
   }
 
-  /**  Adds the surviving nodes' newest group definitions to the plan, if the plan rolls shard 0 back to a point before those definitions.
- */
+  /**
+   * Adds the surviving nodes' newest group definitions to the plan, if the plan rolls shard 0 back
+   * to a point before those definitions.
+   */
   public static RecoveryPlan withNewerGroups(RecoveryPlan plan, List<DiskReport> reports) {
     ShardRecovery first = plan.getShards(0);
     long pointMillis =

@@ -13,7 +13,9 @@ import org.raftbroker.proto.cluster.RecoveryPlan;
 import org.raftbroker.raft.ratis.DataDirectory;
 import org.raftbroker.storage.rocksdb.RocksStores;
 
-/**  Lets the initial members of a new cluster agree on one recovery plan, and stages the recovered replicas. Blocking methods must not be called concurrently; the other methods are thread-safe.
+/**
+ * Lets the initial members of a new cluster agree on one recovery plan, and stages the recovered
+ * replicas. Blocking methods must not be called concurrently; the other methods are thread-safe.
  */
 public final class Restore {
   /** The pause after a failure, so that an unusable source is not read continuously. */

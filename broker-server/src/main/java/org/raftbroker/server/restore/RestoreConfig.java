@@ -7,12 +7,17 @@ import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.config.ConfigSection;
 
-/**  The data sources for disaster recovery. YAML section {@code restore}. It has no effect on an existing cluster.
+/**
+ * The data sources for disaster recovery. YAML section {@code restore}. It has no effect on an
+ * existing cluster.
+ *
  * @param from a directory or {@code s3://BUCKET/PREFIX}; empty (the default) for an empty cluster
  * @param until the point in time to restore; null (the default) for the latest point in the backups
  * @param fromDatabases whether Cassandra and PostgreSQL are a source; default false
- * @param skipIds the number of IDs that every subject skips; by default, it depends on the source and on the subject's publish rate
- * @param drill whether this is a recovery drill, during which the original cluster keeps running. The restored cluster then only reads the databases, and cannot be backed up
+ * @param skipIds the number of IDs that every subject skips; by default, it depends on the source
+ *     and on the subject's publish rate
+ * @param drill whether this is a recovery drill, during which the original cluster keeps running.
+ *     The restored cluster then only reads the databases, and cannot be backed up
  */
 public record RestoreConfig(
     String from,

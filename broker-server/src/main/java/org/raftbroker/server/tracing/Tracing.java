@@ -31,8 +31,14 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.server.grpc.broker.MessageTracer;
 import org.raftbroker.storage.Outcome;
 
-/**  Creates spans for messages whose headers have a sampled trace context ({@code traceparent}, <a href="https://www.w3.org/TR/trace-context/">W3C</a>) and sends the spans to a collector. It never starts a trace: publishers decide which messages are traced. All spans of a message are children of the span identified by its headers; the headers are never modified. 
- * <p>Creating a span never blocks: the span is queued, or dropped if the queue is full. Thread-safe.
+/**
+ * Creates spans for messages whose headers have a sampled trace context ({@code traceparent}, <a
+ * href="https://www.w3.org/TR/trace-context/">W3C</a>) and sends the spans to a collector. It never
+ * starts a trace: publishers decide which messages are traced. All spans of a message are children
+ * of the span identified by its headers; the headers are never modified.
+ *
+ * <p>Creating a span never blocks: the span is queued, or dropped if the queue is full.
+ * Thread-safe.
  */
 public final class Tracing implements MessageTracer, AutoCloseable {
   private static final String CONTEXT_HEADER = "traceparent";
@@ -155,8 +161,7 @@ public final class Tracing implements MessageTracer, AutoCloseable {
         .setAttribute(SUBJECT, subject.name());
   }
 
-  /**  Returns the trace context from the headers, or null if it is absent or not sampled.
- */
+  /** Returns the trace context from the headers, or null if it is absent or not sampled. */
   private static @Nullable Context context(Map<String, String> headers) {
     Context context =
         W3CTraceContextPropagator.getInstance().extract(Context.root(), headers, HEADERS);

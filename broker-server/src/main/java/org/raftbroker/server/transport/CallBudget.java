@@ -27,8 +27,14 @@ import org.raftbroker.server.transport.MeteredConnection.Share;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Limits the memory retained by all open calls on a gRPC port. Above the limit, it finds the client that retains the most memory and cancels that client's calls. Rejecting new calls instead would let one client lock out the others, and a rejected call also retains memory until the client closes it. 
- * <p>Installed as a handler on the listening channel, where it sees each accepted connection. Thread-safe.
+/**
+ * Limits the memory retained by all open calls on a gRPC port. Above the limit, it finds the client
+ * that retains the most memory and cancels that client's calls. Rejecting new calls instead would
+ * let one client lock out the others, and a rejected call also retains memory until the client
+ * closes it.
+ *
+ * <p>Installed as a handler on the listening channel, where it sees each accepted connection.
+ * Thread-safe.
  */
 @ChannelHandler.Sharable
 public final class CallBudget extends ChannelInboundHandlerAdapter {
@@ -39,8 +45,11 @@ public final class CallBudget extends ChannelInboundHandlerAdapter {
 
   private final long maxBytes = Runtime.getRuntime().maxMemory() / 4;
 
-  /**  The hard memory limit. Normally, only the event loop that serves the largest memory consumer cancels calls. Above this limit, other event loops do not wait for that loop: each may cancel the calls of the largest consumer that it serves.
- */
+  /**
+   * The hard memory limit. Normally, only the event loop that serves the largest memory consumer
+   * cancels calls. Above this limit, other event loops do not wait for that loop: each may cancel
+   * the calls of the largest consumer that it serves.
+   */
   private final long urgentBytes = maxBytes + maxBytes / 4;
 
   private final Map<Ends, MeteredConnection> connections = new ConcurrentHashMap<>();

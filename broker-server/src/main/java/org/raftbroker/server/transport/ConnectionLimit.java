@@ -22,8 +22,13 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Limits the number of open connections on a port. At the limit, the {@link ConnectionOwner} with the most connections loses one of them to make room for the new connection, so no client can lock out another. 
- * <p>Installed as a handler on the listening channel, where it sees each accepted connection. Thread-safe.
+/**
+ * Limits the number of open connections on a port. At the limit, the {@link ConnectionOwner} with
+ * the most connections loses one of them to make room for the new connection, so no client can lock
+ * out another.
+ *
+ * <p>Installed as a handler on the listening channel, where it sees each accepted connection.
+ * Thread-safe.
  */
 @ChannelHandler.Sharable
 public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
@@ -129,8 +134,10 @@ public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
         .orElse(candidates.get(candidates.size() - 1));
   }
 
-  /**  Finds the owner with the most connections, and returns those connections. In a tie, the owner of the oldest connection is chosen.
- */
+  /**
+   * Finds the owner with the most connections, and returns those connections. In a tie, the owner
+   * of the oldest connection is chosen.
+   */
   private static List<Channel> ofLargestOwner(Collection<Channel> connections) {
     return Collections.max(
         connections.stream()

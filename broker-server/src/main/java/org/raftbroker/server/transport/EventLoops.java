@@ -30,8 +30,11 @@ import java.util.concurrent.TimeUnit;
  * directly on them and must not block.
  */
 public final class EventLoops {
-  /**  Maximum number of connections accepted per event loop iteration. With Netty's default of 16, a connection flood builds up in the kernel's FIFO backlog while the loop is busy, and delays every other client's connection.
- */
+  /**
+   * Maximum number of connections accepted per event loop iteration. With Netty's default of 16, a
+   * connection flood builds up in the kernel's FIFO backlog while the loop is busy, and delays
+   * every other client's connection.
+   */
   private static final int MAX_ACCEPTS = 256;
 
   private final EventLoopGroup group;
@@ -105,8 +108,10 @@ public final class EventLoops {
     return scheduler.get();
   }
 
-  /**  Returns an executor that runs tasks on the calling thread's loop, during the given client's time slices.
- */
+  /**
+   * Returns an executor that runs tasks on the calling thread's loop, during the given client's
+   * time slices.
+   */
   public Executor executorFor(String client) {
     EventExecutor loop = current();
     return task -> loop.execute(() -> scheduler().submit(client, task));

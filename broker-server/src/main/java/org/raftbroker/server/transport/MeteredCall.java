@@ -110,8 +110,7 @@ public final class MeteredCall {
     recount();
   }
 
-  /**  Charges the call for the per-shard state that pattern subscriptions and workers retain.
- */
+  /** Charges the call for the per-shard state that pattern subscriptions and workers retain. */
   public void spanShards(int shards) {
     shardBytes = (shards - 1) * SHARD_BYTES;
     recount();
@@ -185,8 +184,10 @@ public final class MeteredCall {
     }
   }
 
-  /**  Releases the memory charged for responses already written to the socket. Returns true if the remaining unread responses are small enough to need no reservation.
- */
+  /**
+   * Releases the memory charged for responses already written to the socket. Returns true if the
+   * remaining unread responses are small enough to need no reservation.
+   */
   boolean releaseWritten() {
     long unread = unreadBytes();
     if (reservation != null) {

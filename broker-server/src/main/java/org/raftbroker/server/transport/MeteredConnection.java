@@ -26,7 +26,10 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/**  Tracks the memory usage of one connection for the {@link CallBudget}, and frees memory on demand. A proxy's connection carries calls from many clients, so each client has its own {@link Share}. Confined to the event loop, except for the fields that the budget reads to choose a share.
+/**
+ * Tracks the memory usage of one connection for the {@link CallBudget}, and frees memory on demand.
+ * A proxy's connection carries calls from many clients, so each client has its own {@link Share}.
+ * Confined to the event loop, except for the fields that the budget reads to choose a share.
  */
 final class MeteredConnection extends ChannelDuplexHandler {
   static final Attributes.Key<MeteredConnection> KEY = Attributes.Key.create("raftbroker-meter");
@@ -100,8 +103,10 @@ final class MeteredConnection extends ChannelDuplexHandler {
     isShared = true;
   }
 
-  /**  Marks this as a peer connection. Peer connections are exempt from throttling, because they carry traffic for all clients.
- */
+  /**
+   * Marks this as a peer connection. Peer connections are exempt from throttling, because they
+   * carry traffic for all clients.
+   */
   void markPeer() {
     markShared();
     channel.pipeline().get(ReadThrottle.class).disable();
@@ -242,8 +247,11 @@ final class MeteredConnection extends ChannelDuplexHandler {
       return budget.responses().open(flow);
     }
 
-    /**  Returns the priority for load shedding; the share with the highest value is shed first. Authenticated shares are ranked by size. Unauthenticated connections are ranked by age, because a new connection may be about to authenticate.
- */
+    /**
+     * Returns the priority for load shedding; the share with the highest value is shed first.
+     * Authenticated shares are ranked by size. Unauthenticated connections are ranked by age,
+     * because a new connection may be about to authenticate.
+     */
     long rank() {
       return owner == unauthenticated ? -acceptedNanos : bytes;
     }
@@ -315,8 +323,10 @@ final class MeteredConnection extends ChannelDuplexHandler {
       this.maxResets = maxResets;
     }
 
-    /**  Cancels a call on both sides. The gRPC server sees a cancellation by the client, and the client sees a stream reset.
- */
+    /**
+     * Cancels a call on both sides. The gRPC server sees a cancellation by the client, and the
+     * client sees a stream reset.
+     */
     void cancel(Http2Stream stream) {
       if (stream.state() == Http2Stream.State.CLOSED) {
         return;

@@ -11,8 +11,15 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 
-/**  Applies backpressure to fetches and subscriptions whose responses are not being read. Such responses are held in this node's memory by HTTP/2 flow control. 
- * <p>The more memory a client and its connection already hold, the more of the budget must be free for their next reservation to succeed (dynamic thresholds; Choudhury and Hahne, 1998). One connection thus gets up to a third of the budget and one client up to half, which leaves the rest to clients that do read. 
+/**
+ * Applies backpressure to fetches and subscriptions whose responses are not being read. Such
+ * responses are held in this node's memory by HTTP/2 flow control.
+ *
+ * <p>The more memory a client and its connection already hold, the more of the budget must be free
+ * for their next reservation to succeed (dynamic thresholds; Choudhury and Hahne, 1998). One
+ * connection thus gets up to a third of the budget and one client up to half, which leaves the rest
+ * to clients that do read.
+ *
  * <p>Thread-safe. Callbacks run on an event loop and must not block.
  */
 public final class ResponseBudget {
@@ -25,8 +32,10 @@ public final class ResponseBudget {
    */
   private static final long GROWTH_MARGIN_BYTES = 4 << 20;
 
-  /**  The extra bytes added when a reservation grows, so that sending a small message rarely requires the lock.
- */
+  /**
+   * The extra bytes added when a reservation grows, so that sending a small message rarely requires
+   * the lock.
+   */
   private static final long GROWTH_BYTES = 8 << 10;
 
   /**

@@ -21,7 +21,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/**  Simulates the clocks of a whole cluster. A simultaneous jump of all clocks used to be adopted immediately, which deleted messages and left future timestamps in the log. Every node's timestamps are checked, so the results hold for any leader.
+/**
+ * Simulates the clocks of a whole cluster. A simultaneous jump of all clocks used to be adopted
+ * immediately, which deleted messages and left future timestamps in the log. Every node's
+ * timestamps are checked, so the results hold for any leader.
  */
 final class ClockJumpTest {
   private static final long START = 1_800_000_000_000L;

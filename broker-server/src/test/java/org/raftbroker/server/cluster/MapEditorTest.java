@@ -19,8 +19,10 @@ class MapEditorTest {
   private static final ClusterMap WITHOUT = ClusterMap.of(3, 1, List.of());
   private static final ClusterMap WITH = WITHOUT.withMember(RETURNING);
 
-  /**  Regression test: a node restarted during its removal and found itself in a stale map. It skipped registration, and so lost its membership when the new map arrived.
- */
+  /**
+   * Regression test: a node restarted during its removal and found itself in a stale map. It
+   * skipped registration, and so lost its membership when the new map arrived.
+   */
   @Test
   void updatesLatestMapEvenIfChangeIsANoOpOnStaleMap(@TempDir Path directory) throws Exception {
     try (TestShard replica = new TestShard(directory)) {

@@ -12,7 +12,9 @@ import org.snakeyaml.engine.v2.api.Load;
 import org.snakeyaml.engine.v2.api.LoadSettings;
 import org.snakeyaml.engine.v2.env.EnvConfig;
 
-/**  A parsed Docker Compose file, with merge keys resolved and variables set to their defaults.
+/**
+ * A parsed Docker Compose file, with merge keys resolved and variables set to their defaults.
+ *
  * @param path the file's location, against which relative paths are resolved
  */
 record ComposeFile(Path path, Map<String, @Nullable Object> root) {

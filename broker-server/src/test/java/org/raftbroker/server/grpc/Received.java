@@ -81,8 +81,7 @@ public final class Received<Q, A> implements ClientResponseObserver<Q, A> {
     return end.isDone();
   }
 
-  /**  Waits for the stream to end, and returns its error, or null on success.
- */
+  /** Waits for the stream to end, and returns its error, or null on success. */
   public @Nullable Throwable end() throws Exception {
     return end.handle((ended, failure) -> failure).get(SECONDS, TimeUnit.SECONDS);
   }

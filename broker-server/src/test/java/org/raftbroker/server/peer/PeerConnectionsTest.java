@@ -109,8 +109,10 @@ final class PeerConnectionsTest {
         .until(() -> get(here.peers.forward("n2", 0, List.of(submission("a")))).size() == 1);
   }
 
-  /**  Regression test: after a call failed because a node had not started yet, that node was wrongly reported as not having confirmed a new API key.
- */
+  /**
+   * Regression test: after a call failed because a node had not started yet, that node was wrongly
+   * reported as not having confirmed a new API key.
+   */
   @Test
   void earlierConnectionFailureDoesNotFailAMapRequest() throws Exception {
     assertThatThrownBy(() -> get(here.peers.awaitMap("n2", 0))).hasMessageContaining("UNAVAILABLE");

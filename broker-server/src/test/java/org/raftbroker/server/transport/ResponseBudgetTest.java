@@ -23,8 +23,10 @@ final class ResponseBudgetTest {
     loops.close(Duration.ofSeconds(5));
   }
 
-  /**  Regression test: the budget was divided per connection, so twelve connections using one API key exhausted it.
- */
+  /**
+   * Regression test: the budget was divided per connection, so twelve connections using one API key
+   * exhausted it.
+   */
   @Test
   void limitsClientToAboutHalfTheBudgetAcrossConnections() {
     for (int i = 0; i < 100; i++) {

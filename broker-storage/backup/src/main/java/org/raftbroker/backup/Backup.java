@@ -5,7 +5,10 @@ import java.util.List;
 import org.raftbroker.proto.backup.Manifest;
 import org.raftbroker.proto.backup.StoredFile;
 
-/**  A checkpoint of each shard, and the log after the checkpoints. It restores the cluster to any point in time from {@code time} to {@link #until}.
+/**
+ * A checkpoint of each shard, and the log after the checkpoints. It restores the cluster to any
+ * point in time from {@code time} to {@link #until}.
+ *
  * @param time when the last checkpoint was taken; identifies the backup
  * @param log the available log segments, oldest first
  */
@@ -14,10 +17,13 @@ public record Backup(Instant time, Manifest manifest, List<Segment> log) {
     log = List.copyOf(log);
   }
 
-  /**  A log segment.
- * @param number the segment's zero-based index within the backup
- * @param until the time up to which this segment and its predecessors contain all acknowledged changes
- */
+  /**
+   * A log segment.
+   *
+   * @param number the segment's zero-based index within the backup
+   * @param until the time up to which this segment and its predecessors contain all acknowledged
+   *     changes
+   */
   public record Segment(long number, Instant until) {}
 
   /** Returns the cluster's initial shard count. */
@@ -41,8 +47,10 @@ public record Backup(Instant time, Manifest manifest, List<Segment> log) {
         .toList();
   }
 
-  /**  Returns the size of a backup's checkpoints, including the files that it shares with other backups.
- */
+  /**
+   * Returns the size of a backup's checkpoints, including the files that it shares with other
+   * backups.
+   */
   public static long bytes(Manifest manifest) {
     return files(manifest).stream().mapToLong(StoredFile::getBytes).sum();
   }

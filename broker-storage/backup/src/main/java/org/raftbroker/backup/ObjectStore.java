@@ -14,8 +14,11 @@ interface ObjectStore extends AutoCloseable {
   /** Returns an object, or null if it does not exist. */
   byte @Nullable [] get(String name) throws IOException;
 
-  /**  Returns the sizes in bytes of the entries under {@code folder}, keyed by relative name. The folder name must end with a slash. A subfolder is listed either as a single entry or as the objects that it contains.
- */
+  /**
+   * Returns the sizes in bytes of the entries under {@code folder}, keyed by relative name. The
+   * folder name must end with a slash. A subfolder is listed either as a single entry or as the
+   * objects that it contains.
+   */
   SortedMap<String, Long> sizes(String folder) throws IOException;
 
   /** Returns the names listed by {@link #sizes}. */

@@ -30,9 +30,11 @@ public final class ReaderLeases {
     this.clock = clock;
   }
 
-  /**  Acquires a lease that lasts until {@link #release}, or until an hour after the last read.
- * @return false if the target is not writable, in which case pruning is not suspended
- */
+  /**
+   * Acquires a lease that lasts until {@link #release}, or until an hour after the last read.
+   *
+   * @return false if the target is not writable, in which case pruning is not suspended
+   */
   public synchronized boolean acquire(String holderName) {
     holder = holderName;
     try {

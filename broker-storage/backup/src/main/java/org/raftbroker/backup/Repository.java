@@ -32,9 +32,9 @@ import org.raftbroker.proto.backup.Manifest;
 import org.raftbroker.proto.backup.StoredFile;
 
 /**
- * Stores one cluster's backups. Objects are immutable, and a backup exists only once its manifest is written, so
- * an interrupted backup does not affect other backups. Each object ends with the SHA-256 of its
- * name and content. Thread-safe; every method blocks.
+ * Stores one cluster's backups. Objects are immutable, and a backup exists only once its manifest
+ * is written, so an interrupted backup does not affect other backups. Each object ends with the
+ * SHA-256 of its name and content. Thread-safe; every method blocks.
  *
  * <pre>
  * backups/TIME            the manifest of a backup
@@ -177,10 +177,14 @@ public final class Repository implements AutoCloseable {
     return log;
   }
 
-  /**  Returns the restore point for a point in time.
- * @param moment the target time, or null for the latest restorable time. That time is not necessarily in the newest backup, because an older backup may still be tailing the log
- * @throws BackupException if no backup covers the time; the message lists the nearest restorable times
- */
+  /**
+   * Returns the restore point for a point in time.
+   *
+   * @param moment the target time, or null for the latest restorable time. That time is not
+   *     necessarily in the newest backup, because an older backup may still be tailing the log
+   * @throws BackupException if no backup covers the time; the message lists the nearest restorable
+   *     times
+   */
   public RestorePoint point(@Nullable Instant moment) throws IOException {
     NavigableSet<Instant> times = requireTimes();
     RestorePoint furthest = null;
@@ -211,8 +215,10 @@ public final class Repository implements AutoCloseable {
     put(RECOVERIES + TIME.format(time) + "-" + skippedIds, ByteString.EMPTY);
   }
 
-  /**  Returns the highest cumulative count of skipped IDs among the recoveries since the given time, or 0 if there was no recovery.
- */
+  /**
+   * Returns the highest cumulative count of skipped IDs among the recoveries since the given time,
+   * or 0 if there was no recovery.
+   */
   public long skippedIdsSince(Instant time) throws IOException {
     return store.list(RECOVERIES).stream()
         .filter(
@@ -254,8 +260,10 @@ public final class Repository implements AutoCloseable {
     }
   }
 
-  /**  Fails if an object that a restore needs is missing or truncated. A part is read only if it is absent from the listing or has an unexpected size.
- */
+  /**
+   * Fails if an object that a restore needs is missing or truncated. A part is read only if it is
+   * absent from the listing or has an unexpected size.
+   */
   public void requireComplete(Backup backup, Instant until) throws IOException {
     var unused = backup.logUntil(until);
     leases.acquire(UUID.randomUUID().toString());
@@ -375,9 +383,13 @@ public final class Repository implements AutoCloseable {
     return prune((latest.isBefore(now) ? latest : now).minus(keep));
   }
 
-  /**  Deletes the backups that cannot restore to {@code earliest} or later, along with the files that no remaining backup references. The newest backup is always kept. Writes nothing, so it works on a full disk. Deletes nothing while a reader holds a lease.
- * @return the times of the deleted backups
- */
+  /**
+   * Deletes the backups that cannot restore to {@code earliest} or later, along with the files that
+   * no remaining backup references. The newest backup is always kept. Writes nothing, so it works
+   * on a full disk. Deletes nothing while a reader holds a lease.
+   *
+   * @return the times of the deleted backups
+   */
   public List<Instant> prune(Instant earliest) throws IOException {
     if (leases.isAnyHeld()) {
       return List.of();

@@ -20,9 +20,24 @@ import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.StorageCheck;
 import org.raftbroker.time.Scheduler;
 
-/**  The archive in Apache Cassandra, 4.0 or newer. 
- * <p>Tables, in the keyspace of {@link CassandraConfig}; {@link Schema} creates them: <ul> <li>{@code messages}: one row per message, and one partition (at most 64 MiB) per 1,024 IDs of a subject; see {@link Buckets} <li>{@code large_frames}: frames of more than 64 KiB, in parts of at most 1 MiB; a partition is one message. The row in {@code messages} says how many parts there are <li>{@code buckets} and {@code epochs}: which partitions of {@code messages} have rows <li>{@code owner}: the archive ID of the cluster <li>{@code checkpoints}: the log index up to which each shard was written </ul> 
- * <p>Rows of messages that expire have a TTL; {@link Lifetime} computes it. An expired message may still be returned briefly, so readers must compare the expiration time in the frame with their own clock.
+/**
+ * The archive in Apache Cassandra, 4.0 or newer.
+ *
+ * <p>Tables, in the keyspace of {@link CassandraConfig}; {@link Schema} creates them:
+ *
+ * <ul>
+ *   <li>{@code messages}: one row per message, and one partition (at most 64 MiB) per 1,024 IDs of
+ *       a subject; see {@link Buckets}
+ *   <li>{@code large_frames}: frames of more than 64 KiB, in parts of at most 1 MiB; a partition is
+ *       one message. The row in {@code messages} says how many parts there are
+ *   <li>{@code buckets} and {@code epochs}: which partitions of {@code messages} have rows
+ *   <li>{@code owner}: the archive ID of the cluster
+ *   <li>{@code checkpoints}: the log index up to which each shard was written
+ * </ul>
+ *
+ * <p>Rows of messages that expire have a TTL; {@link Lifetime} computes it. An expired message may
+ * still be returned briefly, so readers must compare the expiration time in the frame with their
+ * own clock.
  */
 public final class CassandraArchive implements Archive {
   private final CassandraConfig config;
@@ -64,8 +79,10 @@ public final class CassandraArchive implements Archive {
     return archive;
   }
 
-  /**  Creates the tables for a feature level. Afterwards, broker versions that do not support this level reject the archive. Blocks; idempotent.
- */
+  /**
+   * Creates the tables for a feature level. Afterwards, broker versions that do not support this
+   * level reject the archive. Blocks; idempotent.
+   */
   public void raiseLevel(int level) {
     connection.raiseLevel(level);
   }

@@ -10,15 +10,25 @@ import org.raftbroker.config.Address;
 import org.raftbroker.config.ConfigSection;
 import org.raftbroker.storage.Password;
 
-/**  Cassandra connection settings. YAML section {@code cassandra}.
- * @param contactPoints nodes to connect to first, {@code host:port} separated by commas; the others are discovered from them. Default 127.0.0.1:9042
- * @param localDatacenter the name of the Cassandra datacenter to use; default datacenter1, which is also Cassandra's default
- * @param keyspace the keyspace name: lower-case letters, digits and {@code _}; default raftbroker. A new cluster creates it; if the broker lacks the permission, an operator can create it
- * @param replicationFactor required copies of each row in the local datacenter; 1 to 9. 0, the default, means the brokers' replication factor, but at most 3. A new keyspace gets this factor, and nothing is evicted while the keyspace has a lower factor
+/**
+ * Cassandra connection settings. YAML section {@code cassandra}.
+ *
+ * @param contactPoints nodes to connect to first, {@code host:port} separated by commas; the others
+ *     are discovered from them. Default 127.0.0.1:9042
+ * @param localDatacenter the name of the Cassandra datacenter to use; default datacenter1, which is
+ *     also Cassandra's default
+ * @param keyspace the keyspace name: lower-case letters, digits and {@code _}; default raftbroker.
+ *     A new cluster creates it; if the broker lacks the permission, an operator can create it
+ * @param replicationFactor required copies of each row in the local datacenter; 1 to 9. 0, the
+ *     default, means the brokers' replication factor, but at most 3. A new keyspace gets this
+ *     factor, and nothing is evicted while the keyspace has a lower factor
  * @param consistency the consistency level; default {@code LOCAL_QUORUM}
- * @param credentials the settings {@code username}, {@code password} or {@code passwordFile}, {@code certFile} and {@code keyFile}; default none
- * @param caFile a PEM file with the CAs for Cassandra's certificates. If set, connections use TLS and verify host names; default none
- * @param requestTimeout the timeout for one request; fixed at 5 s. By default, Cassandra itself times out a read after this long, and a write after 2 s
+ * @param credentials the settings {@code username}, {@code password} or {@code passwordFile},
+ *     {@code certFile} and {@code keyFile}; default none
+ * @param caFile a PEM file with the CAs for Cassandra's certificates. If set, connections use TLS
+ *     and verify host names; default none
+ * @param requestTimeout the timeout for one request; fixed at 5 s. By default, Cassandra itself
+ *     times out a read after this long, and a write after 2 s
  */
 public record CassandraConfig(
     List<Address> contactPoints,

@@ -17,7 +17,11 @@ import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  The connection to Cassandra. A background task connects, and then keeps checking that the keyspace can be read; the broker starts without waiting for it. The driver replaces broken connections, but only to known addresses. If all nodes are unreachable, the task opens a new session from the contact points.
+/**
+ * The connection to Cassandra. A background task connects, and then keeps checking that the
+ * keyspace can be read; the broker starts without waiting for it. The driver replaces broken
+ * connections, but only to known addresses. If all nodes are unreachable, the task opens a new
+ * session from the contact points.
  */
 final class Connection implements AutoCloseable {
   private static final Duration CHECK_PERIOD = Duration.ofSeconds(2);

@@ -60,8 +60,7 @@ enum Cql {
     this.text = text;
   }
 
-  /**  Prepares the statements for the given feature level. Blocks.
- */
+  /** Prepares the statements for the given feature level. Blocks. */
   static Map<Cql, PreparedStatement> prepare(CqlSession session, String keyspace, int level) {
     Map<Cql, PreparedStatement> prepared = new EnumMap<>(Cql.class);
     for (Cql cql : values()) {

@@ -4,7 +4,9 @@ import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.storage.Password;
 
-/**  How the broker authenticates to Cassandra.
+/**
+ * How the broker authenticates to Cassandra.
+ *
  * @param username the user name; empty if Cassandra does not use password authentication
  * @param certFile PEM client certificate chain for mTLS; null for none
  * @param keyFile the certificate's private key, as unencrypted PKCS#8

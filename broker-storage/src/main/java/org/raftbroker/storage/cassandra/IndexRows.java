@@ -40,8 +40,13 @@ final class IndexRows {
     }
   }
 
-  /**  Returns the expiry to set on an index row that is needed until {@code expiryMicros}. If all messages have the same lifetime, each new message needs the row a little longer. To avoid a write per message, the expiry is extended by the time for which the bucket has been receiving messages. The number of writes then grows logarithmically with that time, and the row outlives the messages by no more than it took to fill the bucket.
- */
+  /**
+   * Returns the expiry to set on an index row that is needed until {@code expiryMicros}. If all
+   * messages have the same lifetime, each new message needs the row a little longer. To avoid a
+   * write per message, the expiry is extended by the time for which the bucket has been receiving
+   * messages. The number of writes then grows logarithmically with that time, and the row outlives
+   * the messages by no more than it took to fill the bucket.
+   */
   long lifetime(Key key, long expiryMicros) {
     synchronized (knownByKey) {
       Life lifetime = knownByKey.get(key);

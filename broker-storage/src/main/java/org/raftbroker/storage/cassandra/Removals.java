@@ -7,8 +7,14 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.raftbroker.message.Subject;
 
-/**  Removes messages permanently, with one tombstone per partition. Reads begin after the removed IDs, so they never scan the tombstone. The parts of large frames are removed first, and the index row last, because the other rows could not be found without it. A removal can therefore be interrupted and retried at any point. 
- * <p>Index rows can be lost, so a removal visits consecutive buckets, and uses the index only to cross long gaps.
+/**
+ * Removes messages permanently, with one tombstone per partition. Reads begin after the removed
+ * IDs, so they never scan the tombstone. The parts of large frames are removed first, and the index
+ * row last, because the other rows could not be found without it. A removal can therefore be
+ * interrupted and retried at any point.
+ *
+ * <p>Index rows can be lost, so a removal visits consecutive buckets, and uses the index only to
+ * cross long gaps.
  */
 record Removals(Requests requests, Reads reads) {
   /**

@@ -110,8 +110,11 @@ final class Requests {
     return many.done;
   }
 
-  /**  Sends the waiting requests. Only one thread sends at a time, including the requests queued by other threads. Otherwise an immediate result, such as a failure, would send the next request recursively, until the stack overflows.
- */
+  /**
+   * Sends the waiting requests. Only one thread sends at a time, including the requests queued by
+   * other threads. Otherwise an immediate result, such as a failure, would send the next request
+   * recursively, until the stack overflows.
+   */
   private void sendWaiting() {
     if (sendCalls.getAndIncrement() != 0) {
       return;

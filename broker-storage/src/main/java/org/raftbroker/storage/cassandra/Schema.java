@@ -227,8 +227,9 @@ record Schema(CassandraConfig config, CqlSession session) {
     create(FeatureLevel.FIRST);
   }
 
-  /**  Creates any missing tables for all feature levels up to and including {@code level}. Blocks.
- */
+  /**
+   * Creates any missing tables for all feature levels up to and including {@code level}. Blocks.
+   */
   void raise(int level) {
     if (version() < level) {
       create(level);

@@ -6,8 +6,13 @@ import java.util.List;
 import java.util.UUID;
 import org.raftbroker.message.FeatureLevel;
 
-/**  The CQL that creates the archive, for the broker and for an administrator. 
- * <p>The tables that hold message bodies use leveled compaction. Purges and retention delete rows long after they were written, and time-window compaction never merges such a tombstone with its rows. {@code gc_grace_seconds} keeps its default, because a replica that missed a purge must learn of it before the deletion is forgotten.
+/**
+ * The CQL that creates the archive, for the broker and for an administrator.
+ *
+ * <p>The tables that hold message bodies use leveled compaction. Purges and retention delete rows
+ * long after they were written, and time-window compaction never merges such a tombstone with its
+ * rows. {@code gc_grace_seconds} keeps its default, because a replica that missed a purge must
+ * learn of it before the deletion is forgotten.
  */
 record SchemaStatements(CassandraConfig config) {
   static final String VERSION_TABLE = "schema_version";
@@ -18,8 +23,7 @@ record SchemaStatements(CassandraConfig config) {
 
   static final String LEVELED = "compaction = {'class': 'LeveledCompactionStrategy'}";
 
-  /**  A table with its columns and options, and the feature level that introduced the table.
- */
+  /** A table with its columns and options, and the feature level that introduced the table. */
   record Table(int level, String name, String definition) {}
 
   /**

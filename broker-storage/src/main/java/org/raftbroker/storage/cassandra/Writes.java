@@ -17,10 +17,21 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.cassandra.Connection.Connected;
 
-/**  Writes messages: first the index rows, without which the messages could not be found, then the parts of large frames, then the messages. So a message that can be read is complete, even if a write fails partway. 
- * <p>A row's timestamp is the time at which its message was published. A message never changes, so writing it again changes nothing. A deletion is timestamped with the time of the deletion, so it wins over a stale leader that writes the messages again. An index row's timestamp is the time until which it is needed, so the write with the longest lifetime wins. 
- * <p>Reads and removals go directly to the bucket in which they start. So from feature level 3 on, a subject's first bucket has no index rows, and a subject with one message costs one write.
- * @param minTimestampMicros the minimum write timestamp; positive only for a repair, which must override an accidental deletion
+/**
+ * Writes messages: first the index rows, without which the messages could not be found, then the
+ * parts of large frames, then the messages. So a message that can be read is complete, even if a
+ * write fails partway.
+ *
+ * <p>A row's timestamp is the time at which its message was published. A message never changes, so
+ * writing it again changes nothing. A deletion is timestamped with the time of the deletion, so it
+ * wins over a stale leader that writes the messages again. An index row's timestamp is the time
+ * until which it is needed, so the write with the longest lifetime wins.
+ *
+ * <p>Reads and removals go directly to the bucket in which they start. So from feature level 3 on,
+ * a subject's first bucket has no index rows, and a subject with one message costs one write.
+ *
+ * @param minTimestampMicros the minimum write timestamp; positive only for a repair, which must
+ *     override an accidental deletion
  */
 record Writes(Requests requests, IndexRows index, long minTimestampMicros) {
   /**
@@ -167,8 +178,10 @@ record Writes(Requests requests, IndexRows index, long minTimestampMicros) {
     return batches;
   }
 
-  /**  Combines inserts for the same partition into a single Cassandra write. Several partitions would need a logged batch, which costs a second write.
- */
+  /**
+   * Combines inserts for the same partition into a single Cassandra write. Several partitions would
+   * need a logged batch, which costs a second write.
+   */
   private Statement<?> insert(Connected connected, List<StoredMessage> messages, long nowMillis) {
     List<BoundStatement> inserts = new ArrayList<>(messages.size());
     for (StoredMessage message : messages) {

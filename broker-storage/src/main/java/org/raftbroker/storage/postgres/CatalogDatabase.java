@@ -16,8 +16,12 @@ import org.raftbroker.storage.Password;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  The connections to the catalog. The first call connects and creates the tables; if that fails, a later call tries again. Thread-safe. 
- * <p>No call blocks for much longer than the sum of the connection timeout and the query timeout, whatever the server does: both are enforced at the socket.
+/**
+ * The connections to the catalog. The first call connects and creates the tables; if that fails, a
+ * later call tries again. Thread-safe.
+ *
+ * <p>No call blocks for much longer than the sum of the connection timeout and the query timeout,
+ * whatever the server does: both are enforced at the socket.
  */
 final class CatalogDatabase implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(CatalogDatabase.class);
@@ -84,8 +88,7 @@ final class CatalogDatabase implements AutoCloseable {
     }
   }
 
-  /**  Migrates the tables to a feature level. The initial connection checks run first.
- */
+  /** Migrates the tables to a feature level. The initial connection checks run first. */
   void migrate(int level) {
     var unused = pool();
     try {

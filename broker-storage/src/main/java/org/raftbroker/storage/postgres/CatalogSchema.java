@@ -15,7 +15,9 @@ import org.flywaydb.core.api.MigrationState;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.storage.ArchiveException;
 
-/**  Creates and migrates the tables, and checks that they belong to this cluster. Migrations are numbered by feature level: for example, {@code V2_1} is the first migration for level 2.
+/**
+ * Creates and migrates the tables, and checks that they belong to this cluster. Migrations are
+ * numbered by feature level: for example, {@code V2_1} is the first migration for level 2.
  */
 record CatalogSchema(PostgresConfig config, String clusterName, int shards) {
   private static final String MIGRATIONS = "classpath:org/raftbroker/storage/postgres";
@@ -80,8 +82,10 @@ record CatalogSchema(PostgresConfig config, String clusterName, int shards) {
     }
   }
 
-  /**  Checks that the schema exists or may be created. Without this check, Flyway would take nine seconds to fail.
- */
+  /**
+   * Checks that the schema exists or may be created. Without this check, Flyway would take nine
+   * seconds to fail.
+   */
   private void requireSchemaOrRight(Connection connection) throws SQLException {
     boolean isUsable =
         Sql.query(
@@ -97,8 +101,7 @@ record CatalogSchema(PostgresConfig config, String clusterName, int shards) {
     }
   }
 
-  /**  Applies any missing migrations for all feature levels up to and including {@code level}.
- */
+  /** Applies any missing migrations for all feature levels up to and including {@code level}. */
   void migrate(DataSource database, int level) {
     Flyway flyway =
         Flyway.configure(CatalogSchema.class.getClassLoader())

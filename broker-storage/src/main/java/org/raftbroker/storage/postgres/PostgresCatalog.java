@@ -124,10 +124,14 @@ public final class PostgresCatalog implements Catalog {
   private final CatalogSchema schema;
   private final int firstShards;
 
-  /**  Creates a catalog that connects on first use, and retries on later calls if that fails.
- * @param clusterName the cluster name. The first node that connects claims the schema for its cluster; nodes of other clusters are rejected
- * @param shards the initial shard count. Subjects are listed under the initial shards, even after splits
- */
+  /**
+   * Creates a catalog that connects on first use, and retries on later calls if that fails.
+   *
+   * @param clusterName the cluster name. The first node that connects claims the schema for its
+   *     cluster; nodes of other clusters are rejected
+   * @param shards the initial shard count. Subjects are listed under the initial shards, even after
+   *     splits
+   */
   public PostgresCatalog(PostgresConfig config, String clusterName, int shards) {
     this.config = config;
     this.firstShards = shards;
@@ -135,8 +139,10 @@ public final class PostgresCatalog implements Catalog {
     this.database = new CatalogDatabase(config, schema);
   }
 
-  /**  Migrates the tables to a feature level. Afterwards, broker versions that lack any of the applied migrations reject the catalog. Blocks; idempotent.
- */
+  /**
+   * Migrates the tables to a feature level. Afterwards, broker versions that lack any of the
+   * applied migrations reject the catalog. Blocks; idempotent.
+   */
   public void raiseLevel(int level) {
     database.migrate(level);
   }
@@ -271,9 +277,17 @@ public final class PostgresCatalog implements Catalog {
     return isNew;
   }
 
-  /**  {@inheritDoc} 
- * <p>Concurrent leaders are safe under READ COMMITTED. The first statement locks the shard's row until the end of the transaction, so a shard's archiver steps are serialized. If two steps wait for the lock, the second one checks its condition again, on the row that the first has committed. A step therefore writes only if it advances past all earlier steps, and its values are absolute and supersede the values that earlier steps wrote. Each subject belongs to one shard, so no other transaction touches its row, except for a step from before a split. Such a step cannot overwrite a row that records a later message.
- */
+  /**
+   * {@inheritDoc}
+   *
+   * <p>Concurrent leaders are safe under READ COMMITTED. The first statement locks the shard's row
+   * until the end of the transaction, so a shard's archiver steps are serialized. If two steps wait
+   * for the lock, the second one checks its condition again, on the row that the first has
+   * committed. A step therefore writes only if it advances past all earlier steps, and its values
+   * are absolute and supersede the values that earlier steps wrote. Each subject belongs to one
+   * shard, so no other transaction touches its row, except for a step from before a split. Such a
+   * step cannot overwrite a row that records a later message.
+   */
   @Override
   public void record(ArchiveStep step) {
     database.call(

@@ -7,13 +7,21 @@ import org.postgresql.ds.PGSimpleDataSource;
 import org.raftbroker.config.ConfigSection;
 import org.raftbroker.storage.Password;
 
-/**  PostgreSQL connection settings. YAML section {@code postgres}.
- * @param url the JDBC URL, {@code jdbc:postgresql://host:port/database}, with options such as {@code ?sslmode=verify-full}; must not contain the password. Default: the database {@code raftbroker} on this machine
+/**
+ * PostgreSQL connection settings. YAML section {@code postgres}.
+ *
+ * @param url the JDBC URL, {@code jdbc:postgresql://host:port/database}, with options such as
+ *     {@code ?sslmode=verify-full}; must not contain the password. Default: the database {@code
+ *     raftbroker} on this machine
  * @param username the user name; default {@code raftbroker}
  * @param password the password; empty by default, for a server that does not require a password
- * @param schema the PostgreSQL schema of the tables, created if missing; 1 to 63 characters from a-z, 0-9 and _, default {@code raftbroker}. Two clusters in one database need separate schemas
+ * @param schema the PostgreSQL schema of the tables, created if missing; 1 to 63 characters from
+ *     a-z, 0-9 and _, default {@code raftbroker}. Two clusters in one database need separate
+ *     schemas
  * @param connectTimeout the connection timeout; fixed at 5 s
- * @param queryTimeout the query timeout; fixed at 10 s. The catalog's statements are short, so a database that needs longer is unhealthy. A call may make several requests, but fails on the first timeout
+ * @param queryTimeout the query timeout; fixed at 10 s. The catalog's statements are short, so a
+ *     database that needs longer is unhealthy. A call may make several requests, but fails on the
+ *     first timeout
  */
 public record PostgresConfig(
     String url,

@@ -59,8 +59,10 @@ public final class RecoveryTables {
     this.database = database;
   }
 
-  /**  Records that a shard has a leader; returns false if the catalog records a different incarnation of the shard.
- */
+  /**
+   * Records that a shard has a leader; returns false if the catalog records a different incarnation
+   * of the shard.
+   */
   public boolean heartbeat(int shard, Incarnation incarnation) {
     return database.call(connection -> heartbeat(connection, shard, incarnation));
   }
@@ -72,8 +74,10 @@ public final class RecoveryTables {
     return Sql.update(connection, sql, shard, incarnation.number(), incarnation.logId()) == 1;
   }
 
-  /**  Advances the recovery point of a shard that has no archive backlog. Has no effect if the catalog lags behind the shard.
- */
+  /**
+   * Advances the recovery point of a shard that has no archive backlog. Has no effect if the
+   * catalog lags behind the shard.
+   */
   public void advanceRecoveryPoint(int shard, ArchiveState state, long logMillis) {
     String sql =
         "UPDATE shards SET archived_at = GREATEST(archived_at, to_timestamp(? / 1000.0)) WHERE"
@@ -166,8 +170,10 @@ public final class RecoveryTables {
     database.call(connection -> Sql.update(connection, sql, timeMillis, skippedIds));
   }
 
-  /**  Returns the highest cumulative count of skipped IDs among the recoveries since the given time, or 0 if there was no recovery.
- */
+  /**
+   * Returns the highest cumulative count of skipped IDs among the recoveries since the given time,
+   * or 0 if there was no recovery.
+   */
   public long skippedIdsSince(long timeMillis) {
     return query(
             "SELECT skipped_ids FROM recoveries WHERE time_millis >= ?",

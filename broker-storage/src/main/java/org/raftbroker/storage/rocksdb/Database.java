@@ -83,9 +83,11 @@ final class Database implements AutoCloseable {
     T run() throws RocksDBException;
   }
 
-  /**  Runs an action, and prevents the database from being closed while the action runs.
- * @param verb describes the action in error messages
- */
+  /**
+   * Runs an action, and prevents the database from being closed while the action runs.
+   *
+   * @param verb describes the action in error messages
+   */
   <T> T whileOpen(String verb, Action<T> action) {
     open.readLock().lock();
     try {
@@ -158,8 +160,10 @@ final class Database implements AutoCloseable {
         });
   }
 
-  /**  Returns the first rows of a range, converted by the function {@code as}. The function can return null to skip a row.
- */
+  /**
+   * Returns the first rows of a range, converted by the function {@code as}. The function can
+   * return null to skip a row.
+   */
   <T> List<T> list(
       ColumnFamilyHandle family,
       byte[] from,
@@ -241,8 +245,11 @@ final class Database implements AutoCloseable {
     }
   }
 
-  /**  Returns how long a rejected batch must wait while RocksDB throttles writes because compaction is behind. Both the rejected attempt and the next attempt count against the write rate limit. Faster retries would exhaust that limit, and no write would succeed until the compaction ends.
- */
+  /**
+   * Returns how long a rejected batch must wait while RocksDB throttles writes because compaction
+   * is behind. Both the rejected attempt and the next attempt count against the write rate limit.
+   * Faster retries would exhaust that limit, and no write would succeed until the compaction ends.
+   */
   private long delayNanos(WriteBatch batch) throws RocksDBException {
     long bytesPerSecond = db.getLongProperty("rocksdb.actual-delayed-write-rate");
     return bytesPerSecond == 0
@@ -339,8 +346,10 @@ final class Database implements AutoCloseable {
         .flatMap(level -> level.files().stream());
   }
 
-  /**  Selects the SST files that follow {@code from}, and returns their exclusive end key, capped at {@code end}. Selects files totalling about {@code bytes}, but at least one file.
- */
+  /**
+   * Selects the SST files that follow {@code from}, and returns their exclusive end key, capped at
+   * {@code end}. Selects files totalling about {@code bytes}, but at least one file.
+   */
   byte[] keyAfter(ColumnFamilyHandle family, byte[] from, byte[] end, long bytes) {
     List<SstFileMetaData> files =
         files(family)

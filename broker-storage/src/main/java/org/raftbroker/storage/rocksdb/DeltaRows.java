@@ -20,7 +20,12 @@ import org.raftbroker.storage.GroupChanges.CursorKey;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
-/**  A table with one value per group and subject. All values changed by a log entry share one row, a <em>delta</em>, and the values of all deltas are also kept in memory. When the oldest delta is retired, its values are written as individual rows, unless a later delta has superseded them. A busy subject therefore needs no per-message row read or write. Only the apply thread writes; any thread may read.
+/**
+ * A table with one value per group and subject. All values changed by a log entry share one row, a
+ * <em>delta</em>, and the values of all deltas are also kept in memory. When the oldest delta is
+ * retired, its values are written as individual rows, unless a later delta has superseded them. A
+ * busy subject therefore needs no per-message row read or write. Only the apply thread writes; any
+ * thread may read.
  */
 final class DeltaRows {
   /** The value that deletes a row. */

@@ -31,8 +31,10 @@ final class GarbageTracker {
 
   private static final long MAX_REWRITTEN_IF_URGENT = 256;
 
-  /**  The number of consecutive checks in which the store must be below its peak size before it is compacted. One check is not enough, because deletions come in bursts.
- */
+  /**
+   * The number of consecutive checks in which the store must be below its peak size before it is
+   * compacted. One check is not enough, because deletions come in bursts.
+   */
   static final int CHECKS = 5;
 
   /** The approximate size of an idempotency key or an expiry index row. */

@@ -131,8 +131,7 @@ final class Journal {
     return Rows.numbers(Rows.JOURNAL, position.timeMillis(), position.logIndex());
   }
 
-  /**  Encodes the subject, first ID, message count and total size of each ID range.
- */
+  /** Encodes the subject, first ID, message count and total size of each ID range. */
   private static byte[] encode(List<StoredMessage> messages) {
     ByteArrayOutputStream row = new ByteArrayOutputStream();
     CodedOutputStream out = CodedOutputStream.newInstance(row, 512);

@@ -11,14 +11,21 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.storage.KeyState;
 
-/**  A row of idempotency keys that differ only in their last character, which must be ASCII. A row holds at most {@value #ALONE} keys. A key that ends in a non-ASCII character gets its own row. To stay small, a row stores each key for only one subject; see {@link #spill}. 
- * <p>A row stays encoded in memory. Nearly every key is new, so it is only appended; per-key objects would add garbage collection pressure.
+/**
+ * A row of idempotency keys that differ only in their last character, which must be ASCII. A row
+ * holds at most {@value #ALONE} keys. A key that ends in a non-ASCII character gets its own row. To
+ * stay small, a row stores each key for only one subject; see {@link #spill}.
+ *
+ * <p>A row stays encoded in memory. Nearly every key is new, so it is only appended; per-key
+ * objects would add garbage collection pressure.
  */
 final class KeyRow {
   private static final int ALONE = 128;
 
-  /**  The suffix that identifies the spill marker. When keys collide in this row, they spill into other rows. The marker records when the spilled keys expire.
- */
+  /**
+   * The suffix that identifies the spill marker. When keys collide in this row, they spill into
+   * other rows. The marker records when the spilled keys expire.
+   */
   private static final int SPILLED = ALONE + 1;
 
   /** Maximum entry size: a suffix, three varints of up to ten bytes, and a hash. */

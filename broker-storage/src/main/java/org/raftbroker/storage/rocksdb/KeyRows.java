@@ -24,8 +24,11 @@ import org.rocksdb.WriteBatch;
  * thread.
  */
 final class KeyRows {
-  /**  The prefix of keys whose rows are shared by all subjects. If several subjects use the same key with this prefix, the first subject stores it in the shared row, and the others in their own rows. The shared row records the collision, so that other keys need no second read.
- */
+  /**
+   * The prefix of keys whose rows are shared by all subjects. If several subjects use the same key
+   * with this prefix, the first subject stores it in the shared row, and the others in their own
+   * rows. The shared row records the collision, so that other keys need no second read.
+   */
   private static final char OF_ALL_SUBJECTS = '#';
 
   /** Heap usage of an empty row and its map entry. */
@@ -80,8 +83,7 @@ final class KeyRows {
     return row;
   }
 
-  /**  Removes the expired keys, then adds the new keys.
- */
+  /** Removes the expired keys, then adds the new keys. */
   void write(WriteBatch batch, Changes changes) throws RocksDBException {
     Map<Name, KeyRow> changed = new LinkedHashMap<>();
     Set<Name> unlisted = new HashSet<>();

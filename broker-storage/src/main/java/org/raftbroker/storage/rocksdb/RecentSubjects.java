@@ -53,8 +53,10 @@ final class RecentSubjects {
     bytes -= states.remove(subject) == null ? 0 : STATE_BYTES + subject.name().length();
   }
 
-  /**  Advances a cached subject's archived ID past a backlog range. The rest of the subject's state is updated later.
- */
+  /**
+   * Advances a cached subject's archived ID past a backlog range. The rest of the subject's state
+   * is updated later.
+   */
   void archived(BacklogRange run) {
     states.computeIfPresent(run.subject(), (subject, state) -> state.withArchivedId(run.toId()));
   }

@@ -335,8 +335,10 @@ class RocksShardReader implements ShardReader {
         });
   }
 
-  /**  Returns the archive backlog ranges after the given log index. Stops when {@code wanted} returns false.
- */
+  /**
+   * Returns the archive backlog ranges after the given log index. Stops when {@code wanted} returns
+   * false.
+   */
   List<BacklogRange> backlog(long afterIndex, Predicate<BacklogRange> wanted) {
     List<BacklogRange> found = new ArrayList<>();
     Map<Long, Subject> names = new HashMap<>();

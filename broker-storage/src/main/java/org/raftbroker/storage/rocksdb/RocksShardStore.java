@@ -34,16 +34,26 @@ import org.rocksdb.ColumnFamilyHandle;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
-/**  One replica's copy of a shard on this node's disk: a dedicated RocksDB database, whose layout is described in {@link Rows}. Each log entry is one write batch. The Raft log is the write-ahead log: after a crash, it restores what the store has lost, from {@link #appliedIndex()} on. 
- * <p>{@link #write} and {@link #view} are confined to the shard's apply thread; {@link #reader()} and {@link #checkpoint} are thread-safe.
+/**
+ * One replica's copy of a shard on this node's disk: a dedicated RocksDB database, whose layout is
+ * described in {@link Rows}. Each log entry is one write batch. The Raft log is the write-ahead
+ * log: after a crash, it restores what the store has lost, from {@link #appliedIndex()} on.
+ *
+ * <p>{@link #write} and {@link #view} are confined to the shard's apply thread; {@link #reader()}
+ * and {@link #checkpoint} are thread-safe.
  */
 public final class RocksShardStore implements AutoCloseable {
-  /**  Minimum number of messages for a range delete; fewer are deleted individually. A range tombstone slightly slows every read of its files, but covers a whole batch of archived messages with a single row.
- */
+  /**
+   * Minimum number of messages for a range delete; fewer are deleted individually. A range
+   * tombstone slightly slows every read of its files, but covers a whole batch of archived messages
+   * with a single row.
+   */
   private static final int MIN_RANGE_MESSAGES = 16;
 
-  /**  When the removed messages total at least this many bytes, their size marks are also range-deleted.
- */
+  /**
+   * When the removed messages total at least this many bytes, their size marks are also
+   * range-deleted.
+   */
   private static final long MIN_RANGE_MARKED_BYTES = 64L << 20;
 
   /**
@@ -337,8 +347,10 @@ public final class RocksShardStore implements AutoCloseable {
                 && message.expiresAtMillis() - changes.timeMillis() <= MAX_LOCAL_EXPIRY_MILLIS));
   }
 
-  /**  Returns the archived ranges that must be deleted from the store immediately, which happens below feature level 3.
- */
+  /**
+   * Returns the archived ranges that must be deleted from the store immediately, which happens
+   * below feature level 3.
+   */
   static List<BacklogRange> moved(Changes changes) {
     return changes.archived().isEmpty()
         ? List.of()
@@ -540,11 +552,18 @@ public final class RocksShardStore implements AutoCloseable {
     db.checkpoint(directory);
   }
 
-  /**  Reclaims the disk space of deleted data, if the store has stayed a few megabytes below its peak size for the last few calls. Must be called every second, on one thread. Blocks while it rewrites files; log entries can still be applied concurrently. A checkpoint keeps the files that it links to.
- * @param urgent whether the disk is short of space, in which case compaction starts immediately even if the store has not shrunk, and a higher compaction cost is accepted
- * @param roomBytes the approximate maximum number of bytes to write; the next call resumes the remaining work
- * @return whether there was anything to compact
- */
+  /**
+   * Reclaims the disk space of deleted data, if the store has stayed a few megabytes below its peak
+   * size for the last few calls. Must be called every second, on one thread. Blocks while it
+   * rewrites files; log entries can still be applied concurrently. A checkpoint keeps the files
+   * that it links to.
+   *
+   * @param urgent whether the disk is short of space, in which case compaction starts immediately
+   *     even if the store has not shrunk, and a higher compaction cost is accepted
+   * @param roomBytes the approximate maximum number of bytes to write; the next call resumes the
+   *     remaining work
+   * @return whether there was anything to compact
+   */
   public boolean compact(boolean urgent, long roomBytes) {
     return garbage.compact(urgent, roomBytes);
   }

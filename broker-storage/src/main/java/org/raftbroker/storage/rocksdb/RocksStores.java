@@ -284,10 +284,16 @@ public final class RocksStores implements AutoCloseable {
     return Files.exists(directory.resolve("CURRENT"));
   }
 
-  /**  Creates a store at {@code directory} from a checkpoint ({@link RocksShardStore#checkpoint}). Hard-links the immutable SST files, and copies the others. The directory appears complete and durable, or not at all.
- * @param directory the target directory, which must not exist and must be on the checkpoint's file system
- * @throws IOException if the store cannot be created; the partial copy remains in a sibling directory until the next call
- */
+  /**
+   * Creates a store at {@code directory} from a checkpoint ({@link RocksShardStore#checkpoint}).
+   * Hard-links the immutable SST files, and copies the others. The directory appears complete and
+   * durable, or not at all.
+   *
+   * @param directory the target directory, which must not exist and must be on the checkpoint's
+   *     file system
+   * @throws IOException if the store cannot be created; the partial copy remains in a sibling
+   *     directory until the next call
+   */
   public void restore(Path checkpoint, Path directory) throws IOException {
     Path parent = directory.toAbsolutePath().getParent();
     if (parent == null || Files.exists(directory)) {

@@ -31,10 +31,10 @@ import org.raftbroker.storage.VersionedMap;
  * Encodes the keys and values of the store. The first byte of a key identifies the row type;
  * numbers are big-endian, so that key order matches numeric order.
  *
- * <p>Messages have their own column family, because they arrive in key order. As a result, their files
- * overlap little or not at all, and RocksDB moves them from level to level instead of rewriting
- * them. In a column family shared with frequently updated rows, each message would be written several
- * times.
+ * <p>Messages have their own column family, because they arrive in key order. As a result, their
+ * files overlap little or not at all, and RocksDB moves them from level to level instead of
+ * rewriting them. In a column family shared with frequently updated rows, each message would be
+ * written several times.
  *
  * <p>The table lists each key and its value. In keys, "number" is the subject's numeric ID.
  *

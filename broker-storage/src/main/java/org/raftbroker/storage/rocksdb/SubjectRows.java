@@ -7,7 +7,10 @@ import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.SubjectState;
 
-/**  Stores subject states. A busy subject's row is only updated every few messages, and reads reconstruct the current state from the newer messages. Otherwise, a workload with many subjects would write two rows per message. Thread-safe.
+/**
+ * Stores subject states. A busy subject's row is only updated every few messages, and reads
+ * reconstruct the current state from the newer messages. Otherwise, a workload with many subjects
+ * would write two rows per message. Thread-safe.
  */
 record SubjectRows(Database db, RecentSubjects recent) {
   /**

@@ -19,7 +19,9 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.StoreException;
 
-/**  Tests reads while the apply thread writes. Readers must see every applied entry, never see a partial entry, and not crash.
+/**
+ * Tests reads while the apply thread writes. Readers must see every applied entry, never see a
+ * partial entry, and not crash.
  */
 final class ConcurrentReadsTest {
   private static final Subject ORDERS = new Subject("orders");

@@ -19,7 +19,10 @@ import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.ShardReader;
 
-/**  Tests the store after its process was killed. The test copies the directory while the store is open, and opens the copy. The copy must contain every entry up to its applied index in full, and no part of later entries.
+/**
+ * Tests the store after its process was killed. The test copies the directory while the store is
+ * open, and opens the copy. The copy must contain every entry up to its applied index in full, and
+ * no part of later entries.
  */
 final class CrashTest {
   private static final Subject EVEN = new Subject("even");

@@ -15,8 +15,7 @@ final class SettingsRowsTest {
   private static final SubjectSettings FEW_MESSAGES = new SubjectSettings(0, 0, 5, 0, 0);
   private static final SubjectSettings SMALL_BODIES = new SubjectSettings(0, 10, 0, 0, 0);
 
-  /**  Regression test: every replica kept all subject settings on the heap, without a limit.
- */
+  /** Regression test: every replica kept all subject settings on the heap, without a limit. */
   @Test
   void settingsThatDoNotFitIntoMemoryAreReadFromDisk(@TempDir Path directory)
       throws RocksDBException {

@@ -21,7 +21,10 @@ import org.raftbroker.proto.SettleResult;
 import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.Settlement.Action;
 
-/**  Tracks a worker's batches from arrival until their last settlement is confirmed. Decides which message to process next, which handler must stop, and which settlements must be sent. Times are in nanoseconds on a monotonic clock. Not thread-safe.
+/**
+ * Tracks a worker's batches from arrival until their last settlement is confirmed. Decides which
+ * message to process next, which handler must stop, and which settlements must be sent. Times are
+ * in nanoseconds on a monotonic clock. Not thread-safe.
  */
 final class Batches {
   /**
@@ -224,8 +227,10 @@ final class Batches {
     return connected && !waiting.isEmpty() && running + stuck < concurrency && !isOverdue(now);
   }
 
-  /**  Starts processing the next message. Requires {@link #canStart}; {@code signal} stops its handler.
- */
+  /**
+   * Starts processing the next message. Requires {@link #canStart}; {@code signal} stops its
+   * handler.
+   */
   Run start(long now, Runnable signal) {
     Held batch = waiting.remove();
     Run run = new Run(batch, now, signal);
@@ -308,8 +313,9 @@ final class Batches {
     return deadline.isPresent() && now - deadline.getAsLong() >= 0;
   }
 
-  /**  Releases all messages that have not been passed to a handler, including any that arrive later.
- */
+  /**
+   * Releases all messages that have not been passed to a handler, including any that arrive later.
+   */
   void drain() {
     draining = true;
     releaseWaiting();
@@ -355,8 +361,7 @@ final class Batches {
     return frame;
   }
 
-  /**  Stops passing messages to handlers until the next frame arrives.
- */
+  /** Stops passing messages to handlers until the next frame arrives. */
   void disconnect() {
     connected = false;
   }

@@ -11,8 +11,7 @@ import io.grpc.Status;
 import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 
-/**  Adds the current bearer token to each call on a channel.
- */
+/** Adds the current bearer token to each call on a channel. */
 public final class BearerToken extends CallCredentials implements ClientInterceptor {
   private static final Metadata.Key<String> AUTHORIZATION =
       Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER);

@@ -418,8 +418,12 @@ public final class BrokerClient implements AutoCloseable {
       return this;
     }
 
-    /**  Sets how long to wait for a response before trying the next node. Default: 5 s. The overall timeout is divided among the nodes, and an attempt never exceeds its node's share. The attempt timeout grows by 4 s per MiB of request size, and doubles after each attempt that times out.
- */
+    /**
+     * Sets how long to wait for a response before trying the next node. Default: 5 s. The overall
+     * timeout is divided among the nodes, and an attempt never exceeds its node's share. The
+     * attempt timeout grows by 4 s per MiB of request size, and doubles after each attempt that
+     * times out.
+     */
     public Builder attemptTimeout(Duration attemptTimeout) {
       this.attemptTimeout = attemptTimeout;
       return this;

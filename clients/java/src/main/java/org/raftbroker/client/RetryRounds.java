@@ -29,8 +29,9 @@ final class RetryRounds {
     this.nodes = nodes;
   }
 
-  /**  Returns the number of nodes left to try in this round, including the current node; at least 1.
- */
+  /**
+   * Returns the number of nodes left to try in this round, including the current node; at least 1.
+   */
   int untried() {
     return Math.max(1, nodes.count() - failed);
   }
@@ -50,8 +51,10 @@ final class RetryRounds {
     return Duration.ofMillis(1000L * bytes / SLOW_BYTES_PER_SECOND);
   }
 
-  /**  Selects the next node and returns the retry delay, which is zero if that node has not been tried in this round.
- */
+  /**
+   * Selects the next node and returns the retry delay, which is zero if that node has not been
+   * tried in this round.
+   */
   Duration next(BrokerClientException failure) {
     // A node that requests a backoff is healthy, so retry on the same node.
     if (!failure.wantsPause()) {

@@ -16,15 +16,24 @@ public interface SubscriptionListener {
    */
   default void lost(String node, BrokerClientException why) {}
 
-  /**  Called when the subscription has resumed on a node.
- * @param fromId the next ID to be delivered, or 0 for a pattern subscription, which resumes from its position. Also 0 if nothing was received before the disconnect. In that case, the subscription uses its original start position; if it requested only new messages, it misses those published while it was disconnected
- */
+  /**
+   * Called when the subscription has resumed on a node.
+   *
+   * @param fromId the next ID to be delivered, or 0 for a pattern subscription, which resumes from
+   *     its position. Also 0 if nothing was received before the disconnect. In that case, the
+   *     subscription uses its original start position; if it requested only new messages, it misses
+   *     those published while it was disconnected
+   */
   default void resumed(String node, long fromId) {}
 
-  /**  Called when a disaster recovery has lost messages that this subscriber had received. The subscription continues. Logs a warning by default.
- * @param subject the subscription's subject or pattern
- * @param recoveryPoint the time to which the cluster was recovered; messages published between this time and the recovery were lost
- */
+  /**
+   * Called when a disaster recovery has lost messages that this subscriber had received. The
+   * subscription continues. Logs a warning by default.
+   *
+   * @param subject the subscription's subject or pattern
+   * @param recoveryPoint the time to which the cluster was recovered; messages published between
+   *     this time and the recovery were lost
+   */
   default void rolledBack(String subject, Instant recoveryPoint) {
     System.getLogger(Subscription.class.getName())
         .log(

@@ -115,8 +115,12 @@ public final class Worker implements AutoCloseable {
     throwFailure();
   }
 
-  /**  Begins a graceful shutdown, after which no new messages are passed to the handler. Returns immediately and may be called from a handler. The worker terminates once the running handlers have finished and their settlement results have arrived. After {@link WorkerOptions#drainTimeout}, it interrupts the handlers and lets their leases expire.
- */
+  /**
+   * Begins a graceful shutdown, after which no new messages are passed to the handler. Returns
+   * immediately and may be called from a handler. The worker terminates once the running handlers
+   * have finished and their settlement results have arrived. After {@link
+   * WorkerOptions#drainTimeout}, it interrupts the handlers and lets their leases expire.
+   */
   public synchronized void drain() {
     if (draining) {
       return;
@@ -256,8 +260,9 @@ public final class Worker implements AutoCloseable {
     }
   }
 
-  /**  Starts the lease timer, or shortens its interval if a new lease needs more frequent renewal.
- */
+  /**
+   * Starts the lease timer, or shortens its interval if a new lease needs more frequent renewal.
+   */
   private synchronized void adjustTicks() {
     if (tickNanos != batches.tickNanos()) {
       tickNanos = batches.tickNanos();

@@ -45,8 +45,7 @@ public final class DevBroker implements BeforeAllCallback, TestInstancePreConstr
   // contexts.
   private static @Nullable Node node;
 
-  /**  A running node. The process is referenced so that its stdin stays open.
- */
+  /** A running node. The process is referenced so that its stdin stays open. */
   private record Node(Process process, CompletableFuture<String> address) {}
 
   /** Creates the extension. Called by JUnit. */

@@ -56,10 +56,12 @@ public final class LocalPostgres implements AutoCloseable {
     this.port = port;
   }
 
-  /**  The application's user and database. The superuser {@code postgres} has the same password.
- * @param user the user name; like {@code database}, it may contain only a-z, 0-9 and _
- * @param password the password, which must not contain line breaks
- */
+  /**
+   * The application's user and database. The superuser {@code postgres} has the same password.
+   *
+   * @param user the user name; like {@code database}, it may contain only a-z, 0-9 and _
+   * @param password the password, which must not contain line breaks
+   */
   public record Account(String user, String password, String database) {
     private static final Pattern NAME = Pattern.compile("[a-z_][a-z0-9_]{0,62}");
 
@@ -89,11 +91,15 @@ public final class LocalPostgres implements AutoCloseable {
     return start(directory, port, Account.DEFAULT);
   }
 
-  /**  Starts a server, and returns when it accepts connections. Initialises the directory if it is empty or missing; otherwise the server keeps its data.
- * @param port the port, or 0 for any free port
- * @param account the account, which is created if missing; its password is always reset
- * @throws IOException if the server fails to start (the message includes the reason and the log tail), or a server is already running in this directory
- */
+  /**
+   * Starts a server, and returns when it accepts connections. Initialises the directory if it is
+   * empty or missing; otherwise the server keeps its data.
+   *
+   * @param port the port, or 0 for any free port
+   * @param account the account, which is created if missing; its password is always reset
+   * @throws IOException if the server fails to start (the message includes the reason and the log
+   *     tail), or a server is already running in this directory
+   */
   public static LocalPostgres start(Path directory, int port, Account account) throws IOException {
     return start(directory, port, account, "");
   }
@@ -313,8 +319,10 @@ public final class LocalPostgres implements AutoCloseable {
     return "jdbc:postgresql://127.0.0.1:" + port + "/" + account.database();
   }
 
-  /**  Stops the server: closes its connections and rolls back their transactions. Kills the server if it is paused or does not stop in time. Committed data is safe in any case.
- */
+  /**
+   * Stops the server: closes its connections and rolls back their transactions. Kills the server if
+   * it is paused or does not stop in time. Committed data is safe in any case.
+   */
   @Override
   public void close() throws IOException {
     if (!process.isAlive()) {

@@ -20,9 +20,12 @@ final class ShellCommand {
    */
   record Response(int status, String output) {}
 
-  /**  Runs a program with {@code input} as its standard input. Forces English output and removes the PostgreSQL client variables from the environment.
- * @throws IOException if the program is missing, or runs for longer than {@code limit}
- */
+  /**
+   * Runs a program with {@code input} as its standard input. Forces English output and removes the
+   * PostgreSQL client variables from the environment.
+   *
+   * @throws IOException if the program is missing, or runs for longer than {@code limit}
+   */
   static Response run(List<String> command, String input, Duration limit) throws IOException {
     // Redirect to files, because a server started by the program would keep a pipe open.
     Path in = Files.createTempFile("command", ".in");
@@ -52,9 +55,11 @@ final class ShellCommand {
     }
   }
 
-  /**  Runs a program like {@link #run}, and returns its output.
- * @throws IOException if the program cannot run or fails; a failure includes the output
- */
+  /**
+   * Runs a program like {@link #run}, and returns its output.
+   *
+   * @throws IOException if the program cannot run or fails; a failure includes the output
+   */
   static String require(List<String> command, String input, Duration limit) throws IOException {
     Response response = run(command, input, limit);
     if (response.status() != 0) {

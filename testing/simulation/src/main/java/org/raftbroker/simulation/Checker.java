@@ -103,8 +103,7 @@ final class Checker {
     final boolean isDurable;
     long untilNanos;
 
-    /**  The grant's violation, reported on delivery because a stale grant may never arrive.
- */
+    /** The grant's violation, reported on delivery because a stale grant may never arrive. */
     @Nullable Violation violation;
 
     Grant(long leaseMillis, boolean isDurable, long nowNanos) {
@@ -141,8 +140,10 @@ final class Checker {
     clocksWereWrong |= millis != world.millis();
   }
 
-  /**  Records a committed entry for a store with the given hash range. Changes to subjects outside the range are ignored.
- */
+  /**
+   * Records a committed entry for a store with the given hash range. Changes to subjects outside
+   * the range are ignored.
+   */
   void committed(int shard, HashRange range, Changes changes) {
     world.trace("shard", shard, "commits", changes.logIndex());
     for (StoredMessage message : changes.messages()) {

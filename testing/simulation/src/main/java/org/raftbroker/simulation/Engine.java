@@ -130,8 +130,10 @@ final class Engine
     process.main.every(ofSeconds(1), ofSeconds(1), this::split);
   }
 
-  /**  Starts a split even if replicas are down or lagging. This simulates a failure just after a split starts.
- */
+  /**
+   * Starts a split even if replicas are down or lagging. This simulates a failure just after a
+   * split starts.
+   */
   private void split() {
     if (cluster.world.chance(0.5)) {
       shards.extendTo(cluster.shards()); // simulates a cluster map update

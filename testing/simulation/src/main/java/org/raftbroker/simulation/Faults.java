@@ -142,8 +142,10 @@ final class Faults {
     world.anyOf(cluster.logs).stall(duration);
   }
 
-  /**  Transfers leadership while publishing, so that publishes reach the old leader before it notices the change.
- */
+  /**
+   * Transfers leadership while publishing, so that publishes reach the old leader before it notices
+   * the change.
+   */
   private void transferLeadership() {
     world.anyOf(cluster.logs).transferLeadership();
     world.after(world.between(0, 20), () -> clients.publishNow(2));

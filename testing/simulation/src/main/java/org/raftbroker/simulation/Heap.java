@@ -40,8 +40,7 @@ final class Heap {
 
   private Heap() {}
 
-  /**  Returns object counts, keyed by simple class name. Lambdas are followed, but not counted.
- */
+  /** Returns object counts, keyed by simple class name. Lambdas are followed, but not counted. */
   static SortedMap<String, Integer> count(Object root) {
     SortedMap<String, Integer> counts = new TreeMap<>();
     Set<Object> seen = Collections.newSetFromMap(new IdentityHashMap<>());

@@ -14,7 +14,10 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 
-/**  Simulates TCP between hosts. Each direction of a link can be cut. Data on a cut link is buffered, and arrives late unless the connection is reset. A connection delivers data in order, and breaks when one of its processes dies.
+/**
+ * Simulates TCP between hosts. Each direction of a link can be cut. Data on a cut link is buffered,
+ * and arrives late unless the connection is reset. A connection delivers data in order, and breaks
+ * when one of its processes dies.
  */
 final class Network {
   private static final Duration CALL_TIMEOUT = ofSeconds(4);
@@ -107,8 +110,7 @@ final class Network {
     return from.main.within(CALL_TIMEOUT, response);
   }
 
-  /**  A bidirectional stream. Close notifications travel over the network like data.
- */
+  /** A bidirectional stream. Close notifications travel over the network like data. */
   final class Connection {
     private final SimulatedProcess client;
     private final SimulatedProcess server;

@@ -29,8 +29,9 @@ final class Node implements InstantSource {
     this.process = new SimulatedProcess(cluster.world, id);
   }
 
-  /**  Returns the stores, indexed by shard. A lagging node lacks the stores created by recent splits.
- */
+  /**
+   * Returns the stores, indexed by shard. A lagging node lacks the stores created by recent splits.
+   */
   List<RocksShardStore> stores() {
     return replicas.stream().flatMap(replica -> Stream.ofNullable(replica.store)).toList();
   }

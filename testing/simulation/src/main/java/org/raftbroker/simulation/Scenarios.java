@@ -12,8 +12,10 @@ import org.raftbroker.message.Subject;
  * Checks the timing guarantees, which hold only in a cluster without faults. Uses the first group.
  */
 record Scenarios(Cluster cluster, Clients clients) {
-  /**  The timeout for a message that kills its worker. Every delivery, whether or not it counts as an attempt, waits for the worker's session to expire.
- */
+  /**
+   * The timeout for a message that kills its worker. Every delivery, whether or not it counts as an
+   * attempt, waits for the worker's session to expire.
+   */
   private static final Duration KILLER = ofSeconds(200);
 
   void runAny() {

@@ -7,7 +7,9 @@ import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.stream.Stream;
 
-/**  A directory for the stores of one simulation. It is kept in memory if possible, because creating a store takes several fsyncs.
+/**
+ * A directory for the stores of one simulation. It is kept in memory if possible, because creating
+ * a store takes several fsyncs.
  */
 final class ScratchDirectory implements AutoCloseable {
   private static final Path MEMORY = Path.of("/dev/shm");

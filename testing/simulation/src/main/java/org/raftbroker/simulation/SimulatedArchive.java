@@ -28,7 +28,9 @@ import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.MessageRange;
 
-/**  A model of Cassandra. It can fail requests, respond late, lose writes that were not fsynced, and omit rows until an operator runs a repair.
+/**
+ * A model of Cassandra. It can fail requests, respond late, lose writes that were not fsynced, and
+ * omit rows until an operator runs a repair.
  */
 final class SimulatedArchive implements Archive {
   private final World world;

@@ -40,7 +40,10 @@ import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.time.Scheduler;
 
-/**  The log of one shard, with the guarantees of Raft but not its protocol. There is one leader per term, commits require a majority, and a new leader has all committed entries. A deposed leader does not notice immediately, and some of its entries are committed without its knowledge.
+/**
+ * The log of one shard, with the guarantees of Raft but not its protocol. There is one leader per
+ * term, commits require a majority, and a new leader has all committed entries. A deposed leader
+ * does not notice immediately, and some of its entries are committed without its knowledge.
  */
 final class SimulatedRaft {
   private static final Duration HEARTBEAT = ofMillis(250);
@@ -89,8 +92,10 @@ final class SimulatedRaft {
     }
   }
 
-  /**  One node's copy of the log. Its term and its store outlive a crash. The replica is inactive until it has a store.
- */
+  /**
+   * One node's copy of the log. Its term and its store outlive a crash. The replica is inactive
+   * until it has a store.
+   */
   final class Replica implements ReplicatedLog, ReplicatedShard.Replica {
     @Nullable RocksShardStore store;
 
@@ -112,8 +117,10 @@ final class SimulatedRaft {
       replicas.add(this);
     }
 
-    /**  Returns a reader that behaves as on a real node: it rejects reads if the replica has no store or the subject belongs to another shard.
- */
+    /**
+     * Returns a reader that behaves as on a real node: it rejects reads if the replica has no store
+     * or the subject belongs to another shard.
+     */
     ShardReader reader() {
       InvocationHandler guard =
           (proxy, method, arguments) -> {

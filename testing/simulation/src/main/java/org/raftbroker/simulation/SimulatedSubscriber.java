@@ -15,7 +15,9 @@ import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
 
-/**  Reads a subject or pattern from the earliest message, sometimes slowly. Resumes on another node when its stream ends.
+/**
+ * Reads a subject or pattern from the earliest message, sometimes slowly. Resumes on another node
+ * when its stream ends.
  */
 final class SimulatedSubscriber {
   final SimulatedProcess process;

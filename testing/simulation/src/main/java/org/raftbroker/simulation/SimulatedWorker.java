@@ -31,7 +31,9 @@ import org.raftbroker.proto.peer.DispatchedMessage;
 import org.raftbroker.proto.peer.SettleStatus;
 import org.raftbroker.time.Scheduler;
 
-/**  A simulated worker process. It follows broker.proto as the client libraries do, and its handlers can fail, run slowly, hang or crash the process.
+/**
+ * A simulated worker process. It follows broker.proto as the client libraries do, and its handlers
+ * can fail, run slowly, hang or crash the process.
  */
 final class SimulatedWorker {
   /** The body prefix of messages that fail on every attempt. */

@@ -37,17 +37,20 @@ final class Simulation {
    */
   private static final int MAX_SUBJECTS = 600;
 
-  /**  The number of extra objects allowed per class, node and new shard. Covers, for example, timers that only additional shards need.
- */
+  /**
+   * The number of extra objects allowed per class, node and new shard. Covers, for example, timers
+   * that only additional shards need.
+   */
   private static final int SPLIT_OBJECTS = 3;
 
-  /**  Every fourth seed runs with the archive enabled.
- */
+  /** Every fourth seed runs with the archive enabled. */
   private static final int SEEDS_PER_ARCHIVE = 4;
 
-  /**  The result of a seed.
- * @param failure the failure, or null if every guarantee held
- */
+  /**
+   * The result of a seed.
+   *
+   * @param failure the failure, or null if every guarantee held
+   */
   record Result(long seed, String digest, @Nullable Throwable failure) {}
 
   private final World world;

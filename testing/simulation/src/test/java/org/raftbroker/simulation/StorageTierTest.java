@@ -51,8 +51,7 @@ final class StorageTierTest {
     directory.close();
   }
 
-  /**  Regression test: resolving the known losses wrongly marked the archive as in sync.
- */
+  /** Regression test: resolving the known losses wrongly marked the archive as in sync. */
   @Test
   void detectsASecondLossWhileTheFirstIsUnresolved() {
     publishAndEvict(INVOICES);

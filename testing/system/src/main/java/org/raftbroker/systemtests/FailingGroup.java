@@ -26,7 +26,10 @@ import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 
-/**  Fails every message of an unordered group once, as an outage of a downstream service would. Meanwhile it measures the publish-to-handler latency of another group. The baseline runs the same load with handlers that succeed, because any load adds latency on a small machine.
+/**
+ * Fails every message of an unordered group once, as an outage of a downstream service would.
+ * Meanwhile it measures the publish-to-handler latency of another group. The baseline runs the same
+ * load with handlers that succeed, because any load adds latency on a small machine.
  */
 final class FailingGroup {
   private static final ByteString BODY = ByteString.copyFromUtf8("x");
@@ -161,8 +164,10 @@ final class FailingGroup {
     return p99;
   }
 
-  /**  Publishes at a constant rate, round-robin over all subjects, so that each message updates a different cursor.
- */
+  /**
+   * Publishes at a constant rate, round-robin over all subjects, so that each message updates a
+   * different cursor.
+   */
   private void publish(String group, int messages) {
     int subjects = (messages + MESSAGES_PER_SUBJECT - 1) / MESSAGES_PER_SUBJECT;
     long beginNanos = System.nanoTime();

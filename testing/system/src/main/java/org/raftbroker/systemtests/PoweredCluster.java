@@ -23,11 +23,13 @@ public final class PoweredCluster implements AutoCloseable {
   private final List<ForgetfulDisk> disks = new ArrayList<>();
   private final LocalCluster cluster;
 
-  /**  Starts the nodes and waits until all are ready. Needs {@link ForgetfulDisk#prepare}.
- * @param directory the directory for configuration files and disk mount points
- * @param logs the log directory, with one file per node and per disk
- * @param random determines which data is lost in a power failure
- */
+  /**
+   * Starts the nodes and waits until all are ready. Needs {@link ForgetfulDisk#prepare}.
+   *
+   * @param directory the directory for configuration files and disk mount points
+   * @param logs the log directory, with one file per node and per disk
+   * @param random determines which data is lost in a power failure
+   */
   public PoweredCluster(ClusterSpec spec, Path directory, Path logs, Random random) {
     this(directory, logs, random, onDisk -> LocalCluster.start(spec, directory, logs, onDisk));
   }

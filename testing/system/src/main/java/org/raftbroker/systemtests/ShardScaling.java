@@ -231,8 +231,10 @@ public final class ShardScaling implements Callable<Integer> {
     return work;
   }
 
-  /**  Publishes until the cluster stays full, and returns the total size of the acknowledged bodies. Stopping at the first rejection would be too early, because compaction uses space temporarily.
- */
+  /**
+   * Publishes until the cluster stays full, and returns the total size of the acknowledged bodies.
+   * Stopping at the first rejection would be too early, because compaction uses space temporarily.
+   */
   private static long fill(GrowingCluster cluster) {
     long bytes = 0;
     long more;

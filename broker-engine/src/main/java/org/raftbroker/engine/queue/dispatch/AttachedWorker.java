@@ -34,8 +34,10 @@ final class AttachedWorker {
    */
   private static final int MAX_MESSAGES = 10_000;
 
-  /**  Maximum time that data counts as in transit. Older unread data must not delay other workers, because it is buffered on the worker's node, which enforces its own limit.
- */
+  /**
+   * Maximum time that data counts as in transit. Older unread data must not delay other workers,
+   * because it is buffered on the worker's node, which enforces its own limit.
+   */
   private static final long TRANSIT_NANOS = TimeUnit.SECONDS.toNanos(2);
 
   /** Whether the log records that the worker may hold leases. */
@@ -107,8 +109,7 @@ final class AttachedWorker {
     return generation() > other.generation();
   }
 
-  /**  Returns the link's generation, which increases each time the worker's session reconnects.
- */
+  /** Returns the link's generation, which increases each time the worker's session reconnects. */
   long generation() {
     return (long) worker().getReconnects() << Integer.SIZE | attach.getAttempt();
   }
@@ -299,9 +300,12 @@ final class AttachedWorker {
     }
   }
 
-  /**  Sends the accumulated output as one frame.
- * @param heldUntilNanos the earliest time at which another leader could reassign the worker's batches
- */
+  /**
+   * Sends the accumulated output as one frame.
+   *
+   * @param heldUntilNanos the earliest time at which another leader could reassign the worker's
+   *     batches
+   */
   void flush(long heldUntilNanos) {
     while (!inFlight.isEmpty() && inFlight.element().all.isDone()) {
       frame().addAllSettleStatuses(inFlight.remove().all.join());

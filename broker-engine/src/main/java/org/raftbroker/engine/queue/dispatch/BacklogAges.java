@@ -111,8 +111,10 @@ final class BacklogAges {
             .whenComplete((done, failure) -> start());
   }
 
-  /**  Measures the remaining groups. If one measurement fails, the round fails, but the other groups are still measured.
- */
+  /**
+   * Measures the remaining groups. If one measurement fails, the round fails, but the other groups
+   * are still measured.
+   */
   private void measureNext(
       Queue<Group> groups, CompletableFuture<Boolean> round, @Nullable Throwable failure) {
     Group next = groups.poll();

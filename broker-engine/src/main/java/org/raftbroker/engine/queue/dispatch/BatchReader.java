@@ -38,12 +38,16 @@ final class BatchReader {
   /** The backoff for a subject whose messages could not be read. */
   private static final long PAUSE_MILLIS = 500;
 
-  /**  Once this many of a message's leases have ended without a settlement, the message is delivered only to a worker that holds no other messages.
- */
+  /**
+   * Once this many of a message's leases have ended without a settlement, the message is delivered
+   * only to a worker that holds no other messages.
+   */
   private static final int SUSPICIONS_TO_ISOLATE = 2;
 
-  /**  The read-ahead size for a group with many subjects: enough for one small message that is waiting to be dispatched.
- */
+  /**
+   * The read-ahead size for a group with many subjects: enough for one small message that is
+   * waiting to be dispatched.
+   */
   private static final int MIN_AHEAD_BYTES = 512;
 
   private final LeaderTerm term;
@@ -167,8 +171,7 @@ final class BatchReader {
         : List.of();
   }
 
-  /**  Returns a message from memory or the store, and reads ahead if many small messages follow.
- */
+  /** Returns a message from memory or the store, and reads ahead if many small messages follow. */
   private @Nullable StoredMessage message(SubjectQueue queue, long id) {
     StoredMessage resent = resent(queue, id);
     StoredMessage known = resent != null ? resent : queue.ahead.take(id);
@@ -263,8 +266,10 @@ final class BatchReader {
     return batch;
   }
 
-  /**  Determines whether an ID that is missing from the store belongs to an archived message or to a gap in the IDs.
- */
+  /**
+   * Determines whether an ID that is missing from the store belongs to an archived message or to a
+   * gap in the IDs.
+   */
   private void load(SubjectQueue queue, long id) {
     if (!mayRead(queue, id)) {
       waitsForMemory = true;

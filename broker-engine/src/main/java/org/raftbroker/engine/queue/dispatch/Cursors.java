@@ -9,7 +9,10 @@ import org.raftbroker.group.Step;
 import org.raftbroker.group.StepResult;
 import org.raftbroker.message.Subject;
 
-/**  Advances one group's cursors. Each update is applied in memory immediately, and written to the log shortly afterwards. After each change, the subject is repositioned in the {@link SubjectScheduler}. Confined to the dispatcher's thread.
+/**
+ * Advances one group's cursors. Each update is applied in memory immediately, and written to the
+ * log shortly afterwards. After each change, the subject is repositioned in the {@link
+ * SubjectScheduler}. Confined to the dispatcher's thread.
  */
 final class Cursors {
   private final LeaderTerm term;
@@ -47,8 +50,10 @@ final class Cursors {
     group = changed;
   }
 
-  /**  Closes the cursors after a group change. The state machine is expected to reject any cursor updates that are still in flight.
- */
+  /**
+   * Closes the cursors after a group change. The state machine is expected to reject any cursor
+   * updates that are still in flight.
+   */
   void close() {
     closed = true;
     scheduler.close();
@@ -82,8 +87,10 @@ final class Cursors {
     wake.run();
   }
 
-  /**  Applies a cursor update in memory and proposes it to the log. {@code then} is told whether the update took effect.
- */
+  /**
+   * Applies a cursor update in memory and proposes it to the log. {@code then} is told whether the
+   * update took effect.
+   */
   void advance(SubjectQueue subject, Step step, Consumer<Boolean> then) {
     if (subject.isDropped() || !subject.cursor.apply(group, step)) {
       then.accept(false); // a seek or skip moved the cursor past the message

@@ -27,8 +27,10 @@ import org.raftbroker.time.Scheduler;
  * the store. Public methods are thread-safe and never block.
  */
 public final class Dispatcher {
-  /**  The interval between leadership checks. It is short, because the workers' reconnect timeout starts only when the new term is detected.
- */
+  /**
+   * The interval between leadership checks. It is short, because the workers' reconnect timeout
+   * starts only when the new term is detected.
+   */
   private static final Duration LEADERSHIP_PERIOD = Duration.ofMillis(500);
 
   private final ReplicatedShard shard;
@@ -42,11 +44,14 @@ public final class Dispatcher {
   // The queues of the current or last term. Written only on the dispatcher's thread.
   private volatile @Nullable GroupQueues queues;
 
-  /**  Creates the dispatcher without starting it.
- * @param clock the cluster clock, used for delays
- * @param scheduler the scheduler that runs long reads and creates the dispatcher's thread
- * @param heapBytes the approximate heap budget for the subjects and leases of all groups in all shards
- */
+  /**
+   * Creates the dispatcher without starting it.
+   *
+   * @param clock the cluster clock, used for delays
+   * @param scheduler the scheduler that runs long reads and creates the dispatcher's thread
+   * @param heapBytes the approximate heap budget for the subjects and leases of all groups in all
+   *     shards
+   */
   Dispatcher(
       ReplicatedShard shard,
       InstantSource clock,

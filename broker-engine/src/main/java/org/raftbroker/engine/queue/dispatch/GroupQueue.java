@@ -33,8 +33,10 @@ import org.raftbroker.storage.SubjectState;
  * dispatcher's thread.
  */
 final class GroupQueue {
-  /**  Maximum number of dispatch attempts and of bytes per dispatch round. When either limit is reached, the dispatcher sends the frames and serves other groups.
- */
+  /**
+   * Maximum number of dispatch attempts and of bytes per dispatch round. When either limit is
+   * reached, the dispatcher sends the frames and serves other groups.
+   */
   private static final int MAX_TURNS = 512;
 
   private static final int MAX_TURN_BYTES = 4 << 20;
@@ -220,8 +222,10 @@ final class GroupQueue {
     workers.flush();
   }
 
-  /**  Dispatches batches. Returns whether more work may remain, to be dispatched after the other groups have been served.
- */
+  /**
+   * Dispatches batches. Returns whether more work may remain, to be dispatched after the other
+   * groups have been served.
+   */
   private boolean dispatchRoundRobin(long nowMillis) {
     reader.retry();
 
@@ -315,8 +319,10 @@ final class GroupQueue {
         .build();
   }
 
-  /**  Returns descriptions of the group's workers, keyed by session ID. Each description lists the messages that the worker has held longest.
- */
+  /**
+   * Returns descriptions of the group's workers, keyed by session ID. Each description lists the
+   * messages that the worker has held longest.
+   */
   Map<Long, WorkerDescription> describeWorkers() {
     Map<AttachedWorker, List<HeldMessage>> held =
         leases

@@ -24,7 +24,9 @@ import org.raftbroker.time.FairLimiter;
 import org.raftbroker.time.FairQueue;
 import org.raftbroker.time.Scheduler;
 
-/**  The groups that a leader serves in one term. This class forwards new messages, ticks and group changes to their queues. Confined to the dispatcher's thread, unless stated otherwise.
+/**
+ * The groups that a leader serves in one term. This class forwards new messages, ticks and group
+ * changes to their queues. Confined to the dispatcher's thread, unless stated otherwise.
  */
 final class GroupQueues {
   /**
@@ -41,8 +43,7 @@ final class GroupQueues {
    */
   private static final int MAX_WAKEUPS = 16_384;
 
-  /**  The minimum heap memory guaranteed to each group, enough for about a hundred subjects.
- */
+  /** The minimum heap memory guaranteed to each group, enough for about a hundred subjects. */
   private static final long MIN_ACCOUNT_BYTES = 64 * 1024;
 
   /** Maximum number of queued requests per tenant and request type. */

@@ -24,8 +24,16 @@ import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  One leadership term of a shard. The term controls when leases may be granted and provides access to the log. Any failure or split ends the whole term, just like an election, so there is a single recovery path that every election exercises. A term's tasks do not run after it has ended. 
- * <p>Staggered timeouts prevent two workers from holding the same subject (Gray and Cheriton, Leases, 1989). A worker relies on its leases for {@link Link#HELD_NANOS} after a majority has confirmed its leader. The next leader gives the worker a longer time, {@link #SESSION_NANOS}, to reconnect. 
+/**
+ * One leadership term of a shard. The term controls when leases may be granted and provides access
+ * to the log. Any failure or split ends the whole term, just like an election, so there is a single
+ * recovery path that every election exercises. A term's tasks do not run after it has ended.
+ *
+ * <p>Staggered timeouts prevent two workers from holding the same subject (Gray and Cheriton,
+ * Leases, 1989). A worker relies on its leases for {@link Link#HELD_NANOS} after a majority has
+ * confirmed its leader. The next leader gives the worker a longer time, {@link #SESSION_NANOS}, to
+ * reconnect.
+ *
  * <p>Confined to the dispatcher's thread, except for {@link #execute}.
  */
 final class LeaderTerm {
@@ -105,8 +113,10 @@ final class LeaderTerm {
     return !over;
   }
 
-  /**  Returns whether this term still has proposals in flight. Such proposals could change cursors after a new term has read them.
- */
+  /**
+   * Returns whether this term still has proposals in flight. Such proposals could change cursors
+   * after a new term has read them.
+   */
   boolean isProposing() {
     return !lastProposal.isDone();
   }

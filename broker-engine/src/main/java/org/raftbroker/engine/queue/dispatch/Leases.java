@@ -32,23 +32,32 @@ import org.raftbroker.proto.peer.DispatchedBatch;
 import org.raftbroker.proto.peer.DispatchedMessage;
 import org.raftbroker.proto.peer.SettleStatus;
 
-/**  Tracks the batches that workers hold in one group, from their grant or claim until they are settled or expire. Translates lease events into cursor updates (steps). Confined to the dispatcher's thread.
+/**
+ * Tracks the batches that workers hold in one group, from their grant or claim until they are
+ * settled or expire. Translates lease events into cursor updates (steps). Confined to the
+ * dispatcher's thread.
  */
 final class Leases {
   private static final Duration DEAD_LETTER_RETRY = Duration.ofSeconds(1);
 
-  /**  The heap usage per lease (assuming a typical subject name) and per batch (excluding its leases).
- */
+  /**
+   * The heap usage per lease (assuming a typical subject name) and per batch (excluding its
+   * leases).
+   */
   private static final int LEASE_BYTES = 200;
 
   private static final int BATCH_BYTES = 250;
 
-  /**  Maximum redelivery delay for suspect messages, whose leases ended without a settlement. The delays vary, so that a crashed worker's messages are not delivered together again.
- */
+  /**
+   * Maximum redelivery delay for suspect messages, whose leases ended without a settlement. The
+   * delays vary, so that a crashed worker's messages are not delivered together again.
+   */
   private static final long MAX_SUSPECT_DELAY_MILLIS = 1_000;
 
-  /**  The minimum retry delay for a message that cannot be dead-lettered because its tenant is over quota.
- */
+  /**
+   * The minimum retry delay for a message that cannot be dead-lettered because its tenant is over
+   * quota.
+   */
   private static final long OVER_QUOTA_DELAY_MILLIS = 5_000;
 
   private static final String OVER_QUOTA =
@@ -204,9 +213,13 @@ final class Leases {
                 millis == 0 ? cursors.group().settings().getLeaseMillis() : millis);
   }
 
-  /**  Assigns to a worker the batches that it claims to hold. Any other batches sent on its previous link are released, because the worker never received them.
- * @param mayClaim whether the worker may hold leases from a previous leader that are not recorded in the log
- */
+  /**
+   * Assigns to a worker the batches that it claims to hold. Any other batches sent on its previous
+   * link are released, because the worker never received them.
+   *
+   * @param mayClaim whether the worker may hold leases from a previous leader that are not recorded
+   *     in the log
+   */
   void adopt(
       AttachedWorker worker,
       List<Lease> stated,
@@ -296,9 +309,11 @@ final class Leases {
         : open.token() == 0 || open.dueMillis() <= term.millis();
   }
 
-  /**  Applies settlements in order. Each result becomes available once its settlement is committed.
- * @param mayClaim see {@link #adopt}
- */
+  /**
+   * Applies settlements in order. Each result becomes available once its settlement is committed.
+   *
+   * @param mayClaim see {@link #adopt}
+   */
   SettleResults settle(List<Settlement> settlements, boolean mayClaim) {
     SettleResults results = new SettleResults(settlements.size());
     for (int i = 0; i < settlements.size(); i++) {
@@ -377,8 +392,7 @@ final class Leases {
     }
   }
 
-  /**  Ends a batch's unsettled leases.
- */
+  /** Ends a batch's unsettled leases. */
   private void abandon(HeldBatch batch, String reason) {
     SubjectQueue queue = batch.queue();
     long lastId = batch.leases.getLast().getId();
@@ -514,8 +528,10 @@ final class Leases {
             .build());
   }
 
-  /**  Proposes a cursor update for an ID that is marked as taken. The ID stays excluded from other batches until the update is committed.
- */
+  /**
+   * Proposes a cursor update for an ID that is marked as taken. The ID stays excluded from other
+   * batches until the update is committed.
+   */
   private void propose(SubjectQueue queue, Step step, Consumer<SettleStatus> response) {
     cursors.advance(
         queue,

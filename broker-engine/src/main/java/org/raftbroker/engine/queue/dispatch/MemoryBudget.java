@@ -3,7 +3,12 @@ package org.raftbroker.engine.queue.dispatch;
 import java.util.HashMap;
 import java.util.Map;
 
-/**  Divides heap among groups and their tenants. An account may take up to twice the remaining free memory, so a busy group gets most of the budget while others are idle, and a large backlog always leaves room for others (Choudhury and Hahne, Dynamic Queue Length Thresholds, 1998). Memory used by the same tenant's other accounts lowers that limit. As a result, a tenant leaves a fifth of the budget free, no matter how many groups it has. Thread-safe.
+/**
+ * Divides heap among groups and their tenants. An account may take up to twice the remaining free
+ * memory, so a busy group gets most of the budget while others are idle, and a large backlog always
+ * leaves room for others (Choudhury and Hahne, Dynamic Queue Length Thresholds, 1998). Memory used
+ * by the same tenant's other accounts lowers that limit. As a result, a tenant leaves a fifth of
+ * the budget free, no matter how many groups it has. Thread-safe.
  */
 final class MemoryBudget {
   /**
@@ -79,16 +84,14 @@ final class MemoryBudget {
       }
     }
 
-    /**  Returns whether the account uses at least twice its limit.
- */
+    /** Returns whether the account uses at least twice its limit. */
     boolean isOverdrawn() {
       synchronized (MemoryBudget.this) {
         return bytes >= 2 * limitBytes();
       }
     }
 
-    /**  Returns whether the account's tenant uses far more memory than {@link #isFull} allows.
- */
+    /** Returns whether the account's tenant uses far more memory than {@link #isFull} allows. */
     boolean isTenantOverdrawn() {
       synchronized (MemoryBudget.this) {
         return tenant.bytes > heapBytes * 3 / 2 + 2 * GUARANTEED_ACCOUNTS * minBytes;

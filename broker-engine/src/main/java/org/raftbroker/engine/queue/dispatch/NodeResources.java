@@ -11,8 +11,10 @@ final class NodeResources {
    */
   static final long ARCHIVE_READ_BYTES = 4 << 20;
 
-  /**  The budget for messages being sent to workers and dead letters being written to the log. A single group can use up to 16 MiB.
- */
+  /**
+   * The budget for messages being sent to workers and dead letters being written to the log. A
+   * single group can use up to 16 MiB.
+   */
   final MemoryBudget payloads = new MemoryBudget(24 << 20, 0);
 
   /**

@@ -34,8 +34,7 @@ final class Proposer {
 
   private static final Duration LINGER = Duration.ofMillis(5);
 
-  /**  Heap usage of a cursor update and its callbacks, excluding its content.
- */
+  /** Heap usage of a cursor update and its callbacks, excluding its content. */
   private static final long STEP_BYTES = 256;
 
   private final LeaderTerm term;
@@ -55,8 +54,7 @@ final class Proposer {
     this.group = group;
   }
 
-  /**  Queues a cursor update. {@code committed} receives its result, unless the term ends first.
- */
+  /** Queues a cursor update. {@code committed} receives its result, unless the term ends first. */
   void add(Step step, Consumer<StepResult> committed) {
     int estimatedBytes = step.estimatedBytes();
     if (bytes + estimatedBytes > MAX_COMMAND_BYTES) {
@@ -69,16 +67,20 @@ final class Proposer {
     payloads.add(estimatedBytes + STEP_BYTES);
   }
 
-  /**  Makes the next {@link #flushIfDue} propose the pending cursor updates.
- */
+  /** Makes the next {@link #flushIfDue} propose the pending cursor updates. */
   void expedite() {
     isUrgent = true;
   }
 
-  /**  Proposes the pending cursor updates if they are due. Updates are batched, because a log entry costs far more than an update. Updates are deferred as long as the ready subjects outnumber the subjects that a commit would unblock. In a busy group, updates are also deferred briefly to collect more settlements.
- * @param ready the number of subjects waiting for a worker
- * @param inFlight the number of messages held by workers
- */
+  /**
+   * Proposes the pending cursor updates if they are due. Updates are batched, because a log entry
+   * costs far more than an update. Updates are deferred as long as the ready subjects outnumber the
+   * subjects that a commit would unblock. In a busy group, updates are also deferred briefly to
+   * collect more settlements.
+   *
+   * @param ready the number of subjects waiting for a worker
+   * @param inFlight the number of messages held by workers
+   */
   void flushIfDue(int ready, int inFlight) {
     int count = steps.size();
     if (isUrgent || count >= ready + (inFlight >= BUSY_MESSAGES ? inFlight : 0)) {

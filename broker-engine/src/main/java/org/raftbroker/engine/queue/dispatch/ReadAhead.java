@@ -12,8 +12,7 @@ import org.raftbroker.message.StoredMessage;
  */
 final class ReadAhead {
 
-  /**  Maximum heap memory for messages that a queue keeps prefetched between dispatches.
- */
+  /** Maximum heap memory for messages that a queue keeps prefetched between dispatches. */
   static final int MAX_BYTES = 4096;
 
   /** Heap usage of a message, excluding its frame. */
@@ -22,8 +21,10 @@ final class ReadAhead {
   private final Deque<StoredMessage> messages = new ArrayDeque<>(0);
   private int bytes;
 
-  /**  Returns how many frame bytes fit in the buffer, assuming that all messages are as large as the given message.
- */
+  /**
+   * Returns how many frame bytes fit in the buffer, assuming that all messages are as large as the
+   * given message.
+   */
   static int estimateFrameBytes(StoredMessage message) {
     return MAX_BYTES / heapBytes(message) * message.frame().length;
   }

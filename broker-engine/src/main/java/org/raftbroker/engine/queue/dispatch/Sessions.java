@@ -42,8 +42,10 @@ final class Sessions {
     return awaited.containsKey(worker.session()) || areComplete();
   }
 
-  /**  Registers a worker that has reported its leases. Returns false if a previous leader saw a newer link from the same worker, because more leases may have been granted on that link.
- */
+  /**
+   * Registers a worker that has reported its leases. Returns false if a previous leader saw a newer
+   * link from the same worker, because more leases may have been granted on that link.
+   */
   boolean register(AttachedWorker worker, Runnable committed) {
     if (worker.generation() <= awaited.getOrDefault(worker.session(), RegisterWorker.LEFT)) {
       return false;

@@ -9,7 +9,10 @@ import org.raftbroker.group.Group;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.SubjectState;
 
-/**  A group's in-memory state for a subject with pending work: which message may be delivered next, and when it became due. The in-memory cursor includes uncommitted updates, so it may be ahead of the stored cursor. Confined to the dispatcher's thread.
+/**
+ * A group's in-memory state for a subject with pending work: which message may be delivered next,
+ * and when it became due. The in-memory cursor includes uncommitted updates, so it may be ahead of
+ * the stored cursor. Confined to the dispatcher's thread.
  */
 abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
   /** Heap usage of a queue and its scheduler entries, with a typical subject name. */
@@ -109,8 +112,9 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
     return cursor.isRemoved(id, firstKeptId);
   }
 
-  /**  Returns whether an ID may be added to a new or reclaimed batch. The due time is not checked.
- */
+  /**
+   * Returns whether an ID may be added to a new or reclaimed batch. The due time is not checked.
+   */
   boolean isFree(long id) {
     return id <= head() && cursor.unsettled(id) != null && !taken.contains(id);
   }

@@ -22,8 +22,15 @@ import org.raftbroker.proto.GroupStatus;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.SubjectState;
 
-/**  Orders a group's subjects with pending work by due time, oldest first. It is a priority queue whose front is in memory, and whose remainder is the store's pending-work index. Each bucket of the index has a <em>boundary</em>: all entries before the boundary have a queue in memory. Confined to the dispatcher's thread. 
- * <p>The index has only a lower bound on each due time, because raising it with each settlement would double the writes. The exact due time is determined from a queue's messages, and is written to the index when the queue is evicted.
+/**
+ * Orders a group's subjects with pending work by due time, oldest first. It is a priority queue
+ * whose front is in memory, and whose remainder is the store's pending-work index. Each bucket of
+ * the index has a <em>boundary</em>: all entries before the boundary have a queue in memory.
+ * Confined to the dispatcher's thread.
+ *
+ * <p>The index has only a lower bound on each due time, because raising it with each settlement
+ * would double the writes. The exact due time is determined from a queue's messages, and is written
+ * to the index when the queue is evicted.
  */
 final class SubjectScheduler {
   /**
@@ -46,8 +53,7 @@ final class SubjectScheduler {
   /** Subjects that are due further in the future than this are not kept in memory. */
   private static final long NEAR_MILLIS = 5_000;
 
-  /**  Proposes an update that leaves the queue's cursor unchanged.
- */
+  /** Proposes an update that leaves the queue's cursor unchanged. */
   interface Steps {
     void propose(SubjectQueue queue, Step step);
   }
@@ -389,8 +395,10 @@ final class SubjectScheduler {
     return queue;
   }
 
-  /**  Returns whether another queue has older work than the given polled queue, whose work became due at {@code millis}.
- */
+  /**
+   * Returns whether another queue has older work than the given polled queue, whose work became due
+   * at {@code millis}.
+   */
   boolean hasOlderWork(SubjectQueue queue, long millis) {
     Bucket bucket = buckets.get(queue.placement.bucket);
     return bucket.mayHaveWorkBefore(millis)

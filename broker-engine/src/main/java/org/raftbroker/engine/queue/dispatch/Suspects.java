@@ -6,7 +6,11 @@ import java.util.List;
 import java.util.Queue;
 import java.util.function.BooleanSupplier;
 
-/**  Holds suspect messages, whose leases ended without a settlement, until a worker with no other leases is available. The attempt counts as failed only if that worker also dies. Kafka's share groups also deliver such a message alone (apache/kafka#20837). Confined to the dispatcher's thread.
+/**
+ * Holds suspect messages, whose leases ended without a settlement, until a worker with no other
+ * leases is available. The attempt counts as failed only if that worker also dies. Kafka's share
+ * groups also deliver such a message alone (apache/kafka#20837). Confined to the dispatcher's
+ * thread.
  */
 final class Suspects {
   private static final Duration READ_RETRY = Duration.ofSeconds(1);
@@ -36,8 +40,7 @@ final class Suspects {
     waiting.add(new Suspect(queue, id));
   }
 
-  /**  Drains workers as needed, and delivers the next suspect message to a drained worker.
- */
+  /** Drains workers as needed, and delivers the next suspect message to a drained worker. */
   void serve(BooleanSupplier mayLease) {
     AttachedWorker worker = workers.isolate(mayLease.getAsBoolean() ? waiting.size() : 0);
     if (worker == null || isReading) {

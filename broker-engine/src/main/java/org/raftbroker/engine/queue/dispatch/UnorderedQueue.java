@@ -18,8 +18,10 @@ final class UnorderedQueue extends SubjectQueue {
   /** Heap usage of an entry of {@link #returned}. */
   private static final int NEXT_BYTES = 40;
 
-  /**  The size threshold for a large cursor, measured as the heap usage of its unsettled IDs. Reading and writing a large cursor costs several times as much as a message.
- */
+  /**
+   * The size threshold for a large cursor, measured as the heap usage of its unsettled IDs. Reading
+   * and writing a large cursor costs several times as much as a message.
+   */
   private static final int LARGE_CURSOR_BYTES = 1024;
 
   private final Group group;

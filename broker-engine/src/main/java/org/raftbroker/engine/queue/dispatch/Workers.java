@@ -44,8 +44,10 @@ final class Workers {
     return (int) bySession.values().stream().filter(worker -> !worker.isClosed()).count();
   }
 
-  /**  Adds a worker, and returns the previous worker with the same session, if any. The older of the two workers is closed.
- */
+  /**
+   * Adds a worker, and returns the previous worker with the same session, if any. The older of the
+   * two workers is closed.
+   */
   @Nullable AttachedWorker add(AttachedWorker worker) {
     AttachedWorker previous = bySession.get(worker.session());
     boolean isNewer = previous == null || worker.succeeds(previous);
@@ -147,8 +149,10 @@ final class Workers {
     return bytes;
   }
 
-  /**  For each ready subject, requests a slot from a worker that several shards share. If no subject is ready, gives back all borrowed slots.
- */
+  /**
+   * For each ready subject, requests a slot from a worker that several shards share. If no subject
+   * is ready, gives back all borrowed slots.
+   */
   void offerWork(int ready) {
     int unoffered = ready;
     for (AttachedWorker worker : bySession.values()) {
@@ -160,9 +164,11 @@ final class Workers {
     }
   }
 
-  /**  Closes unresponsive links, and removes disconnected workers that hold no leases.
- * @param pausedNanos the duration of the process pause that just ended
- */
+  /**
+   * Closes unresponsive links, and removes disconnected workers that hold no leases.
+   *
+   * @param pausedNanos the duration of the process pause that just ended
+   */
   void tick(long pausedNanos) {
     for (Iterator<AttachedWorker> each = bySession.values().iterator(); each.hasNext(); ) {
       AttachedWorker worker = each.next();

@@ -11,7 +11,10 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.storage.JournalPosition;
 
-/**  Wakes the readers of one shard's journal when a message for their pattern is applied, and tells them how far they can skip. A reader whose pattern has no traffic therefore never has to scan a busy journal. Thread-safe.
+/**
+ * Wakes the readers of one shard's journal when a message for their pattern is applied, and tells
+ * them how far they can skip. A reader whose pattern has no traffic therefore never has to scan a
+ * busy journal. Thread-safe.
  */
 final class JournalWaiters {
   /**

@@ -257,8 +257,10 @@ public final class PatternDelivery {
             });
   }
 
-  /**  Retries a read, and fails with a {@link BrokerException} after a timeout that is longer than a leader election.
- */
+  /**
+   * Retries a read, and fails with a {@link BrokerException} after a timeout that is longer than a
+   * leader election.
+   */
   <T extends @Nullable Object> CompletableFuture<T> retry(Supplier<CompletableFuture<T>> attempt) {
     return retry(attempt, 0);
   }

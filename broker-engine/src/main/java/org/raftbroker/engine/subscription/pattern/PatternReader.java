@@ -140,8 +140,10 @@ public final class PatternReader implements ApplyListener, AutoCloseable {
         && known.range(shard).modulus() > expected(request).modulus();
   }
 
-  /**  Returns the hash range that the caller expects the shard to own. The replica's range may be larger.
- */
+  /**
+   * Returns the hash range that the caller expects the shard to own. The replica's range may be
+   * larger.
+   */
   private HashRange expected(MatchRequest request) {
     int count = Math.max(request.getShards(), request.getShard() + 1);
     return Layout.of(all.layout().first()).atLeast(count).range(request.getShard());

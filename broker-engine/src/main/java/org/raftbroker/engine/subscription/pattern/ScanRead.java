@@ -14,7 +14,10 @@ import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 
-/**  Reads a pattern's matching messages from a time range that the journal no longer covers. Scans the range subject by subject, after which reading continues from the journal. Blocks, including on archive reads.
+/**
+ * Reads a pattern's matching messages from a time range that the journal no longer covers. Scans
+ * the range subject by subject, after which reading continues from the journal. Blocks, including
+ * on archive reads.
  */
 final class ScanRead {
   private static final int PAGE = 256;

@@ -301,8 +301,7 @@ final class DispatcherTest {
     assertThat(order).map(Lease::getSubject).isEqualTo(subjects);
   }
 
-  /**  Regression test: with round-robin dispatch, a tenant with slow jobs occupied all handlers.
- */
+  /** Regression test: with round-robin dispatch, a tenant with slow jobs occupied all handlers. */
   @Test
   void servesShareWithFewestInFlightBatchesFirst() {
     create(settings().setFairnessDepth(1));
@@ -502,8 +501,9 @@ final class DispatcherTest {
     await().atMost(TIMEOUT).until(() -> describe().getGroup().getDeadLetters() == 1);
   }
 
-  /**  Regression test: a late settlement initialized the cursor, so skipped messages were delivered.
- */
+  /**
+   * Regression test: a late settlement initialized the cursor, so skipped messages were delivered.
+   */
   @Test
   void groupSeekInvalidatesEarlierLeases() {
     create(settings());
@@ -717,8 +717,10 @@ final class DispatcherTest {
     return worker;
   }
 
-  /**  Regression test: large messages were sent to all workers at once, so fifty workers filled the leader's memory.
- */
+  /**
+   * Regression test: large messages were sent to all workers at once, so fifty workers filled the
+   * leader's memory.
+   */
   @Test
   void throttlesLargeMessagesSentToManyWorkers() {
     create(settings());

@@ -110,8 +110,10 @@ final class PatternReaderTest {
         .isEqualTo(IntStream.rangeClosed(2, 1_502).mapToObj(id -> "orders.0#" + id).toList());
   }
 
-  /**  Regression test: a scan ended at the next millisecond of log time, which was an hour away because of clock skew.
- */
+  /**
+   * Regression test: a scan ended at the next millisecond of log time, which was an hour away
+   * because of clock skew.
+   */
   @Test
   void scanMissesNoMessagesWhileLogTimeIsFrozen() {
     leader.moveClock(Duration.ofHours(1));

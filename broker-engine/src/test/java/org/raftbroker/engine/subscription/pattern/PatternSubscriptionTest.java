@@ -136,8 +136,7 @@ final class PatternSubscriptionTest {
     }
   }
 
-  /**  Resumes from a position, and returns the rollback notices sent before orders.new.
- */
+  /** Resumes from a position, and returns the rollback notices sent before orders.new. */
   private static List<MessageResponse> notices(TestShard leader, ByteString position)
       throws IOException {
     Client client = new Client(leader.timer, new CopyOnWriteArrayList<>());

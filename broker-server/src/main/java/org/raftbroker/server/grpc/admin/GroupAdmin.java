@@ -48,7 +48,9 @@ import org.raftbroker.server.grpc.call.GroupAccess;
 import org.raftbroker.server.grpc.call.ServiceBinding;
 import org.raftbroker.server.grpc.call.WireFormat;
 
-/**  Administration of groups and their dead letters. The caller needs permission on all of a group's subjects. Runs on event loops and never blocks.
+/**
+ * Administration of groups and their dead letters. The caller needs permission on all of a group's
+ * subjects. Runs on event loops and never blocks.
  */
 record GroupAdmin(GroupService groups) {
   ServiceBinding bindTo(ServiceBinding admin) {

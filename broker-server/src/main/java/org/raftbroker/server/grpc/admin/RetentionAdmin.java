@@ -22,8 +22,11 @@ import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.server.access.Caller;
 import org.raftbroker.server.grpc.call.ServiceBinding;
 
-/**  Administration of retention policies. Runs on event loops and never blocks.
- * @param idempotencyWindow how long idempotency keys are remembered. A policy must not delete a subject sooner, because that would also delete the subject's keys
+/**
+ * Administration of retention policies. Runs on event loops and never blocks.
+ *
+ * @param idempotencyWindow how long idempotency keys are remembered. A policy must not delete a
+ *     subject sooner, because that would also delete the subject's keys
  */
 record RetentionAdmin(RetentionPolicies policies, Duration idempotencyWindow) {
   ServiceBinding bindTo(ServiceBinding admin) {
@@ -58,8 +61,7 @@ record RetentionAdmin(RetentionPolicies policies, Duration idempotencyWindow) {
             .thenApply(done -> SetRetentionResponse.getDefaultInstance());
   }
 
-  /**  Lists the policies that can match a subject visible to the caller.
- */
+  /** Lists the policies that can match a subject visible to the caller. */
   private CompletableFuture<ListRetentionResponse> list(
       Caller caller, ListRetentionRequest request) {
     List<SubjectPattern> visible = caller.visible();

@@ -10,8 +10,10 @@ import org.raftbroker.storage.ShardReader.KnownSubject;
 
 /** The subjects that one caller may list and describe. */
 record VisibleSubjects(List<SubjectPattern> patterns) {
-  /**  Minimum number of subjects per read, so that hidden subjects are skipped in bulk even if the page size is small.
- */
+  /**
+   * Minimum number of subjects per read, so that hidden subjects are skipped in bulk even if the
+   * page size is small.
+   */
   private static final int MIN_READ = 100;
 
   boolean contains(Subject subject) {

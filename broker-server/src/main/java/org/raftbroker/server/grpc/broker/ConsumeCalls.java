@@ -42,8 +42,10 @@ import org.raftbroker.time.SystemScheduler;
 
 /** Handles the worker RPCs. Runs on event loops and never blocks. */
 final class ConsumeCalls {
-  /**  Maximum size of a frame that combines several batches. A message above this size is sent in its own frame.
- */
+  /**
+   * Maximum size of a frame that combines several batches. A message above this size is sent in its
+   * own frame.
+   */
   private static final int MAX_FRAME_BYTES = 256 * 1024;
 
   private final GroupService groups;

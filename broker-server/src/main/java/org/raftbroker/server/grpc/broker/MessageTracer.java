@@ -25,8 +25,10 @@ public interface MessageTracer {
     return false;
   }
 
-  /**  Called when the messages have been committed and applied, or when publishing has failed. On failure, the outcome is null.
- */
+  /**
+   * Called when the messages have been committed and applied, or when publishing has failed. On
+   * failure, the outcome is null.
+   */
   default void onResponse(
       Publish publish, @Nullable Outcome outcome, @Nullable Throwable failure) {}
 

@@ -106,14 +106,15 @@ final class PublishFrame {
     return frame;
   }
 
-  /**  Returns whether every message was rejected, or the number of rejections exceeds {@code BatchErrors.MAX_DETAILED}. The scheduler then counts the frame as wasted work.
- */
+  /**
+   * Returns whether every message was rejected, or the number of rejections exceeds {@code
+   * BatchErrors.MAX_DETAILED}. The scheduler then counts the frame as wasted work.
+   */
   boolean hasManyErrors() {
     return parts.isEmpty() || rejected.count() > BatchErrors.MAX_DETAILED;
   }
 
-  /**  Returns the memory, in bytes, used to store the errors for rejected messages.
- */
+  /** Returns the memory, in bytes, used to store the errors for rejected messages. */
   long errorBytes() {
     return rejected.heapBytes();
   }

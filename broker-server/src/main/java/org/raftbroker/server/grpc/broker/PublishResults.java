@@ -8,7 +8,9 @@ import org.raftbroker.server.grpc.call.Encoded;
 import org.raftbroker.server.grpc.call.ErrorStatus;
 import org.raftbroker.server.grpc.call.RequestObserver;
 
-/**  Encodes {@code PublishStreamResponse} and {@code PublishBatchResponse}. The two differ only in that the batch response has no leader hint.
+/**
+ * Encodes {@code PublishStreamResponse} and {@code PublishBatchResponse}. The two differ only in
+ * that the batch response has no leader hint.
  */
 final class PublishResults {
   private PublishResults() {}

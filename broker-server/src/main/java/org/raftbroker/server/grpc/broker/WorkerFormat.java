@@ -25,8 +25,7 @@ public final class WorkerFormat {
 
   private WorkerFormat() {}
 
-  /**  Validates a worker's options and fills in the defaults.
- */
+  /** Validates a worker's options and fills in the defaults. */
   public static Worker checked(Worker worker, String address) {
     if (worker.getConcurrency() < 0 || worker.getConcurrency() > MAX_CONCURRENCY) {
       throw invalid(

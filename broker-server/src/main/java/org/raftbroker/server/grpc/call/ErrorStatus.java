@@ -17,7 +17,9 @@ import org.raftbroker.message.Reason;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  The client-facing form of an error. Only this class maps rejections to gRPC codes and details. The reason is the name of a {@link Reason}, or empty if the error has no such reason.
+/**
+ * The client-facing form of an error. Only this class maps rejections to gRPC codes and details.
+ * The reason is the name of a {@link Reason}, or empty if the error has no such reason.
  */
 public record ErrorStatus(Code code, String reason, com.google.rpc.Status proto) {
   static final String DOMAIN = "raftbroker";

@@ -13,8 +13,10 @@ import org.raftbroker.server.access.Caller;
 public final class GroupAccess {
   private GroupAccess() {}
 
-  /**  Returns a group if the caller has the required permission on all of the group's subjects; otherwise throws.
- */
+  /**
+   * Returns a group if the caller has the required permission on all of the group's subjects;
+   * otherwise throws.
+   */
   public static Group permitted(Caller caller, Action action, Group group) {
     if (!isVisible(caller, group.subjects())) {
       // Throw a generic error, because the standard permission error would reveal subject names

@@ -7,17 +7,31 @@ import java.time.Duration;
 import org.raftbroker.config.ConfigSection;
 import org.raftbroker.message.NewMessage;
 
-/**  A node's per-client limits. The YAML section {@code limits} configures the limits that are documented with a range below; the other limits are fixed.
- * @param maxBodyBytes maximum size of a message body, and of all bodies in one request frame; 1 KiB to 8 MiB, default 4 MiB. A larger body is rejected with BODY_TOO_LARGE, a larger frame with BATCH_INVALID
- * @param maxBatchMessages maximum number of messages in one request frame; 1 to 100000, default 10000
- * @param idempotencyWindow how long an idempotency key is remembered; 1 s to 7 days, default 1 h. The store keeps the keys, so a longer window needs more disk space
- * @param maxUnaryCalls number of concurrent calls allowed per connection in addition to {@code maxStreamsPerConnection}; 4,000. Without this allowance, a client with too many streams would silently wait instead of being rejected, which would also block its other calls
- * @param maxStreamsPerConnection maximum number of subscriptions and publish streams on one connection; 1 to 1000000, default 1000. Further streams are rejected with TOO_MANY_STREAMS
- * @param maxUnansweredBytes maximum total size of in-flight messages on a publish stream; 8 MiB. At this limit the node stops reading the stream
- * @param maxUnansweredMessages maximum number of in-flight messages on a publish stream; 20,000. At this limit the node stops reading the stream
+/**
+ * A node's per-client limits. The YAML section {@code limits} configures the limits that are
+ * documented with a range below; the other limits are fixed.
+ *
+ * @param maxBodyBytes maximum size of a message body, and of all bodies in one request frame; 1 KiB
+ *     to 8 MiB, default 4 MiB. A larger body is rejected with BODY_TOO_LARGE, a larger frame with
+ *     BATCH_INVALID
+ * @param maxBatchMessages maximum number of messages in one request frame; 1 to 100000, default
+ *     10000
+ * @param idempotencyWindow how long an idempotency key is remembered; 1 s to 7 days, default 1 h.
+ *     The store keeps the keys, so a longer window needs more disk space
+ * @param maxUnaryCalls number of concurrent calls allowed per connection in addition to {@code
+ *     maxStreamsPerConnection}; 4,000. Without this allowance, a client with too many streams would
+ *     silently wait instead of being rejected, which would also block its other calls
+ * @param maxStreamsPerConnection maximum number of subscriptions and publish streams on one
+ *     connection; 1 to 1000000, default 1000. Further streams are rejected with TOO_MANY_STREAMS
+ * @param maxUnansweredBytes maximum total size of in-flight messages on a publish stream; 8 MiB. At
+ *     this limit the node stops reading the stream
+ * @param maxUnansweredMessages maximum number of in-flight messages on a publish stream; 20,000. At
+ *     this limit the node stops reading the stream
  * @param handshakeTimeout how long a new connection may take for the HTTP/2 handshake; 10 s
- * @param maxConnectionAge the connection age at which the node asks the client to reconnect, so that clients spread to new nodes; 0 s (never, the default) or up to 30 days
- * @param maxResetsPerWindow maximum number of streams that one connection may reset within 10 s; 10,000. A client that resets more is disconnected (HTTP/2 rapid reset attack)
+ * @param maxConnectionAge the connection age at which the node asks the client to reconnect, so
+ *     that clients spread to new nodes; 0 s (never, the default) or up to 30 days
+ * @param maxResetsPerWindow maximum number of streams that one connection may reset within 10 s;
+ *     10,000. A client that resets more is disconnected (HTTP/2 rapid reset attack)
  */
 public record LimitsConfig(
     int maxBodyBytes,
@@ -30,8 +44,11 @@ public record LimitsConfig(
     Duration handshakeTimeout,
     Duration maxConnectionAge,
     int maxResetsPerWindow) {
-  /**  Maximum size of a call's headers. It is twice Envoy's limit, so that Envoy rejects oversized headers first. Headers far above this limit would close the connection that all of Envoy's clients share.
- */
+  /**
+   * Maximum size of a call's headers. It is twice Envoy's limit, so that Envoy rejects oversized
+   * headers first. Headers far above this limit would close the connection that all of Envoy's
+   * clients share.
+   */
   public static final int MAX_METADATA_BYTES = 16 * 1024;
 
   public static final LimitsConfig DEFAULT =
@@ -75,8 +92,11 @@ public record LimitsConfig(
         DEFAULT.maxResetsPerWindow);
   }
 
-  /**  Returns how many concurrent calls one connection may have. The node announces this number, and clients queue further calls. If a client ignores the limit, the transport rejects the excess calls.
- */
+  /**
+   * Returns how many concurrent calls one connection may have. The node announces this number, and
+   * clients queue further calls. If a client ignores the limit, the transport rejects the excess
+   * calls.
+   */
   public int maxCallsPerConnection() {
     return maxStreamsPerConnection + maxUnaryCalls;
   }

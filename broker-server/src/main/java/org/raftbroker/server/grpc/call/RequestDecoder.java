@@ -33,8 +33,10 @@ final class RequestDecoder<T> {
   /** The size limit of requests that carry neither message bodies nor leases. */
   static final int MAX_CONTROL_BYTES = 64 << 10;
 
-  /**  Maximum number of elements (such as headers) that a request may contain in addition to a full batch of messages. Allows for ten headers per message.
- */
+  /**
+   * Maximum number of elements (such as headers) that a request may contain in addition to a full
+   * batch of messages. Allows for ten headers per message.
+   */
   private static final int MAX_EXTRA_ELEMENTS = 100_000;
 
   /**

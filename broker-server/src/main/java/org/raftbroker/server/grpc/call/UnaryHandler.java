@@ -37,11 +37,15 @@ public record UnaryHandler<Q, A>(
   public enum Kind {
     /** Has no concurrency limit, because the shard's backlog limit already bounds publishes. */
     PUBLISH(0),
-    /**  The cost is proportional to the request size, and most of the time is spent waiting for replication.
- */
+    /**
+     * The cost is proportional to the request size, and most of the time is spent waiting for
+     * replication.
+     */
     WRITE(2048),
-    /**  Reads one message. If no memory is available for the response, it is dropped and the message is read again later.
- */
+    /**
+     * Reads one message. If no memory is available for the response, it is dropped and the message
+     * is read again later.
+     */
     FETCH(32),
     /** May scan a store or build a response of megabytes. */
     ADMIN(4);
@@ -80,8 +84,10 @@ public record UnaryHandler<Q, A>(
     void onResponse(Q request, A reply, long nanos);
   }
 
-  /**  Maximum time reserved for sending a response before the deadline. One tenth of the call's timeout is reserved, up to this limit.
- */
+  /**
+   * Maximum time reserved for sending a response before the deadline. One tenth of the call's
+   * timeout is reserved, up to this limit.
+   */
   private static final long MAX_RESPONSE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
   private static final int RESPONSE_DIVISOR = 10;

@@ -180,8 +180,10 @@ public record WireFormat(LimitsConfig limits) {
         Map.of("lastId", Long.toString(head.getAsLong())));
   }
 
-  /**  Returns the error for an idempotency key that was already used for message {@code firstId}, whose content differs.
- */
+  /**
+   * Returns the error for an idempotency key that was already used for message {@code firstId},
+   * whose content differs.
+   */
   private static BrokerException keyReused(NewMessage message, long firstId) {
     return new BrokerException(
         Reason.IDEMPOTENCY_KEY_REUSED,

@@ -9,8 +9,14 @@ import org.jgroups.util.ExtendedUUID;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.server.membership.Member;
 
-/**  A member's address in JGroups: a random ID, generated at each process start, with the member's metadata attached. Every view therefore includes the metadata of all its members, and no further state has to be fetched, or merged after a partition.
- * @param startedAtMillis distinguishes the incarnations of a member: if a view has two, the later incarnation is valid. If the clock was set back in between, the earlier incarnation is wrongly preferred until it is detected as failed
+/**
+ * A member's address in JGroups: a random ID, generated at each process start, with the member's
+ * metadata attached. Every view therefore includes the metadata of all its members, and no further
+ * state has to be fetched, or merged after a partition.
+ *
+ * @param startedAtMillis distinguishes the incarnations of a member: if a view has two, the later
+ *     incarnation is valid. If the clock was set back in between, the earlier incarnation is
+ *     wrongly preferred until it is detected as failed
  */
 record GossipAddress(Member member, long startedAtMillis) {
   private static final int MAX_VALUE_BYTES = 255;

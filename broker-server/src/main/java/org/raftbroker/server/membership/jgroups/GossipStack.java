@@ -57,8 +57,10 @@ final class GossipStack {
 
   private GossipStack() {}
 
-  /**  Returns the protocol stack for a node that listens on {@code bind} and advertises {@code advertised}.
- */
+  /**
+   * Returns the protocol stack for a node that listens on {@code bind} and advertises {@code
+   * advertised}.
+   */
   static List<Protocol> of(
       Address advertised,
       Address bind,

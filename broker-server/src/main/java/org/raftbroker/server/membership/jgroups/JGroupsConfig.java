@@ -7,9 +7,17 @@ import java.util.stream.Collectors;
 import org.raftbroker.config.Address;
 import org.raftbroker.config.ConfigSection;
 
-/**  Gossip between nodes. YAML section {@code membership.jgroups}.
- * @param contacts where to search for other members: the addresses under {@code contacts} (by default, the gossip addresses in {@code cluster.members}) and the name under {@code dns} (unset by default). Names are resolved for every search, and all their addresses are tried, as for the headless service of a Kubernetes StatefulSet. One live contact is enough, because it knows the other members
- * @param failureTimeout a member that has sent no heartbeat for this long is considered failed; 1 s to 5 m, default 6 s. A crashed process is detected within a second, because its connections close
+/**
+ * Gossip between nodes. YAML section {@code membership.jgroups}.
+ *
+ * @param contacts where to search for other members: the addresses under {@code contacts} (by
+ *     default, the gossip addresses in {@code cluster.members}) and the name under {@code dns}
+ *     (unset by default). Names are resolved for every search, and all their addresses are tried,
+ *     as for the headless service of a Kubernetes StatefulSet. One live contact is enough, because
+ *     it knows the other members
+ * @param failureTimeout a member that has sent no heartbeat for this long is considered failed; 1 s
+ *     to 5 m, default 6 s. A crashed process is detected within a second, because its connections
+ *     close
  */
 public record JGroupsConfig(List<Address> contacts, Duration failureTimeout) {
   private static final Duration FAILURE_TIMEOUT = Duration.ofSeconds(6);

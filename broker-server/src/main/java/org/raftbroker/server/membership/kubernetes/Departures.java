@@ -11,8 +11,14 @@ import java.util.TreeSet;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  Determines which pods have departed permanently: pods that were removed by a scale-down and have been missing for a grace period. 
- * <p>The decision requires positive evidence. The StatefulSet must exist and specify its desired replica count. A failed request restarts all grace periods. When a grace period ends, the pod is looked up by name. A pod counts as departed until it reappears or the StatefulSet is scaled up to include it again. Not thread-safe.
+/**
+ * Determines which pods have departed permanently: pods that were removed by a scale-down and have
+ * been missing for a grace period.
+ *
+ * <p>The decision requires positive evidence. The StatefulSet must exist and specify its desired
+ * replica count. A failed request restarts all grace periods. When a grace period ends, the pod is
+ * looked up by name. A pod counts as departed until it reappears or the StatefulSet is scaled up to
+ * include it again. Not thread-safe.
  */
 final class Departures {
   private static final Logger log = LoggerFactory.getLogger(Departures.class);

@@ -7,13 +7,22 @@ import java.util.List;
 import java.util.Map;
 import org.raftbroker.config.ConfigSection;
 
-/**  Settings for the Kubernetes integration, which supplements another membership provider. The YAML section {@code membership.kubernetes} sets {@code enabled} and {@code labelSelector}; the rest comes from the pod's environment.
- * @param enabled whether the API server is used; default false. Requires a provider that detects which members are up (jgroups, serf), and {@code node.id} must be the pod name
- * @param api address of the API server, {@code https://host:port}, from the variables KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT, which every pod has
+/**
+ * Settings for the Kubernetes integration, which supplements another membership provider. The YAML
+ * section {@code membership.kubernetes} sets {@code enabled} and {@code labelSelector}; the rest
+ * comes from the pod's environment.
+ *
+ * @param enabled whether the API server is used; default false. Requires a provider that detects
+ *     which members are up (jgroups, serf), and {@code node.id} must be the pod name
+ * @param api address of the API server, {@code https://host:port}, from the variables
+ *     KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT, which every pod has
  * @param statefulSet the StatefulSet whose pods are the nodes: {@code node.id} without its ordinal
- * @param labelSelector selects the pods in the namespace; default {@code app.kubernetes.io/name=raftbroker}. It must match this node's own pod
+ * @param labelSelector selects the pods in the namespace; default {@code
+ *     app.kubernetes.io/name=raftbroker}. It must match this node's own pod
  * @param serviceAccount the directory that contains the {@link ServiceAccount} files
- * @param goneAfter how long a pod must be missing and no longer desired before its member is considered to have left permanently; 1 m. Scaling down and up again within this time moves no replicas
+ * @param goneAfter how long a pod must be missing and no longer desired before its member is
+ *     considered to have left permanently; 1 m. Scaling down and up again within this time moves no
+ *     replicas
  */
 public record KubernetesConfig(
     boolean enabled,
@@ -26,8 +35,10 @@ public record KubernetesConfig(
   private static final Path SERVICE_ACCOUNT =
       Path.of("/var/run/secrets/kubernetes.io/serviceaccount");
 
-  /**  Reads the section; {@code seesMembers} indicates whether the provider detects which members are up.
- */
+  /**
+   * Reads the section; {@code seesMembers} indicates whether the provider detects which members are
+   * up.
+   */
   public static KubernetesConfig read(
       ConfigSection yaml, Map<String, String> environment, String nodeId, boolean seesMembers) {
     KubernetesConfig config =

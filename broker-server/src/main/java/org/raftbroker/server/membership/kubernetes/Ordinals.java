@@ -25,8 +25,11 @@ record Ordinals(int start, int replicas) {
     return Optional.of(new Ordinals(start.isInt() ? start.intValue() : 0, replicas.intValue()));
   }
 
-  /**  Returns whether the pod with this ordinal was removed by a scale-down. Scaling to zero does not count, because it stops the whole cluster only temporarily. Ordinals below the start ordinal do not count either, because those pods have moved to another StatefulSet.
- */
+  /**
+   * Returns whether the pod with this ordinal was removed by a scale-down. Scaling to zero does not
+   * count, because it stops the whole cluster only temporarily. Ordinals below the start ordinal do
+   * not count either, because those pods have moved to another StatefulSet.
+   */
   boolean isBeyond(int ordinal) {
     return replicas > 0 && ordinal >= (long) start + replicas;
   }

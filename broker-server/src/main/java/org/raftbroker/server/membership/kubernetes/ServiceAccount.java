@@ -8,7 +8,9 @@ import org.raftbroker.config.Secret;
 import org.raftbroker.tls.Authorities;
 import org.raftbroker.tls.Pem;
 
-/**  The files that a pod and the API server use to authenticate each other. The files are reread on every use.
+/**
+ * The files that a pod and the API server use to authenticate each other. The files are reread on
+ * every use.
  */
 record ServiceAccount(Path directory) {
   /**

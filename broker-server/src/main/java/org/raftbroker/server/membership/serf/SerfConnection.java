@@ -15,7 +15,12 @@ import org.raftbroker.config.Address;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**  One connection to a Serf agent's RPC port. It speaks the <a href="https://github.com/hashicorp/serf/blob/master/docs/agent/rpc.html.markdown">documented protocol</a>: each message consists of a header and an optional body, both MessagePack maps. Thread-safe; a call blocks until its response arrives. After an {@link IOException}, the connection cannot be used any more.
+/**
+ * One connection to a Serf agent's RPC port. It speaks the <a
+ * href="https://github.com/hashicorp/serf/blob/master/docs/agent/rpc.html.markdown">documented
+ * protocol</a>: each message consists of a header and an optional body, both MessagePack maps.
+ * Thread-safe; a call blocks until its response arrives. After an {@link IOException}, the
+ * connection cannot be used any more.
  */
 final class SerfConnection implements AutoCloseable {
   /** The Serf RPC protocol version. No other version exists. */

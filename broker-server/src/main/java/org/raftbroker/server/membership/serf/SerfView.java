@@ -9,7 +9,10 @@ import org.raftbroker.server.membership.MemberView;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
 
-/**  Tracks the members advertised by Serf agents. A member may have moved to another agent, so the member is up while any live agent advertises it. If no live agent does, the most recent change determines the member's state. Not thread-safe.
+/**
+ * Tracks the members advertised by Serf agents. A member may have moved to another agent, so the
+ * member is up while any live agent advertises it. If no live agent does, the most recent change
+ * determines the member's state. Not thread-safe.
  */
 final class SerfView {
   private final String cluster;

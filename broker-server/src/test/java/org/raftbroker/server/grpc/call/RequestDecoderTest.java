@@ -46,7 +46,9 @@ import org.raftbroker.proto.admin.AdminGrpc;
 import org.raftbroker.proto.admin.CreateGroupRequest;
 import org.raftbroker.server.grpc.broker.WorkerFormat;
 
-/**  Checks every method that clients can call. A batch of 4.5 million empty messages (9 KB gzipped) once exhausted the heap before any limit or permission was checked.
+/**
+ * Checks every method that clients can call. A batch of 4.5 million empty messages (9 KB gzipped)
+ * once exhausted the heap before any limit or permission was checked.
  */
 final class RequestDecoderTest {
   private static final LimitsConfig LIMITS = LimitsConfig.DEFAULT;
@@ -166,8 +168,10 @@ final class RequestDecoderTest {
     return (Message) ((PrototypeMarshaller<?>) method.getRequestMarshaller()).getMessagePrototype();
   }
 
-  /**  Returns one request for each list, nested message and unknown field. Each request repeats that field many times with an empty value.
- */
+  /**
+   * Returns one request for each list, nested message and unknown field. Each request repeats that
+   * field many times with an empty value.
+   */
   private static List<ByteString> floods(Descriptor type, int size) {
     List<ByteString> floods = new ArrayList<>(List.of(repeated(UNKNOWN_FIELD, size)));
     for (FieldDescriptor field : type.getFields()) {

@@ -65,8 +65,10 @@ public final class BrokerProcess {
     return logFile;
   }
 
-  /**  Returns the environment variables for the next start, in addition to those of this JVM. {@code BROKER_…} variables override node settings.
- */
+  /**
+   * Returns the environment variables for the next start, in addition to those of this JVM. {@code
+   * BROKER_…} variables override node settings.
+   */
   public Map<String, String> environment() {
     return environment;
   }

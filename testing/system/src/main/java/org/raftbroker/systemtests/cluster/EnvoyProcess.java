@@ -23,7 +23,9 @@ import java.util.stream.IntStream;
 import org.awaitility.Awaitility;
 import org.raftbroker.localservers.PortBlock;
 
-/**  A real Envoy on this machine, configured from {@code deploy/envoy}. Only the addresses and the directories differ, and clients may use certificates. Not thread-safe.
+/**
+ * A real Envoy on this machine, configured from {@code deploy/envoy}. Only the addresses and the
+ * directories differ, and clients may use certificates. Not thread-safe.
  */
 public final class EnvoyProcess implements AutoCloseable {
   /**
@@ -134,11 +136,14 @@ public final class EnvoyProcess implements AutoCloseable {
     }
   }
 
-  /**  Starts an Envoy, and waits until it accepts clients.
- * @param bootstrap the name of a bootstrap file in {@code deploy/envoy}
- * @param changes string replacements for the configuration files
- * @param directory the absolute path of the configuration directory; by default, certificates are in its {@code tls} subdirectory
- */
+  /**
+   * Starts an Envoy, and waits until it accepts clients.
+   *
+   * @param bootstrap the name of a bootstrap file in {@code deploy/envoy}
+   * @param changes string replacements for the configuration files
+   * @param directory the absolute path of the configuration directory; by default, certificates are
+   *     in its {@code tls} subdirectory
+   */
   public static EnvoyProcess start(
       Path program,
       String bootstrap,

@@ -42,11 +42,14 @@ public final class GrowingCluster implements AutoCloseable {
     this.logs = logs;
   }
 
-  /**  Starts the initial members and waits until they are ready. {@link #grow} starts the other nodes.
- * @param spec the cluster specification, with at least three nodes
- * @param directory the directory for configuration and data
- * @param logs the log directory, with one file per node
- */
+  /**
+   * Starts the initial members and waits until they are ready. {@link #grow} starts the other
+   * nodes.
+   *
+   * @param spec the cluster specification, with at least three nodes
+   * @param directory the directory for configuration and data
+   * @param logs the log directory, with one file per node
+   */
   public static GrowingCluster bootstrap(ClusterSpec spec, Path directory, Path logs) {
     return bootstrap(spec, AT_A_TIME, directory, logs);
   }
@@ -135,8 +138,7 @@ public final class GrowingCluster implements AutoCloseable {
     return clients.get(n - 1);
   }
 
-  /**  Creates a new client with its own connection to a node. The caller must close it.
- */
+  /** Creates a new client with its own connection to a node. The caller must close it. */
   public NodeClient newClient(int n) {
     return new NodeClient(node(n).place());
   }

@@ -86,10 +86,12 @@ public final class LocalCluster implements AutoCloseable {
     return log;
   }
 
-  /**  Starts nodes on the loopback interface and waits until all are ready.
- * @param directory the directory for configuration and data
- * @param logs the log directory, with one file per node
- */
+  /**
+   * Starts nodes on the loopback interface and waits until all are ready.
+   *
+   * @param directory the directory for configuration and data
+   * @param logs the log directory, with one file per node
+   */
   public static LocalCluster start(ClusterSpec spec, Path directory, Path logs) {
     return start(spec, directory, logs, UnaryOperator.identity());
   }
@@ -106,9 +108,12 @@ public final class LocalCluster implements AutoCloseable {
     return started(new LocalCluster(spec, ports, places, directory, logs, n -> spec.settings()));
   }
 
-  /**  Starts nodes on the loopback interface and waits until all are ready.
- * @param settings additional configuration sections for each node number, appended to the settings in {@code spec}
- */
+  /**
+   * Starts nodes on the loopback interface and waits until all are ready.
+   *
+   * @param settings additional configuration sections for each node number, appended to the
+   *     settings in {@code spec}
+   */
   public static LocalCluster startEach(
       ClusterSpec spec, Path directory, Path logs, IntFunction<String> settings) {
     return startEach(spec, directory, logs, UnaryOperator.identity(), settings);
@@ -186,9 +191,12 @@ public final class LocalCluster implements AutoCloseable {
     return processes.size();
   }
 
-  /**  Starts one more node on the loopback interface, and waits until it is ready. The configuration of the other nodes does not mention it.
- * @return the new node's number
- */
+  /**
+   * Starts one more node on the loopback interface, and waits until it is ready. The configuration
+   * of the other nodes does not mention it.
+   *
+   * @return the new node's number
+   */
   public int add() {
     return add(UnaryOperator.identity(), "");
   }
@@ -297,14 +305,15 @@ public final class LocalCluster implements AutoCloseable {
     return List.copyOf(clients);
   }
 
-  /**  Creates another client for a node, with its own connection and a small flow control window. The caller closes it.
- */
+  /**
+   * Creates another client for a node, with its own connection and a small flow control window. The
+   * caller closes it.
+   */
   public NodeClient clientWithSmallWindow(int n, int windowBytes) {
     return NodeClient.withSmallWindow(node(n).place(), windowBytes);
   }
 
-  /**  Creates a new client with its own connection to a node. The caller must close it.
- */
+  /** Creates a new client with its own connection to a node. The caller must close it. */
   public NodeClient newClient(int n) {
     return new NodeClient(node(n).place());
   }

@@ -15,8 +15,7 @@ import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.admin.AdminGrpc;
 
-/**  A client for one node that uses only the public API. Thread-safe.
- */
+/** A client for one node that uses only the public API. Thread-safe. */
 public final class NodeClient implements AutoCloseable {
   // The inbound size limit, raised because a SubscribeBatches frame holds many messages.
   static final int MAX_INBOUND_BYTES = 64 << 20;
@@ -34,10 +33,12 @@ public final class NodeClient implements AutoCloseable {
     this.channel = channel;
   }
 
-  /**  Creates a client on an existing channel, for example to a proxy.
- * @param node the name used in reports, even if the channel reaches several nodes
- * @param channel the connection to use; closed with the client
- */
+  /**
+   * Creates a client on an existing channel, for example to a proxy.
+   *
+   * @param node the name used in reports, even if the channel reaches several nodes
+   * @param channel the connection to use; closed with the client
+   */
   public static NodeClient over(String node, ManagedChannel channel) {
     return new NodeClient(node, channel);
   }

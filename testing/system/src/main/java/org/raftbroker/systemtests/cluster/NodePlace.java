@@ -6,10 +6,13 @@ import java.util.List;
 import java.util.Optional;
 import org.raftbroker.localservers.PortBlock;
 
-/**  The addresses and the data directory of a node.
+/**
+ * The addresses and the data directory of a node.
+ *
  * @param id the node's member ID
  * @param host the host name that peers connect to
- * @param clientHost the host name that clients connect to; differs from {@code host} if a test cuts peer and client links separately
+ * @param clientHost the host name that clients connect to; differs from {@code host} if a test cuts
+ *     peer and client links separately
  * @param commandPrefix prepended to the server's command line; empty for an ordinary process
  * @param certificateDirectory where {@code brokerctl certs} writes the node's certificates
  */
@@ -53,8 +56,7 @@ public record NodePlace(
         dataDirectory.resolveSibling("certs/nodes/" + id));
   }
 
-  /**  The offset of the first gossip port. The preceding ports serve seven nodes, three each.
- */
+  /** The offset of the first gossip port. The preceding ports serve seven nodes, three each. */
   private static final int FIRST_GOSSIP_PORT = 21;
 
   /** Returns the addresses and directory of node {@code n} on the loopback interface. */

@@ -28,7 +28,9 @@ import org.apache.kafka.common.serialization.StringSerializer;
 import org.awaitility.Awaitility;
 import org.raftbroker.localservers.PortBlock;
 
-/**  Kafka with one topic and one partition; subjects are used as record keys. Each server is both broker and controller, with the heap size and the garbage collector of Kafka's own launcher.
+/**
+ * Kafka with one topic and one partition; subjects are used as record keys. Each server is both
+ * broker and controller, with the heap size and the garbage collector of Kafka's own launcher.
  */
 final class KafkaServers implements Servers {
   private static final String VERSION = "4.4.0";

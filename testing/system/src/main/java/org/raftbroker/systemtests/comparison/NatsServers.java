@@ -36,9 +36,12 @@ final class NatsServers implements Servers {
   private final ServerProcesses processes = new ServerProcesses();
   private final List<Connection> connections = new ArrayList<>();
 
-  /**  Starts the servers.
- * @param jetStreamSettings the contents of the {@code jetstream} section of the configuration file
- */
+  /**
+   * Starts the servers.
+   *
+   * @param jetStreamSettings the contents of the {@code jetstream} section of the configuration
+   *     file
+   */
   NatsServers(Path directory, String jetStreamSettings) throws IOException {
     String routes =
         IntStream.range(0, COUNT)

@@ -21,9 +21,11 @@ final class Programs {
     return SYSTEM_TESTS.resolve(inSystemTests);
   }
 
-  /**  Runs a command unless its output file exists.
- * @return whether the file exists now; if not, the command has printed the reason
- */
+  /**
+   * Runs a command unless its output file exists.
+   *
+   * @return whether the file exists now; if not, the command has printed the reason
+   */
   static boolean install(Path result, Map<String, String> environment, List<String> command)
       throws InterruptedException {
     if (Files.exists(result)) {

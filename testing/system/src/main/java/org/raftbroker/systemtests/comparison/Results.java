@@ -16,8 +16,7 @@ public record Results(List<Turn> turns) {
     turns = List.copyOf(turns);
   }
 
-  /**  Reads a file written by {@link #write}, which has one JSON line per {@link Turn}.
- */
+  /** Reads a file written by {@link #write}, which has one JSON line per {@link Turn}. */
   public static Results read(Path file) throws IOException {
     Gson gson = new Gson();
     try (Stream<String> lines = Files.lines(file)) {

@@ -11,7 +11,9 @@ import java.util.Map;
 import org.raftbroker.bench.FsyncProbe;
 import org.raftbroker.systemtests.cluster.DirectoryTree;
 
-/**  One complete measurement of one system, with newly started servers.
+/**
+ * One complete measurement of one system, with newly started servers.
+ *
  * @param date the measurement date, in ISO format
  * @param fsyncMillis median time to write 4 KiB durably in the servers' directory
  * @param seconds how long each closed-loop workload was measured; see {@link Schedule}

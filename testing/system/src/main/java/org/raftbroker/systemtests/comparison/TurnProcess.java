@@ -13,9 +13,12 @@ import org.raftbroker.systemtests.cluster.DirectoryTree;
 public final class TurnProcess {
   private TurnProcess() {}
 
-  /**  Starts the process and waits for it to exit. Deletes the servers' data and logs, unless the measurement failed.
- * @return the results, or empty on failure, in which case the process has printed the reason
- */
+  /**
+   * Starts the process and waits for it to exit. Deletes the servers' data and logs, unless the
+   * measurement failed.
+   *
+   * @return the results, or empty on failure, in which case the process has printed the reason
+   */
   public static Optional<Turn> run(Contender contender, Duration measured)
       throws IOException, InterruptedException {
     // Avoid the system temp directory, which may be in memory, where fsync is free.
@@ -52,8 +55,7 @@ public final class TurnProcess {
     return Optional.of(new Gson().fromJson(response, Turn.class));
   }
 
-  /**  Runs the measurement and prints its results as JSON.
- */
+  /** Runs the measurement and prints its results as JSON. */
   public static void main(String[] args) throws Exception {
     // Without this handler, a crashed reader thread would only appear to be slow.
     Thread.setDefaultUncaughtExceptionHandler(

@@ -24,12 +24,15 @@ public final class BitFlips {
     this.random = new Random(seed);
   }
 
-  /**  Flips one bit of one file. Never chooses the zeros at the end of a file: they may be a log's preallocated space.
- * @param directory the directory to search recursively
- * @param glob selects files by their path relative to {@code directory}, such as {@code **.sst}
- * @return the file and the position of the bit
- * @throws IllegalStateException if no selected file contains anything but zeros
- */
+  /**
+   * Flips one bit of one file. Never chooses the zeros at the end of a file: they may be a log's
+   * preallocated space.
+   *
+   * @param directory the directory to search recursively
+   * @param glob selects files by their path relative to {@code directory}, such as {@code **.sst}
+   * @return the file and the position of the bit
+   * @throws IllegalStateException if no selected file contains anything but zeros
+   */
   public String flip(Path directory, String glob) {
     while (true) {
       try {

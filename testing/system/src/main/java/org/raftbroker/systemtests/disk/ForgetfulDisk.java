@@ -15,7 +15,11 @@ import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionTimeoutException;
 import org.raftbroker.systemtests.cluster.ServerProgram;
 
-/**  A disk that simulates power failures. A failure loses data that was not fsynced, as a real disk does; the program {@code testing/forgetful-disk} defines the exact semantics. While the power is off, all disk operations block: kill the processes that use the disk before calling {@link #restorePower}. All data is in memory. Not thread-safe.
+/**
+ * A disk that simulates power failures. A failure loses data that was not fsynced, as a real disk
+ * does; the program {@code testing/forgetful-disk} defines the exact semantics. While the power is
+ * off, all disk operations block: kill the processes that use the disk before calling {@link
+ * #restorePower}. All data is in memory. Not thread-safe.
  */
 public final class ForgetfulDisk implements AutoCloseable {
   private static final Path SOURCE =
@@ -41,10 +45,12 @@ public final class ForgetfulDisk implements AutoCloseable {
     this.responses = process.inputReader(StandardCharsets.UTF_8);
   }
 
-  /**  Builds the disk program. Must be called before {@link #mount}.
- * @return the missing prerequisite; empty if this machine supports such disks
- * @throws IllegalStateException if the program does not compile
- */
+  /**
+   * Builds the disk program. Must be called before {@link #mount}.
+   *
+   * @return the missing prerequisite; empty if this machine supports such disks
+   * @throws IllegalStateException if the program does not compile
+   */
   public static synchronized Optional<String> prepare() {
     if (!"root".equals(System.getProperty("user.name"))) {
       return Optional.of("root");
@@ -77,11 +83,13 @@ public final class ForgetfulDisk implements AutoCloseable {
     }
   }
 
-  /**  Mounts an empty disk.
- * @param directory the mount point; created if it does not exist
- * @param seed determines which data is lost in a power failure
- * @param log the file that records the lost data
- */
+  /**
+   * Mounts an empty disk.
+   *
+   * @param directory the mount point; created if it does not exist
+   * @param seed determines which data is lost in a power failure
+   * @param log the file that records the lost data
+   */
   public static ForgetfulDisk mount(Path directory, long seed, Path log) {
     try {
       Files.createDirectories(directory);

@@ -17,9 +17,11 @@ public record FetchCall(
 
   public record Found(Received message) implements Response {}
 
-  /**  The fetch failed with NOT_FOUND.
- * @param reason the reason from {@code google.rpc.ErrorInfo}
- */
+  /**
+   * The fetch failed with NOT_FOUND.
+   *
+   * @param reason the reason from {@code google.rpc.ErrorInfo}
+   */
   public record Absent(String reason) implements Response {}
 
   /** The fetch failed without revealing whether the message exists. */

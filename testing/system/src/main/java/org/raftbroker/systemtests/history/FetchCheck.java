@@ -7,7 +7,9 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 
-/**  Checks that each fetch found the message if any client had seen it before the fetch began, and that the content matches the copies on all nodes.
+/**
+ * Checks that each fetch found the message if any client had seen it before the fetch began, and
+ * that the content matches the copies on all nodes.
  */
 final class FetchCheck {
   private final SubjectHistory history;

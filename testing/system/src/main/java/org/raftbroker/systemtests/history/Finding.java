@@ -31,8 +31,7 @@ public record Finding(Finding.Kind kind, String subject, String what) {
      * A read did not see a message that was acknowledged, delivered or read before the read began.
      */
     STALE_READ,
-    /**  A call failed with a status that no client action or injected fault can explain.
- */
+    /** A call failed with a status that no client action or injected fault can explain. */
     WRONG_STATUS,
     /** The history lacks data that the checker needs. */
     INCOMPLETE,

@@ -39,10 +39,12 @@ public final class History {
     this.nodes = new TreeSet<>(nodes);
   }
 
-  /**  Records that a client wants to publish a message. Attempts are recorded on the returned object.
- * @param body the message body, which must be unique within this history
- * @param key the idempotency key shared by all attempts, or null
- */
+  /**
+   * Records that a client wants to publish a message. Attempts are recorded on the returned object.
+   *
+   * @param body the message body, which must be unique within this history
+   * @param key the idempotency key shared by all attempts, or null
+   */
   public Publish publish(String subject, ByteString body, @Nullable String key) {
     bodies.add(body);
     Publish publish = new Publish(subject, body, key);

@@ -25,9 +25,12 @@ public final class Publish {
     return attempt(null, atNanos);
   }
 
-  /**  Begins an attempt.
- * @param stream the publish stream that carries the attempt. Within a stream, IDs increase in the order in which the attempts began
- */
+  /**
+   * Begins an attempt.
+   *
+   * @param stream the publish stream that carries the attempt. Within a stream, IDs increase in the
+   *     order in which the attempts began
+   */
   public Attempt attempt(@Nullable String stream, long atNanos) {
     Attempt attempt = new Attempt(stream, atNanos);
     attempts.add(attempt);

@@ -54,8 +54,10 @@ public final class SubscriberRecord {
     deliveries.add(message);
   }
 
-  /**  Records that the subscriber was still connected after the last publish on its subject, and had enough time to receive that message. From now on, missing trailing messages count as a gap.
- */
+  /**
+   * Records that the subscriber was still connected after the last publish on its subject, and had
+   * enough time to receive that message. From now on, missing trailing messages count as a gap.
+   */
   public synchronized void expectAll() {
     expectAll = true;
   }

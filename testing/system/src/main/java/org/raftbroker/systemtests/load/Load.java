@@ -183,8 +183,10 @@ public final class Load implements AutoCloseable {
     return progress.retryCount();
   }
 
-  /**  Returns the names of the non-resuming subscribers that have lost their stream. Each name includes the node name.
- */
+  /**
+   * Returns the names of the non-resuming subscribers that have lost their stream. Each name
+   * includes the node name.
+   */
   public List<String> disconnectedSubscribers() {
     return subscribers.stream()
         .filter(subscriber -> !subscriber.isAlive())

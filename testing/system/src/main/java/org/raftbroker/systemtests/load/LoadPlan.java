@@ -2,10 +2,16 @@ package org.raftbroker.systemtests.load;
 
 import java.util.List;
 
-/**  The number of clients and their rates. The load is small on purpose. A few dozen messages per second are enough to find lost or reordered messages. The nodes share two cores with their clients, so a higher rate would make their restarts slow.
+/**
+ * The number of clients and their rates. The load is small on purpose. A few dozen messages per
+ * second are enough to find lost or reordered messages. The nodes share two cores with their
+ * clients, so a higher rate would make their restarts slow.
+ *
  * @param subjects the subjects, assigned to the clients round-robin
- * @param unaryPublishersPerNode publishers with one in-flight call; half of them use idempotency keys
- * @param streamPublishersPerNode publishers that use keys and send frames of one to {@link StreamPublisher#MAX_FRAME} messages
+ * @param unaryPublishersPerNode publishers with one in-flight call; half of them use idempotency
+ *     keys
+ * @param streamPublishersPerNode publishers that use keys and send frames of one to {@link
+ *     StreamPublisher#MAX_FRAME} messages
  * @param messagesPerSecond maximum rate per publisher
  * @param bodyBytes minimum body size; half of the bodies are larger, up to twice this size
  * @param staying subscribers per node that never reconnect

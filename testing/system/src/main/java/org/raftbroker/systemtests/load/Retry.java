@@ -10,8 +10,10 @@ public final class Retry {
   /** The deadline of one call. Long enough for most calls to outlast a leader election. */
   static final Duration CALL_DEADLINE = Duration.ofSeconds(4);
 
-  /**  How long a publisher retries a message before it gives up. Exceeds the startup time of a whole cluster on a busy machine.
- */
+  /**
+   * How long a publisher retries a message before it gives up. Exceeds the startup time of a whole
+   * cluster on a busy machine.
+   */
   static final Duration GIVE_UP_AFTER = Duration.ofMinutes(2);
 
   /** The pause between attempts, so that clients do not flood a cluster without a leader. */

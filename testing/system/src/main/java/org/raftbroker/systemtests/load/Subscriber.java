@@ -18,7 +18,10 @@ import org.raftbroker.systemtests.history.History;
 import org.raftbroker.systemtests.history.SubscriberRecord;
 import org.raftbroker.systemtests.history.SubscriberRecord.Begin;
 
-/**  One subscriber. It uses the transport's flow control to read at full speed, or with a pause after each message. When its stream breaks, it either stays disconnected or resumes on the next node. gRPC callbacks are serialized, and all state is guarded by this.
+/**
+ * One subscriber. It uses the transport's flow control to read at full speed, or with a pause after
+ * each message. When its stream breaks, it either stays disconnected or resumes on the next node.
+ * gRPC callbacks are serialized, and all state is guarded by this.
  */
 public final class Subscriber implements AutoCloseable {
   private static final int READ_AHEAD = 256;

@@ -7,7 +7,10 @@ import org.raftbroker.systemtests.history.Attempt;
 import org.raftbroker.systemtests.history.History;
 import org.raftbroker.systemtests.history.Publish;
 
-/**  Publishes one message at a time. With idempotency keys, it retries each message until it is acknowledged, on a different node each time. Without keys, it tries each message once. Runs on its own thread.
+/**
+ * Publishes one message at a time. With idempotency keys, it retries each message until it is
+ * acknowledged, on a different node each time. Without keys, it tries each message once. Runs on
+ * its own thread.
  */
 final class UnaryPublisher implements Runnable {
   private final String name;

@@ -32,8 +32,7 @@ final class BackgroundFaults {
     return true;
   }
 
-  /**  Kills one Cassandra node. If the others form a quorum, archiving must continue without it.
- */
+  /** Kills one Cassandra node. If the others form a quorum, archiving must continue without it. */
   static boolean killCassandra(Testbed testbed, Random random)
       throws IOException, InterruptedException {
     Databases databases = testbed.databases();

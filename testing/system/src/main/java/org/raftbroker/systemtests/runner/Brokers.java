@@ -24,8 +24,7 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodePlace;
 import org.raftbroker.systemtests.cluster.ServerProgram;
 
-/**  A testbed's broker nodes, including their disks and software version. Not thread-safe.
- */
+/** A testbed's broker nodes, including their disks and software version. Not thread-safe. */
 final class Brokers {
   private static final int INITIAL_NODES = 3;
   private static final int SMALL_DISK_MIB = 1024;

@@ -13,8 +13,7 @@ import org.raftbroker.proto.admin.RetentionPolicy;
  * subject, and is measured until that subject is removed. Not thread-safe.
  */
 final class JobCost {
-  /**  How long an empty subject is kept. Also the idempotency window, so it must cover retries.
- */
+  /** How long an empty subject is kept. Also the idempotency window, so it must cover retries. */
   static final int FORGET_AFTER_SECONDS = 60;
 
   private static final int BODY_BYTES = 256;

@@ -18,8 +18,9 @@ final class Keyspace implements AutoCloseable {
   static final List<String> SUBJECT_TABLES =
       List.of("messages", "large_frames", "buckets", "epochs");
 
-  /**  Scans are split into ranges to stay below Cassandra's per-query limit of 100,000 tombstones.
- */
+  /**
+   * Scans are split into ranges to stay below Cassandra's per-query limit of 100,000 tombstones.
+   */
   private static final int TOKEN_RANGES = 256;
 
   private final CqlSession session;

@@ -84,8 +84,7 @@ final class PowerFailure implements Step.Action {
     }
   }
 
-  /**  Counts the shards whose leader is recognized by at least one other voter.
- */
+  /** Counts the shards whose leader is recognized by at least one other voter. */
   private static long countQuorums(List<Replica> replicas) {
     return replicas.stream()
         .filter(replica -> !replica.getLeaderId().isEmpty())

@@ -26,9 +26,11 @@ final class Producer implements AutoCloseable {
   private final FutureTask<Long> publishing;
   private volatile boolean stopped;
 
-  /**  Starts publishing to the subjects {@code prefix.0}, {@code prefix.1} and so on.
- * @param bodies returns the body for a message number
- */
+  /**
+   * Starts publishing to the subjects {@code prefix.0}, {@code prefix.1} and so on.
+   *
+   * @param bodies returns the body for a message number
+   */
   Producer(
       BrokerClient client,
       String prefix,

@@ -14,13 +14,17 @@ interface Step {
     EXCLUSIVE
   }
 
-  /**  The implementation of a step. One instance is shared by all clusters in a test run, so it can cycle through variants.
- */
+  /**
+   * The implementation of a step. One instance is shared by all clusters in a test run, so it can
+   * cycle through variants.
+   */
   interface Action {
-    /**  Performs the step, and returns when everything that it stopped is running again.
- * @return false if the step no longer applies, for example if the cluster is already upgraded
- * @throws Exception if the cluster does not recover; this ends the run
- */
+    /**
+     * Performs the step, and returns when everything that it stopped is running again.
+     *
+     * @return false if the step no longer applies, for example if the cluster is already upgraded
+     * @throws Exception if the cluster does not recover; this ends the run
+     */
     boolean run(Testbed testbed, Random random) throws Exception;
   }
 

@@ -142,8 +142,7 @@ final class Testbed implements AutoCloseable {
     return addresses;
   }
 
-  /**  Starts the databases, and connects the cluster to them with a rolling restart.
- */
+  /** Starts the databases, and connects the cluster to them with a rolling restart. */
   void enableDatabases() throws IOException, InterruptedException {
     databases = new Databases(this);
     report.print("the databases are ready");

@@ -17,8 +17,7 @@ interface Workload extends AutoCloseable {
     RETENTION,
     ORIGINAL;
 
-    /**  Starts the clients. Returns empty if they are part of another workload.
- */
+    /** Starts the clients. Returns empty if they are part of another workload. */
     Optional<Workload> start(Testbed testbed, long seed) throws Exception {
       return switch (this) {
         case PUBLISH -> Optional.of(new PublishWorkload(testbed, seed));

@@ -15,7 +15,9 @@ import org.raftbroker.client.Publisher;
 import org.raftbroker.systemtests.cluster.GrowingCluster;
 import org.raftbroker.systemtests.cluster.NodePlace;
 
-/**  Publishes random bodies to random subjects, as fast as a cluster acknowledges them. Each node gets one Java client, which knows all addresses and has a dedicated thread.
+/**
+ * Publishes random bodies to random subjects, as fast as a cluster acknowledges them. Each node
+ * gets one Java client, which knows all addresses and has a dedicated thread.
  */
 public final class Flood implements AutoCloseable {
   private static final int SUBJECTS = 10_000;

@@ -6,8 +6,12 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/**  Limits how fast one process writes to one disk, and optionally its CPU time, with cgroups v1 or v2. Needs root. Not thread-safe. 
- * <p>Cgroups v1 throttles only the process's own flushes, not kernel writeback, so callers should compare {@link #writtenBytes} with the limit.
+/**
+ * Limits how fast one process writes to one disk, and optionally its CPU time, with cgroups v1 or
+ * v2. Needs root. Not thread-safe.
+ *
+ * <p>Cgroups v1 throttles only the process's own flushes, not kernel writeback, so callers should
+ * compare {@link #writtenBytes} with the limit.
  */
 public final class Throttle {
   private static final Path ROOT = Path.of("/sys/fs/cgroup");

@@ -23,8 +23,7 @@ public final class Jobs {
   /** The job body size, chosen so that five million jobs total 20 GiB. */
   public static final int BODY_BYTES = 4_300;
 
-  /**  The maximum number of unfinished jobs. They fill about a twelfth of a 1 GiB disk.
- */
+  /** The maximum number of unfinished jobs. They fill about a twelfth of a 1 GiB disk. */
   private static final int MAX_BACKLOG = 20_000;
 
   private static final Duration MAX_STANDSTILL = Duration.ofMinutes(3);
@@ -46,8 +45,7 @@ public final class Jobs {
     return body.asReadOnlyByteBuffer().getInt();
   }
 
-  /**  Publishes until the limit is reached or {@link #stop} is called, then waits for all jobs.
- */
+  /** Publishes until the limit is reached or {@link #stop} is called, then waits for all jobs. */
   public void run(Publisher publisher, Pacer pace, int limit, long seed)
       throws InterruptedException, ExecutionException, TimeoutException {
     SplittableRandom random = new SplittableRandom(seed);

@@ -10,8 +10,10 @@ import java.util.TreeMap;
 
 /** Per-node resource usage, sampled at roughly equal intervals. Not thread-safe. */
 public final class Samples {
-  /**  The minimum sample count. Ten samples per quarter of the run are enough to average out compactions and snapshots.
- */
+  /**
+   * The minimum sample count. Ten samples per quarter of the run are enough to average out
+   * compactions and snapshots.
+   */
   private static final int ENOUGH = 40;
 
   private static final double MAX_GROWTH = 1.1;

@@ -15,8 +15,13 @@ import org.raftbroker.client.Worker;
 import org.raftbroker.client.WorkerOptions;
 import org.raftbroker.proto.MessageResponse;
 
-/**  An example of exactly-once processing in PostgreSQL that tolerates any crash. 
- * <p>A group may deliver a message twice, but a subject's messages arrive in order. One integer per subject, the last processed ID, is therefore enough to detect duplicates. This ID is updated in the same transaction as the message's effect. Its row lock also fences a worker that resumes after its lease has expired.
+/**
+ * An example of exactly-once processing in PostgreSQL that tolerates any crash.
+ *
+ * <p>A group may deliver a message twice, but a subject's messages arrive in order. One integer per
+ * subject, the last processed ID, is therefore enough to detect duplicates. This ID is updated in
+ * the same transaction as the message's effect. Its row lock also fences a worker that resumes
+ * after its lease has expired.
  */
 public record ExactlyOnce(String jdbcUrl, Queue<Connection> idle) implements MessageHandler {
   private static final String TABLES =

@@ -20,8 +20,10 @@ public final class WorkCheck {
     UNSETTLED,
     /** A handler started while another handler held the subject. */
     HELD_TWICE,
-    /**  A handler started on a message before the subject's previous message was finished, or after a later message.
- */
+    /**
+     * A handler started on a message before the subject's previous message was finished, or after a
+     * later message.
+     */
     OUT_OF_ORDER,
     SETTLED_TWICE,
     /** A message was redelivered after the broker had confirmed its settlement. */
@@ -50,10 +52,12 @@ public final class WorkCheck {
     this.deadLetters = deadLetters;
   }
 
-  /**  Checks the events of all workers.
- * @param heads the highest acknowledged ID of each subject
- * @param deadLetters the dead letters, formatted by {@link #name}
- */
+  /**
+   * Checks the events of all workers.
+   *
+   * @param heads the highest acknowledged ID of each subject
+   * @param deadLetters the dead letters, formatted by {@link #name}
+   */
   public static Verdict of(
       Map<String, Long> heads, Set<String> deadLetters, List<WorkEvent> events) {
     WorkCheck check = new WorkCheck(deadLetters);

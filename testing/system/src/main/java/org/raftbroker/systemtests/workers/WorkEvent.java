@@ -1,6 +1,8 @@
 package org.raftbroker.systemtests.workers;
 
-/**  An event that a worker recorded for a lease.
+/**
+ * An event that a worker recorded for a lease.
+ *
  * @param nanos the event time from {@link System#nanoTime}, which all processes on a machine share
  */
 public record WorkEvent(long nanos, int worker, Kind kind, String subject, long id, int attempt) {

@@ -34,7 +34,9 @@ import org.raftbroker.systemtests.support.Envoy;
 import org.raftbroker.systemtests.support.SharedCluster;
 import org.raftbroker.systemtests.support.TestLogs;
 
-/**  Tests the web page in {@code clients/web} in a real Chromium. It uses a real Envoy and real nodes, which are killed during the test. Screenshots are in {@code target/web}.
+/**
+ * Tests the web page in {@code clients/web} in a real Chromium. It uses a real Envoy and real
+ * nodes, which are killed during the test. Screenshots are in {@code target/web}.
  */
 @Tag("system")
 @SharedCluster.Usual

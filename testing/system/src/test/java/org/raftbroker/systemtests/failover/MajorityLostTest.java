@@ -16,14 +16,19 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.support.Rejection;
 import org.raftbroker.systemtests.support.SharedCluster;
 
-/**  Tests the loss of two of three nodes. The survivor must reject calls promptly, and the cluster must recover without operator action.
+/**
+ * Tests the loss of two of three nodes. The survivor must reject calls promptly, and the cluster
+ * must recover without operator action.
  */
 @Tag("system")
 @SharedCluster.Usual
 @Tag("slow")
 class MajorityLostTest {
-  /**  The call deadline. It exceeds a failed election and the survivor's own timeout combined, so that the survivor rejects the call itself. With a shorter deadline, the node would respond just before the deadline, and on a busy machine the client might see DEADLINE_EXCEEDED.
- */
+  /**
+   * The call deadline. It exceeds a failed election and the survivor's own timeout combined, so
+   * that the survivor rejects the call itself. With a shorter deadline, the node would respond just
+   * before the deadline, and on a busy machine the client might see DEADLINE_EXCEEDED.
+   */
   private static final Duration DEADLINE = Duration.ofSeconds(9);
 
   private static final Duration RECOVERY_TIMEOUT = Duration.ofSeconds(30);

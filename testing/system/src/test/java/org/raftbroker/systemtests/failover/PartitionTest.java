@@ -36,7 +36,9 @@ import org.raftbroker.systemtests.support.FinalChecks;
 import org.raftbroker.systemtests.support.OwnCluster;
 import org.raftbroker.systemtests.support.Rejection;
 
-/**  Tests a leader that is partitioned from its peers and temporarily still considers itself the leader. Clients can reach all nodes.
+/**
+ * Tests a leader that is partitioned from its peers and temporarily still considers itself the
+ * leader. Clients can reach all nodes.
  */
 @Tag("system")
 @Tag("slow")

@@ -461,8 +461,10 @@ class HistoryCheckerTest {
     return messages;
   }
 
-  /**  Returns a message with a receive time that is too late to affect the fetch checks in these tests.
- */
+  /**
+   * Returns a message with a receive time that is too late to affect the fetch checks in these
+   * tests.
+   */
   private static Received message(String body, long id, long previousId, int previousChecksum) {
     ByteString bytes = ByteString.copyFromUtf8(body);
     int checksum = NodeLogCheck.checksum(previousChecksum, id, bytes);

@@ -26,7 +26,10 @@ import org.raftbroker.systemtests.cluster.NodeClient;
 import org.raftbroker.systemtests.support.Rejection;
 import org.raftbroker.systemtests.support.SharedCluster;
 
-/**  Tests that a node keeps serving other clients while one client requests more data than fits in memory. Regression test: sixty large responses that the client did not read crashed a node within a second.
+/**
+ * Tests that a node keeps serving other clients while one client requests more data than fits in
+ * memory. Regression test: sixty large responses that the client did not read crashed a node within
+ * a second.
  */
 @Tag("system")
 @SharedCluster.Usual

@@ -14,7 +14,9 @@ import org.awaitility.Awaitility;
 import org.raftbroker.localservers.PortBlock;
 import org.raftbroker.systemtests.support.Program;
 
-/**  Runs the real github.com/envoyproxy/ratelimit service with a real Redis. Envoy proxies query the service to enforce a global limit. Not thread-safe.
+/**
+ * Runs the real github.com/envoyproxy/ratelimit service with a real Redis. Envoy proxies query the
+ * service to enforce a global limit. Not thread-safe.
  */
 final class RateLimitService implements AutoCloseable {
   private static final Duration START_TIMEOUT = Duration.ofSeconds(30);
@@ -36,10 +38,12 @@ final class RateLimitService implements AutoCloseable {
         "ratelimit");
   }
 
-  /**  Starts the service, and waits until it responds.
- * @param limits the rate limit configuration
- * @param directory the directory for the configuration and the Redis data
- */
+  /**
+   * Starts the service, and waits until it responds.
+   *
+   * @param limits the rate limit configuration
+   * @param directory the directory for the configuration and the Redis data
+   */
   static RateLimitService start(String limits, Path directory, Path logs) {
     try {
       Files.writeString(

@@ -42,7 +42,9 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 import org.raftbroker.systemtests.support.OwnCluster;
 
-/**  Tests that a node keeps serving other clients while one client opens more calls than fit in memory. Regression test: calls were limited only per connection, and the node ran out of memory.
+/**
+ * Tests that a node keeps serving other clients while one client opens more calls than fit in
+ * memory. Regression test: calls were limited only per connection, and the node ran out of memory.
  */
 @Tag("system")
 @Tag("slow")
@@ -202,8 +204,10 @@ class UnfinishedCallsTest {
     assertOthersAreServed();
   }
 
-  /**  Regression test: broadcast copies that exceeded the connection's share of response memory were dropped, although the client was reading.
- */
+  /**
+   * Regression test: broadcast copies that exceeded the connection's share of response memory were
+   * dropped, although the client was reading.
+   */
   @Test
   void deliversBroadcastToManySubscribersOnOneConnection() throws IOException {
     Connection connection = subscribe("wide", 800);

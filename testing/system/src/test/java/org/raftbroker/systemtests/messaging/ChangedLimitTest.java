@@ -19,7 +19,10 @@ import org.raftbroker.systemtests.load.LoadPlan;
 import org.raftbroker.systemtests.support.FinalChecks;
 import org.raftbroker.systemtests.support.SharedCluster;
 
-/**  The maximum body size is a per-node setting, so it may temporarily differ between nodes. Regression test: each node applied its own limit to log entries too. A log with a larger entry was then permanently treated as corrupt on every node.
+/**
+ * The maximum body size is a per-node setting, so it may temporarily differ between nodes.
+ * Regression test: each node applied its own limit to log entries too. A log with a larger entry
+ * was then permanently treated as corrupt on every node.
  */
 @Tag("system")
 @SharedCluster.Usual

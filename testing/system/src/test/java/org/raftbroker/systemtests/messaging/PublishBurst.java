@@ -53,9 +53,11 @@ final class PublishBurst
     return publish(node, subject, count, bodyBytes, null);
   }
 
-  /**  Publishes numbered messages, and returns their bodies.
- * @param history records each publish; null disables recording
- */
+  /**
+   * Publishes numbered messages, and returns their bodies.
+   *
+   * @param history records each publish; null disables recording
+   */
   static List<ByteString> publish(
       NodeClient node, String subject, int count, int bodyBytes, @Nullable History history)
       throws InterruptedException {

@@ -33,8 +33,10 @@ class SlowReaderTest {
   private static final int SMALL_WINDOW_BYTES = 64 << 10;
   private static final Duration TIMEOUT = Duration.ofMinutes(2);
 
-  /**  How long the subscriber is throttled to one message per second. The long version of the test sets this to a minute with a system property.
- */
+  /**
+   * How long the subscriber is throttled to one message per second. The long version of the test
+   * sets this to a minute with a system property.
+   */
   private static final Duration SLOW_PHASE =
       Duration.ofSeconds(Integer.getInteger("raftbroker.slowReaderSeconds", 15));
 

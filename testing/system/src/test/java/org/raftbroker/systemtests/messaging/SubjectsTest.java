@@ -179,8 +179,10 @@ class SubjectsTest {
     return names;
   }
 
-  /**  Returns the description without disk usage, because nodes delete removed messages at different times.
- */
+  /**
+   * Returns the description without disk usage, because nodes delete removed messages at different
+   * times.
+   */
   private static SubjectDescription withoutDiskUsage(SubjectDescription description) {
     return description.toBuilder().clearStoredMessages().clearStoredBytes().build();
   }

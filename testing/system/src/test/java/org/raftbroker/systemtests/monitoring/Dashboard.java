@@ -10,7 +10,9 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/**  A dashboard in {@code deploy/grafana}.
+/**
+ * A dashboard in {@code deploy/grafana}.
+ *
  * @param variables the dashboard variables, as they appear in the file
  */
 public record Dashboard(String file, String uid, List<Yaml> variables, List<Panel> panels) {

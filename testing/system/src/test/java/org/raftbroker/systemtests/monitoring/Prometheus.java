@@ -75,10 +75,13 @@ final class Prometheus implements AutoCloseable {
     return "127.0.0.1:" + ports.port(1);
   }
 
-  /**  Evaluates an expression at the current time.
- * @return the number of values
- * @throws IllegalStateException if Prometheus does not accept the expression; the message says why
- */
+  /**
+   * Evaluates an expression at the current time.
+   *
+   * @return the number of values
+   * @throws IllegalStateException if Prometheus does not accept the expression; the message says
+   *     why
+   */
   int valuesOf(String expression) {
     Yaml data = get("query?query=" + URLEncoder.encode(expression, UTF_8));
     return data.at("result").items().size();
@@ -104,8 +107,7 @@ final class Prometheus implements AutoCloseable {
     return labels;
   }
 
-  /**  Returns the target states, keyed by address: {@code up}, {@code down} or {@code unknown}.
- */
+  /** Returns the target states, keyed by address: {@code up}, {@code down} or {@code unknown}. */
   Map<String, String> healthByTarget() {
     return get("targets").at("activeTargets").items().stream()
         .collect(
@@ -114,8 +116,7 @@ final class Prometheus implements AutoCloseable {
                 target -> target.at("health").text()));
   }
 
-  /**  Returns each rule's last evaluation result, keyed by rule name: {@code ok}, or the error.
- */
+  /** Returns each rule's last evaluation result, keyed by rule name: {@code ok}, or the error. */
   Map<String, String> healthByRule() {
     return get("rules").at("groups").items().stream()
         .flatMap(group -> group.at("rules").items().stream())
@@ -136,9 +137,11 @@ final class Prometheus implements AutoCloseable {
                     alert.at("state").text().equals("firing")));
   }
 
-  /**  An alert in Prometheus.
- * @param instance the affected node; empty if the alert does not concern a single node
- */
+  /**
+   * An alert in Prometheus.
+   *
+   * @param instance the affected node; empty if the alert does not concern a single node
+   */
   record Alert(String name, String instance, boolean fires) {}
 
   private Yaml get(String call) {

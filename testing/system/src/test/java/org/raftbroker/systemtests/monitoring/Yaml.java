@@ -10,7 +10,9 @@ import org.jspecify.annotations.Nullable;
 import org.snakeyaml.engine.v2.api.Load;
 import org.snakeyaml.engine.v2.api.LoadSettings;
 
-/**  A value in a YAML or JSON document; JSON is also YAML.
+/**
+ * A value in a YAML or JSON document; JSON is also YAML.
+ *
  * @param value the parsed value, or null if the value does not exist
  */
 public record Yaml(@Nullable Object value) {

@@ -32,8 +32,11 @@ class GrowAndShrinkTest {
   /** The number of nodes whose disk is replaced; five in the long version of the test. */
   private static final int REPLACED = Integer.getInteger("replacedNodes", 1);
 
-  /**  Maximum time from a publish's first attempt to its acknowledgement, during all changes. The goal is three seconds, but here two CPUs run five nodes, their clients and other tests' nodes, so a second election round takes longer.
- */
+  /**
+   * Maximum time from a publish's first attempt to its acknowledgement, during all changes. The
+   * goal is three seconds, but here two CPUs run five nodes, their clients and other tests' nodes,
+   * so a second election round takes longer.
+   */
   private static final Duration MAX_STALL =
       Duration.ofSeconds(Integer.getInteger("longestStallSeconds", 10));
 

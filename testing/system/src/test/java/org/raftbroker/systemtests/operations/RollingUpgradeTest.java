@@ -44,7 +44,9 @@ import org.raftbroker.systemtests.workers.WorkCheck;
 import org.raftbroker.systemtests.workers.WorkEvent;
 import org.raftbroker.systemtests.workers.WorkerProcess;
 
-/**  Tests an upgrade from the previous release (built from Git history) to this build, followed by a rollback, a second upgrade and finalization.
+/**
+ * Tests an upgrade from the previous release (built from Git history) to this build, followed by a
+ * rollback, a second upgrade and finalization.
  */
 @Tag("system")
 @Tag("slow")

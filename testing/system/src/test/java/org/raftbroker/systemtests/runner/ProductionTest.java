@@ -10,8 +10,7 @@ import org.raftbroker.systemtests.support.Shell;
 import org.raftbroker.testservers.NeedsCassandra;
 import org.raftbroker.testservers.NeedsPostgres;
 
-/**  Runs one shortened round of {@code testing/run --preset production}.
- */
+/** Runs one shortened round of {@code testing/run --preset production}. */
 @Tag("system")
 @Tag("slow")
 @Isolated // its 14 processes need both CPUs

@@ -51,9 +51,11 @@ final class HostileClient implements AutoCloseable {
     this.maxOpen = maxOpen;
   }
 
-  /**  Starts a burst of calls on a new connection, and optionally cancels each immediately.
- * @param intensity the burst size as a fraction of the maximum, in the range (0, 1]
- */
+  /**
+   * Starts a burst of calls on a new connection, and optionally cancels each immediately.
+   *
+   * @param intensity the burst size as a fraction of the maximum, in the range (0, 1]
+   */
   void call(int port, Attack attack, double intensity, boolean cancels) throws IOException {
     List<ByteString> frames = new ArrayList<>(attack.frames());
     Collections.shuffle(frames);

@@ -96,8 +96,9 @@ final class KubernetesApi implements AutoCloseable {
     Files.writeString(directory.resolve("token"), token("broker", ISSUER));
   }
 
-  /**  Creates a service account in the default namespace, and requests a token as the kubelet does.
- */
+  /**
+   * Creates a service account in the default namespace, and requests a token as the kubelet does.
+   */
   String token(String account, String audience) throws IOException, InterruptedException {
     String accounts = "/api/v1/namespaces/default/serviceaccounts";
     send("POST", accounts, "{\"metadata\": {\"name\": \"" + account + "\"}}");

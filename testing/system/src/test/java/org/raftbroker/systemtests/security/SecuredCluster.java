@@ -51,7 +51,9 @@ import org.raftbroker.systemtests.cluster.NodePlace;
 import org.raftbroker.systemtests.support.Envoy;
 import org.raftbroker.systemtests.support.TestLogs;
 
-/**  A three-node cluster with its clients, secured with certificates from {@code brokerctl certs} and two token issuers. Not thread-safe.
+/**
+ * A three-node cluster with its clients, secured with certificates from {@code brokerctl certs} and
+ * two token issuers. Not thread-safe.
  */
 final class SecuredCluster implements AutoCloseable {
   static final Duration TIMEOUT = Duration.ofSeconds(60);
@@ -216,8 +218,7 @@ final class SecuredCluster implements AutoCloseable {
     return (own == null ? tls : tls.keyManager(own.toKeyManagerFactory().getKeyManagers())).build();
   }
 
-  /**  Returns a client for node 2. Policy changes are made through a different node.
- */
+  /** Returns a client for node 2. Policy changes are made through a different node. */
   NodeClient client(String token) throws Exception {
     return client(address(2), null, Map.of("authorization", "Bearer " + token));
   }

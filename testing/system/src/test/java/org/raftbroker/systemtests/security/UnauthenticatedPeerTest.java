@@ -72,8 +72,10 @@ class UnauthenticatedPeerTest {
     }
   }
 
-  /**  Returns a JGroups 5.5 handshake from 127.0.0.1:1, followed by a message header that declares a size larger than any array.
- */
+  /**
+   * Returns a JGroups 5.5 handshake from 127.0.0.1:1, followed by a message header that declares a
+   * size larger than any array.
+   */
   private static byte[] memberHandshake() throws IOException {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     DataOutputStream out = new DataOutputStream(bytes);

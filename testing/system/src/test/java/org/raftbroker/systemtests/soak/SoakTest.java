@@ -8,7 +8,9 @@ import org.junit.jupiter.api.Test;
 import org.raftbroker.systemtests.LoopDisk;
 import org.raftbroker.systemtests.support.Shell;
 
-/**  Runs one round of {@code testing/run --preset soak}, which is too short to show whether resource usage grows.
+/**
+ * Runs one round of {@code testing/run --preset soak}, which is too short to show whether resource
+ * usage grows.
  */
 @Tag("system")
 @Tag("slow")

@@ -61,8 +61,7 @@ import org.raftbroker.testservers.NeedsPostgres;
 import org.raftbroker.testservers.TestServer;
 import org.raftbroker.testservers.TestServers;
 
-/**  Tests three nodes that archive to real Cassandra and PostgreSQL servers under client load.
- */
+/** Tests three nodes that archive to real Cassandra and PostgreSQL servers under client load. */
 @NeedsCassandra
 @NeedsPostgres
 @Tag("system")

@@ -84,8 +84,7 @@ public final class Certificates {
     }
   }
 
-  /**  Returns Java client credentials with a certificate issued to the given name.
- */
+  /** Returns Java client credentials with a certificate issued to the given name. */
   public ChannelCredentials ofJavaClient(String name) {
     X509Bundle own = signed(new CertificateBuilder().subject("CN=" + name));
     try {

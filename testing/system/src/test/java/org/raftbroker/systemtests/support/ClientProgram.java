@@ -123,8 +123,7 @@ public final class ClientProgram implements AutoCloseable {
     return List.copyOf(output);
   }
 
-  /**  Returns the output lines that begin with the given word, with that word removed.
- */
+  /** Returns the output lines that begin with the given word, with that word removed. */
   public List<String> printed(String word) {
     return printed().stream()
         .filter(line -> line.startsWith(word + " "))

@@ -20,8 +20,10 @@ public final class Repository {
 
   private Repository() {}
 
-  /**  Returns all source files, sorted. Does not use Git, because the source tree may not be a Git checkout.
- */
+  /**
+   * Returns all source files, sorted. Does not use Git, because the source tree may not be a Git
+   * checkout.
+   */
   public static List<Path> files() throws IOException {
     List<Path> files = new ArrayList<>();
     collect(ROOT, files);

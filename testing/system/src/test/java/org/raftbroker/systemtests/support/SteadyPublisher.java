@@ -106,8 +106,7 @@ public final class SteadyPublisher implements AutoCloseable {
     return limited.get();
   }
 
-  /**  Returns the bodies acknowledged so far, keyed by ID.
- */
+  /** Returns the bodies acknowledged so far, keyed by ID. */
   public Map<Long, String> acknowledged() {
     return acknowledged;
   }
