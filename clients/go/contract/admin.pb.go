@@ -23,8 +23,8 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// The actions that a permission can allow. Every permission also allows listing and describing its subjects, and the
-// groups that contain only those subjects.
+// The actions that a permission can allow. Every permission also allows listing and describing the subjects that it
+// covers, and the groups that contain only those subjects.
 type Action int32
 
 const (
@@ -34,14 +34,14 @@ const (
 	Action_FETCH              Action = 3
 	Action_RESERVE            Action = 4
 	Action_BROADCAST          Action = 5
-	// Create, update, purge and delete subjects, and change their groups and dead letters. On ">", also monitor and
-	// change the cluster, its keys, permissions and tenants.
+	// Create, update, purge and delete subjects, and change their groups and dead letters. If granted on ">", also
+	// monitor and change the cluster, its keys, permissions and tenants.
 	Action_ADMINISTER Action = 6
-	// Read the metrics and the state of nodes and subscriptions. Only on ">".
+	// Read the metrics and the state of nodes and subscriptions. Can be granted only on ">".
 	Action_MONITOR Action = 7
 	// Consume from groups whose subjects the permission covers, and read their dead letters.
 	Action_CONSUME Action = 8
-	// Back up all cluster data, and monitor the cluster. Only on ">".
+	// Back up all cluster data, and monitor the cluster. Can be granted only on ">".
 	Action_BACKUP Action = 9
 )
 
@@ -221,9 +221,9 @@ type ClusterMember_State int32
 const (
 	ClusterMember_STATE_UNSPECIFIED ClusterMember_State = 0
 	ClusterMember_ACTIVE            ClusterMember_State = 1
-	// The member's replicas are being moved away. It then remains a member without replicas.
+	// The member's replicas are being moved away. The member then stays in the cluster without replicas.
 	ClusterMember_DRAINING ClusterMember_State = 2
-	// The member's replicas are being moved away. It is then removed from the cluster.
+	// The member's replicas are being moved away. The member is then removed from the cluster.
 	ClusterMember_LEAVING ClusterMember_State = 3
 )
 
@@ -312,7 +312,7 @@ type NodeDescription struct {
 	NodeId          string                 `protobuf:"bytes,2,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	Version         string                 `protobuf:"bytes,3,opt,name=version,proto3" json:"version,omitempty"`
 	StartedAtMillis int64                  `protobuf:"varint,4,opt,name=started_at_millis,json=startedAtMillis,proto3" json:"started_at_millis,omitempty"`
-	// False during startup and shutdown, and while the node cannot serve.
+	// Whether the node can serve requests. Always false during startup and shutdown.
 	Ready         bool       `protobuf:"varint,5,opt,name=ready,proto3" json:"ready,omitempty"`
 	Members       []*Member  `protobuf:"bytes,6,rep,name=members,proto3" json:"members,omitempty"`
 	Replicas      []*Replica `protobuf:"bytes,7,rep,name=replicas,proto3" json:"replicas,omitempty"`
@@ -320,7 +320,7 @@ type NodeDescription struct {
 	Activity      *Activity  `protobuf:"bytes,9,opt,name=activity,proto3" json:"activity,omitempty"`
 	// The reasons why the node is not ready, and other problems such as full disks or failing background tasks.
 	Problems []string `protobuf:"bytes,10,rep,name=problems,proto3" json:"problems,omitempty"`
-	// Free bytes on the node's disk, beyond its reserve.
+	// The node's free disk space in bytes, excluding the reserved space.
 	SpareDiskBytes int64 `protobuf:"varint,11,opt,name=spare_disk_bytes,json=spareDiskBytes,proto3" json:"spare_disk_bytes,omitempty"`
 	// A human-readable reason why the node has no replicas; empty if it has any. A node without replicas can still serve
 	// clients.
@@ -454,7 +454,7 @@ type Activity struct {
 	Delivered      int64 `protobuf:"varint,4,opt,name=delivered,proto3" json:"delivered,omitempty"`
 	DeliveredBytes int64 `protobuf:"varint,5,opt,name=delivered_bytes,json=deliveredBytes,proto3" json:"delivered_bytes,omitempty"`
 	Fetched        int64 `protobuf:"varint,6,opt,name=fetched,proto3" json:"fetched,omitempty"`
-	// Calls, or messages of a batch or stream, that were rejected.
+	// The number of rejected calls, plus individually rejected messages in batches and streams.
 	Errors        int64      `protobuf:"varint,7,opt,name=errors,proto3" json:"errors,omitempty"`
 	Publishes     *Durations `protobuf:"bytes,8,opt,name=publishes,proto3" json:"publishes,omitempty"`
 	Fetches       *Durations `protobuf:"bytes,9,opt,name=fetches,proto3" json:"fetches,omitempty"`
@@ -559,7 +559,7 @@ func (x *Activity) GetFetches() *Durations {
 type Durations struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Count int64                  `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
-	// Sorted by upper bound.
+	// The histogram buckets, sorted by upper bound.
 	Buckets       []*DurationBucket `protobuf:"bytes,2,rep,name=buckets,proto3" json:"buckets,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -672,8 +672,8 @@ type Member struct {
 	// The state as seen by the responding node. Static membership has no failure detection, so it reports all members as
 	// UP.
 	State Member_State `protobuf:"varint,5,opt,name=state,proto3,enum=broker.admin.Member_State" json:"state,omitempty"`
-	// "failed": disappeared without notice. "stopped": shut down normally. "not seen yet": not seen since the responding
-	// node started.
+	// Why the member is down: "failed" (became unreachable unexpectedly), "stopped" (shut down gracefully) or "not seen
+	// yet" (no contact since the responding node started).
 	DownReason    string `protobuf:"bytes,6,opt,name=down_reason,json=downReason,proto3" json:"down_reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -755,18 +755,17 @@ type Replica struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Shard int32                  `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
 	Role  Replica_Role           `protobuf:"varint,2,opt,name=role,proto3,enum=broker.admin.Replica_Role" json:"role,omitempty"`
-	// Empty if unknown.
+	// The member ID of the shard leader; empty if unknown.
 	LeaderId string `protobuf:"bytes,3,opt,name=leader_id,json=leaderId,proto3" json:"leader_id,omitempty"`
 	Term     int64  `protobuf:"varint,4,opt,name=term,proto3" json:"term,omitempty"`
-	// Log indexes count entries, not messages.
+	// The index of the last committed log entry. Log indexes count entries, not messages.
 	CommitIndex   int64  `protobuf:"varint,5,opt,name=commit_index,json=commitIndex,proto3" json:"commit_index,omitempty"`
 	AppliedIndex  int64  `protobuf:"varint,6,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
 	SnapshotIndex int64  `protobuf:"varint,7,opt,name=snapshot_index,json=snapshotIndex,proto3" json:"snapshot_index,omitempty"`
 	StoreBytes    int64  `protobuf:"varint,8,opt,name=store_bytes,json=storeBytes,proto3" json:"store_bytes,omitempty"`
 	Subjects      int64  `protobuf:"varint,9,opt,name=subjects,proto3" json:"subjects,omitempty"`
 	Problem       string `protobuf:"bytes,10,opt,name=problem,proto3" json:"problem,omitempty"`
-	// The archive backlog: messages, and their bytes, that are in the store but not yet in the archive. 0 without an
-	// archive.
+	// The number and size of the stored messages that have not been archived yet; 0 if the archive is disabled.
 	ArchiveBacklogMessages int64 `protobuf:"varint,11,opt,name=archive_backlog_messages,json=archiveBacklogMessages,proto3" json:"archive_backlog_messages,omitempty"`
 	ArchiveBacklogBytes    int64 `protobuf:"varint,12,opt,name=archive_backlog_bytes,json=archiveBacklogBytes,proto3" json:"archive_backlog_bytes,omitempty"`
 	// The log index up to which everything is archived; -1 if nothing is archived.
@@ -907,7 +906,7 @@ func (x *Replica) GetPruning() bool {
 
 type ListSubscriptionsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// 1 to 1,000; 0 means 50.
+	// The maximum number of subscriptions to return: 1 to 1,000; 0 means 50.
 	Limit         int32 `protobuf:"varint,1,opt,name=limit,proto3" json:"limit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -952,7 +951,7 @@ func (x *ListSubscriptionsRequest) GetLimit() int32 {
 
 type ListSubscriptionsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Sorted by descending lag.
+	// The subscriptions, sorted by descending lag.
 	Subscriptions []*SubscriptionDescription `protobuf:"bytes,1,rep,name=subscriptions,proto3" json:"subscriptions,omitempty"`
 	// The total number of subscriptions on this node.
 	Total         int64 `protobuf:"varint,2,opt,name=total,proto3" json:"total,omitempty"`
@@ -1010,15 +1009,15 @@ type SubscriptionDescription struct {
 	// The client's host:port, as this node sees it.
 	Client string `protobuf:"bytes,2,opt,name=client,proto3" json:"client,omitempty"`
 	NextId int64  `protobuf:"varint,3,opt,name=next_id,json=nextId,proto3" json:"next_id,omitempty"`
-	// The highest ID of the subject that this node knows.
+	// The subject's highest ID, as seen by this node.
 	HeadId int64 `protobuf:"varint,4,opt,name=head_id,json=headId,proto3" json:"head_id,omitempty"`
 	// The number of IDs by which the subscription trails the head.
 	Lag int64 `protobuf:"varint,5,opt,name=lag,proto3" json:"lag,omitempty"`
-	// Milliseconds since the Unix epoch.
+	// When the subscription started, in milliseconds since the Unix epoch.
 	StartedAtMillis int64 `protobuf:"varint,6,opt,name=started_at_millis,json=startedAtMillis,proto3" json:"started_at_millis,omitempty"`
-	// The time since which the subscription has continuously lagged behind the head; 0 if it is caught up.
+	// When the subscription last fell behind the head; 0 if it is caught up.
 	BehindSinceMillis int64 `protobuf:"varint,7,opt,name=behind_since_millis,json=behindSinceMillis,proto3" json:"behind_since_millis,omitempty"`
-	// Whether the client is currently not reading.
+	// Whether the client has stopped reading from the stream.
 	Stalled       bool `protobuf:"varint,8,opt,name=stalled,proto3" json:"stalled,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1148,7 +1147,7 @@ func (*DescribeClusterRequest) Descriptor() ([]byte, []int) {
 
 type ClusterDescription struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The version of the cluster map. 0 means the node does not know a map yet, and the other fields come from its
+	// The version of the cluster map. 0 means the node has not received a map yet, and the other fields come from its
 	// configuration.
 	Version int64 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
 	// The replication factor.
@@ -1162,12 +1161,13 @@ type ClusterDescription struct {
 	ClusterId string `protobuf:"bytes,7,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
 	// The active feature level, which determines the available features.
 	Level int32 `protobuf:"varint,8,opt,name=level,proto3" json:"level,omitempty"`
-	// Higher than level while an upgrade is being finalized; otherwise the same. Only versions that support it can run.
+	// The feature level being activated. Equal to `level` except while an upgrade is being finalized. A node can run only
+	// if its version supports this level.
 	TargetLevel int32 `protobuf:"varint,9,opt,name=target_level,json=targetLevel,proto3" json:"target_level,omitempty"`
 	// When the cluster will finalize an upgrade automatically, in milliseconds since the Unix epoch. 0 means that no
 	// finalization is scheduled.
 	FinalizeAtMillis int64 `protobuf:"varint,10,opt,name=finalize_at_millis,json=finalizeAtMillis,proto3" json:"finalize_at_millis,omitempty"`
-	// Higher than the number of shards while they are being split; otherwise the same.
+	// The desired shard count. Equal to the current shard count except while shards are being split.
 	TargetShards  int32 `protobuf:"varint,11,opt,name=target_shards,json=targetShards,proto3" json:"target_shards,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1287,7 +1287,7 @@ type ClusterMember struct {
 	State       ClusterMember_State    `protobuf:"varint,3,opt,name=state,proto3,enum=broker.admin.ClusterMember_State" json:"state,omitempty"`
 	// The version that the member last ran. Empty if it has never started.
 	Version string `protobuf:"bytes,4,opt,name=version,proto3" json:"version,omitempty"`
-	// The highest feature level that this version supports. 0 if the member has never started.
+	// The highest feature level that the member's version supports. 0 if the member has never started.
 	SupportedLevel int32 `protobuf:"varint,5,opt,name=supported_level,json=supportedLevel,proto3" json:"supported_level,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -1537,12 +1537,13 @@ type ChangeClusterRequest_Drain struct {
 }
 
 type ChangeClusterRequest_Activate struct {
-	// The drained member that may hold replicas again.
+	// The drained member to reactivate, so that it can hold replicas again.
 	Activate string `protobuf:"bytes,2,opt,name=activate,proto3,oneof"`
 }
 
 type ChangeClusterRequest_Remove struct {
-	// The member to remove from the cluster, after its replicas have moved away. It may be down.
+	// The member to remove from the cluster, after its replicas have moved away. The member does not have to be
+	// running.
 	Remove string `protobuf:"bytes,3,opt,name=remove,proto3,oneof"`
 }
 
@@ -1645,7 +1646,7 @@ func (x *MoveReplica) GetToMemberId() string {
 type TransferLeadershipRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Shard int32                  `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
-	// Empty means any member with an up-to-date replica.
+	// The member that should become the leader. Empty means any member with an up-to-date replica.
 	ToMemberId    string `protobuf:"bytes,2,opt,name=to_member_id,json=toMemberId,proto3" json:"to_member_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1744,13 +1745,14 @@ type SubjectSettings struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The expiration of messages that do not set their own; 0 means they never expire.
 	DefaultExpirationSeconds *int32 `protobuf:"varint,1,opt,name=default_expiration_seconds,json=defaultExpirationSeconds,proto3,oneof" json:"default_expiration_seconds,omitempty"`
-	// A message with a longer body is rejected with BODY_TOO_LARGE. The nodes' limits.maxBodyBytes always applies, too.
+	// The maximum body size. Larger messages are rejected with BODY_TOO_LARGE. The node setting limits.maxBodyBytes also
+	// applies.
 	MaxBodyBytes *int32 `protobuf:"varint,2,opt,name=max_body_bytes,json=maxBodyBytes,proto3,oneof" json:"max_body_bytes,omitempty"`
 	// The maximum number of messages to keep. The oldest messages are removed first, and expired messages count toward
 	// the limit.
 	MaxMessages *int64 `protobuf:"varint,3,opt,name=max_messages,json=maxMessages,proto3,oneof" json:"max_messages,omitempty"`
-	// The maximum age of messages. Older messages are removed in the background, so raising the limit saves those that
-	// still exist.
+	// The maximum age of messages. Older messages are removed in the background, so raising the limit preserves any
+	// messages that have not been removed yet.
 	MaxAgeSeconds *int32 `protobuf:"varint,4,opt,name=max_age_seconds,json=maxAgeSeconds,proto3,oneof" json:"max_age_seconds,omitempty"`
 	// The approximate maximum size of the kept messages, including headers; at least 1 MiB. The oldest messages are
 	// removed first. The limit may be exceeded by up to 128 KiB plus one log entry.
@@ -1838,14 +1840,14 @@ type SubjectDescription struct {
 	// The number of messages in the nodes' local stores, which excludes removed and evicted messages.
 	StoredMessages int64 `protobuf:"varint,6,opt,name=stored_messages,json=storedMessages,proto3" json:"stored_messages,omitempty"`
 	StoredBytes    int64 `protobuf:"varint,7,opt,name=stored_bytes,json=storedBytes,proto3" json:"stored_bytes,omitempty"`
-	// Every message up to this ID is in the archive or has expired. 0 without an archive.
+	// Every message up to this ID is in the archive or has expired. 0 if the archive is disabled.
 	ArchivedId int64 `protobuf:"varint,8,opt,name=archived_id,json=archivedId,proto3" json:"archived_id,omitempty"`
 	// The total number of messages ever archived, including removed messages.
 	ArchivedMessages int64 `protobuf:"varint,9,opt,name=archived_messages,json=archivedMessages,proto3" json:"archived_messages,omitempty"`
 	ArchivedBytes    int64 `protobuf:"varint,10,opt,name=archived_bytes,json=archivedBytes,proto3" json:"archived_bytes,omitempty"`
-	// Milliseconds since the Unix epoch.
+	// When the subject was created, in milliseconds since the Unix epoch.
 	CreatedAtMillis int64 `protobuf:"varint,11,opt,name=created_at_millis,json=createdAtMillis,proto3" json:"created_at_millis,omitempty"`
-	// All fields are set.
+	// The subject's settings, with all fields set.
 	Settings      *SubjectSettings `protobuf:"bytes,12,opt,name=settings,proto3" json:"settings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2021,7 +2023,7 @@ type ListSubjectsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Lists only names that begin with this prefix; empty means all.
 	Prefix string `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
-	// 1 to 1,000; 0 means 100.
+	// The maximum number of results per page: 1 to 1,000; 0 means 100.
 	PageSize int32 `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	// The next_page_token of the previous page; empty means the first page.
 	PageToken string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
@@ -2091,9 +2093,9 @@ func (x *ListSubjectsRequest) GetOneLevel() bool {
 
 type ListSubjectsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Sorted by name. A page may have fewer subjects than requested, or none, even if more pages follow.
+	// The subjects, sorted by name. A page may contain fewer subjects than requested, or none, even if more pages follow.
 	Subjects []*SubjectDescription `protobuf:"bytes,1,rep,name=subjects,proto3" json:"subjects,omitempty"`
-	// Empty if this is the last page.
+	// The token for requesting the next page; empty on the last page.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	// Only for one_level: the prefixes of the next level, such as "orders.eu.", sorted. They count toward the page size.
 	Branches      []string `protobuf:"bytes,3,rep,name=branches,proto3" json:"branches,omitempty"`
@@ -2199,7 +2201,7 @@ func (x *DescribeSubjectRequest) GetSubject() string {
 type UpdateSubjectRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Subject string                 `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
-	// At least one must be set.
+	// The settings to change. At least one field must be set.
 	Settings      *SubjectSettings `protobuf:"bytes,2,opt,name=settings,proto3" json:"settings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2393,7 +2395,7 @@ func (x *DeleteSubjectRequest) GetSubject() string {
 
 type DeleteSubjectResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The ID that the next message would get.
+	// The ID that will be assigned to the next message published to the subject.
 	NextId        int64 `protobuf:"varint,1,opt,name=next_id,json=nextId,proto3" json:"next_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2456,12 +2458,12 @@ type GroupSettings struct {
 	// (default 10 min). Both values range from 1 ms to 24 hours. Random jitter adds up to 25 %.
 	RetryMinMillis *int64 `protobuf:"varint,6,opt,name=retry_min_millis,json=retryMinMillis,proto3,oneof" json:"retry_min_millis,omitempty"`
 	RetryMaxMillis *int64 `protobuf:"varint,7,opt,name=retry_max_millis,json=retryMaxMillis,proto3,oneof" json:"retry_max_millis,omitempty"`
-	// If true, a dead letter stops its subject until it is resent or dropped, or until a seek of the subject. Default
-	// false.
+	// If true, a dead letter stops its subject until it is resent or dropped, or until SeekGroup moves the group's
+	// position in that subject. Default false.
 	StopOnDeadLetter *bool `protobuf:"varint,8,opt,name=stop_on_dead_letter,json=stopOnDeadLetter,proto3,oneof" json:"stop_on_dead_letter,omitempty"`
-	// Enables fair scheduling. Subjects with the same first N tokens form a share, and the share with the fewest batches
-	// in flight is served first. For example, 2 gives each "jobs.TENANT" an equal part of the workers. 0 to 16; the
-	// default 0 serves the oldest message first. Cannot be changed.
+	// Enables fair scheduling. Subjects with the same first N tokens are scheduled together as one "share". The share
+	// with the fewest batches in flight is served first. For example, 2 gives each "jobs.TENANT" an equal fraction of the
+	// workers. 0 to 16; the default 0 serves the oldest message first. Cannot be changed.
 	FairnessDepth *int32 `protobuf:"varint,9,opt,name=fairness_depth,json=fairnessDepth,proto3,oneof" json:"fairness_depth,omitempty"`
 	// If true, workers receive no new messages, but can still settle leased messages. Default false.
 	Paused        *bool `protobuf:"varint,10,opt,name=paused,proto3,oneof" json:"paused,omitempty"`
@@ -2674,10 +2676,10 @@ type GroupDescription struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Name     string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Settings *GroupSettings         `protobuf:"bytes,2,opt,name=settings,proto3" json:"settings,omitempty"`
-	// Milliseconds since the Unix epoch.
+	// When the group was created, in milliseconds since the Unix epoch.
 	CreatedAtMillis int64 `protobuf:"varint,3,opt,name=created_at_millis,json=createdAtMillis,proto3" json:"created_at_millis,omitempty"`
 	// The number of unsettled messages, including those in flight. Expired messages, and reserved IDs between messages,
-	// count until a worker has passed them. The count is incomplete while `searching` is true.
+	// are counted until delivery has advanced past them. The count is incomplete while `searching` is true.
 	Backlog int64 `protobuf:"varint,4,opt,name=backlog,proto3" json:"backlog,omitempty"`
 	// How long the oldest unsettled message has been due; 0 if no message is due. Measured every 5 s, and on each
 	// DescribeGroup call.
@@ -2870,7 +2872,7 @@ func (x *ListWorkersRequest) GetGroup() string {
 
 type ListWorkersResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// At most 1,000.
+	// The group's workers. At most 1,000 are returned.
 	Workers       []*WorkerDescription `protobuf:"bytes,1,rep,name=workers,proto3" json:"workers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2997,7 +2999,7 @@ type HeldMessage struct {
 	Subject string                 `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
 	Id      int64                  `protobuf:"varint,2,opt,name=id,proto3" json:"id,omitempty"`
 	Attempt int32                  `protobuf:"varint,3,opt,name=attempt,proto3" json:"attempt,omitempty"`
-	// How long the worker has held the message. Restarts at a leader election.
+	// How long the worker has held the message. Reset by a leader election.
 	HeldMillis    int64 `protobuf:"varint,4,opt,name=held_millis,json=heldMillis,proto3" json:"held_millis,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3064,7 +3066,7 @@ func (x *HeldMessage) GetHeldMillis() int64 {
 type ListRetriesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Group string                 `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
-	// 1 to 1,000; 0 means 100.
+	// The maximum number of results per page: 1 to 1,000; 0 means 100.
 	PageSize int32 `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	// The next_page_token of the previous page; empty means the first page.
 	PageToken     string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
@@ -3126,7 +3128,7 @@ func (x *ListRetriesRequest) GetPageToken() string {
 type ListRetriesResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Retries []*Retry               `protobuf:"bytes,1,rep,name=retries,proto3" json:"retries,omitempty"`
-	// Empty if this is the last page.
+	// The token for requesting the next page; empty on the last page.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3343,13 +3345,14 @@ func (x *ListPositionsResponse) GetPositions() []*Position {
 	return nil
 }
 
-// A group's position in a subject. The lowest next_id of all groups limits what remove_settled can remove.
+// A group's position in a subject. The remove_settled policy removes only messages below the lowest next_id of all
+// groups.
 type Position struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Group string                 `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
 	// The lowest ID that the group has not settled.
 	NextId int64 `protobuf:"varint,2,opt,name=next_id,json=nextId,proto3" json:"next_id,omitempty"`
-	// As in GroupDescription.
+	// The number of unsettled messages in the subject; see GroupDescription.backlog.
 	Backlog int64 `protobuf:"varint,3,opt,name=backlog,proto3" json:"backlog,omitempty"`
 	// Whether a dead letter has stopped the subject.
 	Stopped       bool `protobuf:"varint,4,opt,name=stopped,proto3" json:"stopped,omitempty"`
@@ -3422,13 +3425,14 @@ type RetentionPolicy struct {
 	Subjects string `protobuf:"bytes,1,opt,name=subjects,proto3" json:"subjects,omitempty"`
 	// The limits, applied to each subject separately. A subject's own settings take precedence.
 	Limits *SubjectSettings `protobuf:"bytes,2,opt,name=limits,proto3" json:"limits,omitempty"`
-	// If true, removes a message a few seconds after all of its subject's groups have settled it and all earlier
-	// messages. Subjects without a group are unaffected, and subscribers are not considered.
+	// If true, settled messages are removed after a few seconds. A message qualifies once every group that consumes its
+	// subject has settled both the message and all earlier messages. Subjects without a group are unaffected, and
+	// subscribers are not considered.
 	RemoveSettled bool `protobuf:"varint,3,opt,name=remove_settled,json=removeSettled,proto3" json:"remove_settled,omitempty"`
-	// Forgets a subject that has no messages and no settings of its own, this many seconds after its last publish; 0
-	// means never. Must be at least limits.idempotencyWindow. New subjects of the pattern then start above the IDs of all
-	// forgotten subjects, so that no ID is reused. As a result, expected_last_id 0 no longer proves that a name was never
-	// used.
+	// How many seconds after its last publish an empty subject is forgotten; 0 means never. Subjects with their own
+	// settings are never forgotten. Must be at least limits.idempotencyWindow. To prevent ID reuse, message IDs in new
+	// subjects that match the pattern start above the highest ID of any forgotten subject. As a result, expected_last_id
+	// 0 no longer proves that a name was never used.
 	ForgetAfterSeconds int32 `protobuf:"varint,4,opt,name=forget_after_seconds,json=forgetAfterSeconds,proto3" json:"forget_after_seconds,omitempty"`
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
@@ -3494,8 +3498,8 @@ func (x *RetentionPolicy) GetForgetAfterSeconds() int32 {
 
 type SetRetentionRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// A cluster can have at most 256 policies. A new policy is inserted before the first policy whose pattern covers its
-	// pattern, or else appended.
+	// The policy to set. A cluster can have at most 256 policies. A new policy is inserted before the first policy whose
+	// pattern covers the new pattern, or appended if there is no such policy.
 	Policy *RetentionPolicy `protobuf:"bytes,1,opt,name=policy,proto3" json:"policy,omitempty"`
 	// If true, changes nothing, and returns what the policy would remove now.
 	DryRun        bool `protobuf:"varint,2,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
@@ -3547,12 +3551,12 @@ func (x *SetRetentionRequest) GetDryRun() bool {
 	return false
 }
 
-// Only set for a dry run.
+// The result of a dry run. Empty for other requests.
 type SetRetentionResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The number of existing subjects that would follow the policy.
 	Subjects int64 `protobuf:"varint,1,opt,name=subjects,proto3" json:"subjects,omitempty"`
-	// What the policy would remove from these subjects. The byte count is an estimate.
+	// The number and estimated size of the messages that the policy would remove.
 	RemovedMessages   int64 `protobuf:"varint,2,opt,name=removed_messages,json=removedMessages,proto3" json:"removed_messages,omitempty"`
 	RemovedBytes      int64 `protobuf:"varint,3,opt,name=removed_bytes,json=removedBytes,proto3" json:"removed_bytes,omitempty"`
 	ForgottenSubjects int64 `protobuf:"varint,4,opt,name=forgotten_subjects,json=forgottenSubjects,proto3" json:"forgotten_subjects,omitempty"`
@@ -3666,8 +3670,8 @@ func (*ListRetentionRequest) Descriptor() ([]byte, []int) {
 type ListRetentionResponse struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Policies []*RetentionPolicy     `protobuf:"bytes,1,rep,name=policies,proto3" json:"policies,omitempty"`
-	// True from a disaster recovery until ResumeRetention. Meanwhile, neither policies nor subject settings remove
-	// messages.
+	// Whether retention is paused. A disaster recovery pauses retention until ResumeRetention is called. While it is
+	// paused, neither policies nor subject settings remove messages.
 	Paused        bool `protobuf:"varint,2,opt,name=paused,proto3" json:"paused,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3719,7 +3723,7 @@ func (x *ListRetentionResponse) GetPaused() bool {
 
 type DeleteRetentionRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The pattern, exactly as in the policy.
+	// The pattern of the policy to delete. Must match exactly.
 	Subjects      string `protobuf:"bytes,1,opt,name=subjects,proto3" json:"subjects,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3872,10 +3876,10 @@ func (*ResumeRetentionResponse) Descriptor() ([]byte, []int) {
 
 type CreateGroupRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// 1 to 64 letters, digits, '.', '_' and '-'.
+	// The group name: 1 to 64 letters, digits, '.', '_' and '-'.
 	Name     string         `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Settings *GroupSettings `protobuf:"bytes,2,opt,name=settings,proto3" json:"settings,omitempty"`
-	// Ignored if the group exists.
+	// The group's start position. Ignored if the group already exists.
 	Start         *GroupStart `protobuf:"bytes,3,opt,name=start,proto3" json:"start,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3934,7 +3938,7 @@ func (x *CreateGroupRequest) GetStart() *GroupStart {
 
 type ListGroupsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// 1 to 1,000; 0 means 100.
+	// The maximum number of results per page: 1 to 1,000; 0 means 100.
 	PageSize int32 `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	// The next_page_token of the previous page; empty means the first page.
 	PageToken     string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
@@ -3989,7 +3993,7 @@ func (x *ListGroupsRequest) GetPageToken() string {
 type ListGroupsResponse struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Groups []*GroupDescription    `protobuf:"bytes,1,rep,name=groups,proto3" json:"groups,omitempty"`
-	// Empty if this is the last page.
+	// The token for requesting the next page; empty on the last page.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4086,7 +4090,7 @@ func (x *DescribeGroupRequest) GetName() string {
 type UpdateGroupRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// At least one must be set.
+	// The settings to change. At least one field must be set.
 	Settings      *GroupSettings `protobuf:"bytes,2,opt,name=settings,proto3" json:"settings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4370,12 +4374,12 @@ type DeadLetter struct {
 	Attempts int32                  `protobuf:"varint,3,opt,name=attempts,proto3" json:"attempts,omitempty"`
 	// Why the last attempt failed.
 	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
-	// The worker of the last attempt.
+	// The worker that made the last attempt.
 	Worker string `protobuf:"bytes,5,opt,name=worker,proto3" json:"worker,omitempty"`
-	// Milliseconds since the Unix epoch.
+	// When the message was published, in milliseconds since the Unix epoch.
 	PublishedAtMillis    int64 `protobuf:"varint,6,opt,name=published_at_millis,json=publishedAtMillis,proto3" json:"published_at_millis,omitempty"`
 	DeadLetteredAtMillis int64 `protobuf:"varint,7,opt,name=dead_lettered_at_millis,json=deadLetteredAtMillis,proto3" json:"dead_lettered_at_millis,omitempty"`
-	// Set only by ReadDeadLetter.
+	// The message body. Set only by ReadDeadLetter.
 	Body          []byte            `protobuf:"bytes,8,opt,name=body,proto3" json:"body,omitempty"`
 	Headers       map[string]string `protobuf:"bytes,9,rep,name=headers,proto3" json:"headers,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
@@ -4478,7 +4482,7 @@ func (x *DeadLetter) GetHeaders() map[string]string {
 type ListDeadLettersRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Group string                 `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
-	// 1 to 1,000; 0 means 100.
+	// The maximum number of results per page: 1 to 1,000; 0 means 100.
 	PageSize int32 `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	// The next_page_token of the previous page; empty means the first page.
 	PageToken string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
@@ -4557,9 +4561,10 @@ func (x *ListDeadLettersRequest) GetReasonContains() string {
 
 type ListDeadLettersResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// A call examines at most 1,000 dead letters. With a filter, a page may be short or empty even if more pages follow.
+	// The matching dead letters. A call examines at most 1,000 dead letters. With a filter, a page may be short or empty
+	// even if more pages follow.
 	DeadLetters []*DeadLetter `protobuf:"bytes,1,rep,name=dead_letters,json=deadLetters,proto3" json:"dead_letters,omitempty"`
-	// Empty if this is the last page.
+	// The token for requesting the next page; empty on the last page.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4811,14 +4816,15 @@ func (x *AccessPolicy) GetTenants() []*Tenant {
 	return nil
 }
 
-// A key is "rbk_" and 256 random bits in URL-safe Base64. Its creator keeps it; the cluster stores only its hash.
+// An API key: "rbk_" followed by 256 random bits in URL-safe Base64. The cluster stores only a hash, so the creator
+// must save the key.
 type ApiKey struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// 1 to 64 letters, digits, '.', '_' and '-'.
+	// The key name: 1 to 64 letters, digits, '.', '_' and '-'.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// The SHA-256 of the key's text. Empty in responses.
 	Sha256 []byte `protobuf:"bytes,2,opt,name=sha256,proto3" json:"sha256,omitempty"`
-	// Milliseconds since the Unix epoch; 0 means never.
+	// When the key expires, in milliseconds since the Unix epoch; 0 means never.
 	ExpiresAtMillis int64 `protobuf:"varint,3,opt,name=expires_at_millis,json=expiresAtMillis,proto3" json:"expires_at_millis,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -4877,7 +4883,7 @@ func (x *ApiKey) GetExpiresAtMillis() int64 {
 
 type Permission struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// "key:NAME", "cert:NAME", "ISSUER:SUB" or "ISSUER.CLAIM:VALUE".
+	// The principal that is granted the permission: "key:NAME", "cert:NAME", "ISSUER:SUB" or "ISSUER.CLAIM:VALUE".
 	Principal string   `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
 	Actions   []Action `protobuf:"varint,2,rep,packed,name=actions,proto3,enum=broker.admin.Action" json:"actions,omitempty"`
 	// A subject pattern: "*" matches one token, and a trailing ">" matches one or more.
@@ -4937,19 +4943,20 @@ func (x *Permission) GetSubjects() string {
 	return ""
 }
 
-// A set of subjects with quotas. In a change, an absent field keeps its value. 0 removes a quota.
+// A set of subjects with quotas. In an update, an absent field keeps its value. 0 removes a quota.
 type Tenant struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Patterns that end with ">" and have no "*". They must not overlap any other tenant pattern.
+	// The tenant's subject patterns. Each must end with ">", contain no "*", and overlap no other tenant pattern.
 	Subjects []string `protobuf:"bytes,2,rep,name=subjects,proto3" json:"subjects,omitempty"`
 	// The rate limit for publishes, broadcasts and ID reservations, per node.
 	MessagesPerSecond *int64 `protobuf:"varint,3,opt,name=messages_per_second,json=messagesPerSecond,proto3,oneof" json:"messages_per_second,omitempty"`
-	// The rate limit for the size of these requests, per node.
+	// The byte rate limit for publishes, broadcasts and ID reservations, per node.
 	BytesPerSecond *int64 `protobuf:"varint,4,opt,name=bytes_per_second,json=bytesPerSecond,proto3,oneof" json:"bytes_per_second,omitempty"`
-	// The sum of the subjects' stored_bytes, without local copies of archived messages.
+	// The storage quota. Limits the total stored_bytes of the tenant's subjects, excluding local copies of archived
+	// messages.
 	MaxStoredBytes *int64 `protobuf:"varint,5,opt,name=max_stored_bytes,json=maxStoredBytes,proto3,oneof" json:"max_stored_bytes,omitempty"`
-	// At most 100,000.
+	// The maximum number of subjects, up to 100,000.
 	MaxSubjects *int64 `protobuf:"varint,6,opt,name=max_subjects,json=maxSubjects,proto3,oneof" json:"max_subjects,omitempty"`
 	// The subscription limit, per node.
 	MaxSubscriptions *int64 `protobuf:"varint,7,opt,name=max_subscriptions,json=maxSubscriptions,proto3,oneof" json:"max_subscriptions,omitempty"`
@@ -5187,7 +5194,7 @@ type ChangeAccessRequest_CreateKey struct {
 }
 
 type ChangeAccessRequest_RevokeKey struct {
-	// The name of a key. Its permissions are removed, too.
+	// The name of the API key to revoke. The key's permissions are also removed.
 	RevokeKey string `protobuf:"bytes,2,opt,name=revoke_key,json=revokeKey,proto3,oneof"`
 }
 
@@ -5272,7 +5279,7 @@ type CheckAccessRequest struct {
 	Action Action                 `protobuf:"varint,1,opt,name=action,proto3,enum=broker.admin.Action" json:"action,omitempty"`
 	// A subject or a pattern.
 	Subjects string `protobuf:"bytes,2,opt,name=subjects,proto3" json:"subjects,omitempty"`
-	// Empty means the caller. Only administrators may check other principals.
+	// The principal to check; empty means the caller. Only administrators may check other principals.
 	Principal     string `protobuf:"bytes,3,opt,name=principal,proto3" json:"principal,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5331,7 +5338,7 @@ func (x *CheckAccessRequest) GetPrincipal() string {
 
 type CheckAccessResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Whether one permission covers all of the subjects.
+	// Whether a single permission allows the action on all of the subjects.
 	Allowed bool `protobuf:"varint,1,opt,name=allowed,proto3" json:"allowed,omitempty"`
 	// The names that were checked: the principal's name, followed by the names derived from its claims.
 	Principals    []string `protobuf:"bytes,2,rep,name=principals,proto3" json:"principals,omitempty"`
@@ -5537,7 +5544,7 @@ func (x *Checkpoint) GetOriginId() string {
 type CheckpointFile struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Files with the same tag have the same content, even across checkpoints.
+	// Identifies the file content. Files with the same tag are identical, even across checkpoints.
 	Tag           string `protobuf:"bytes,2,opt,name=tag,proto3" json:"tag,omitempty"`
 	Bytes         int64  `protobuf:"varint,3,opt,name=bytes,proto3" json:"bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -5657,7 +5664,7 @@ func (x *ReadCheckpointRequest) GetOffset() int64 {
 
 type ReadCheckpointResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Empty at the end of the file.
+	// The bytes read; empty at the end of the file.
 	Content       []byte `protobuf:"bytes,1,opt,name=content,proto3" json:"content,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5782,12 +5789,14 @@ func (*DeleteCheckpointResponse) Descriptor() ([]byte, []int) {
 
 type ReadLogRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The cluster ID from the checkpoint that these entries follow. A different cluster responds with LOG_DROPPED.
+	// The cluster ID from the checkpoint that precedes the requested entries. The call fails with LOG_DROPPED if the
+	// current cluster ID differs.
 	ClusterId  string `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
 	Shard      int32  `protobuf:"varint,2,opt,name=shard,proto3" json:"shard,omitempty"`
 	AfterIndex int64  `protobuf:"varint,3,opt,name=after_index,json=afterIndex,proto3" json:"after_index,omitempty"`
-	// The shard count known to the caller: the number of shards in its backup, or the highest new_shard that it has read
-	// from this log plus 1, whichever is greater. 0 is accepted only before the first split.
+	// The shard count known to the caller. This is the greater of two values: the number of shards in the caller's
+	// backup, and 1 plus the highest new_shard that the caller has read from this log. 0 is accepted only before the
+	// first split.
 	Shards        int32 `protobuf:"varint,4,opt,name=shards,proto3" json:"shards,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5853,11 +5862,12 @@ func (x *ReadLogRequest) GetShards() int32 {
 
 type ReadLogResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// At most a few megabytes, unless a single entry is larger. Entries that do not change the store are omitted.
+	// The committed entries, limited to a few megabytes, unless a single entry is larger. Entries that do not change the
+	// store are omitted.
 	Entries []*CommittedEntry `protobuf:"bytes,1,rep,name=entries,proto3" json:"entries,omitempty"`
-	// The after_index of the next request.
+	// The value to pass as after_index in the next request.
 	LastIndex int64 `protobuf:"varint,2,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"`
-	// The caller now has everything that was acknowledged until this time, in milliseconds since the Unix epoch; 0 if
+	// The time up to which all acknowledged writes have now been returned, in milliseconds since the Unix epoch; 0 if
 	// more entries are available.
 	CompleteUntilMillis int64 `protobuf:"varint,3,opt,name=complete_until_millis,json=completeUntilMillis,proto3" json:"complete_until_millis,omitempty"`
 	// If not 0, the last entry split the shard and created this new shard, whose log starts after last_index.
@@ -5987,7 +5997,7 @@ func (x *CommittedEntry) GetContent() []byte {
 
 type RecordBackupRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Milliseconds since the Unix epoch.
+	// The latest point in time that the backup can restore, in milliseconds since the Unix epoch.
 	UntilMillis   int64 `protobuf:"varint,1,opt,name=until_millis,json=untilMillis,proto3" json:"until_millis,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6219,14 +6229,14 @@ func (x *StorageCheck) GetDetail() string {
 type ShardStorage struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Shard int32                  `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
-	// Whether this node is comparing the shard with Cassandra, and copying what Cassandra lacks.
+	// Whether this node is comparing the shard with Cassandra and copying missing messages to Cassandra.
 	Resynchronizing bool `protobuf:"varint,2,opt,name=resynchronizing,proto3" json:"resynchronizing,omitempty"`
-	// The progress of the resynchronization: the size of the messages that were compared, and of those that were copied.
+	// The resynchronization progress: the number of message bytes compared and copied so far.
 	VerifiedBytes int64 `protobuf:"varint,3,opt,name=verified_bytes,json=verifiedBytes,proto3" json:"verified_bytes,omitempty"`
 	CopiedBytes   int64 `protobuf:"varint,4,opt,name=copied_bytes,json=copiedBytes,proto3" json:"copied_bytes,omitempty"`
-	// The number of lost messages found so far: messages that Cassandra does not return and that have no local copy.
+	// The number of lost messages found so far. A message is lost if it is missing from Cassandra and has no local copy.
 	LostMessages int64 `protobuf:"varint,5,opt,name=lost_messages,json=lostMessages,proto3" json:"lost_messages,omitempty"`
-	// The first 1,000 ranges of these messages.
+	// The ID ranges of the lost messages, limited to the first 1,000 ranges.
 	Lost          []*MessageIdRange `protobuf:"bytes,6,rep,name=lost,proto3" json:"lost,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6308,7 +6318,7 @@ type MessageIdRange struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Subject string                 `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
 	FromId  int64                  `protobuf:"varint,2,opt,name=from_id,json=fromId,proto3" json:"from_id,omitempty"`
-	// Inclusive.
+	// The last ID of the range, inclusive.
 	ToId          int64 `protobuf:"varint,3,opt,name=to_id,json=toId,proto3" json:"to_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6501,7 +6511,7 @@ func (x *SkipLostMessagesRequest) GetRange() *MessageIdRange {
 
 type SkipLostMessagesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The number of skipped messages. Repeat the call for a range whose messages have many different lifetimes.
+	// The number of skipped messages. A range whose messages have many different lifetimes may require several calls.
 	Skipped       int64 `protobuf:"varint,1,opt,name=skipped,proto3" json:"skipped,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

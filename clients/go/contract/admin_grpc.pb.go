@@ -66,28 +66,29 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 type AdminClient interface {
-	// Describes this node, the members that it knows, and its own replicas. A node may not have a replica of every shard:
-	// call each member to see the whole cluster.
+	// Describes this node, its view of the membership, and its local replicas. A node may not have a replica of every
+	// shard: call each member to see the whole cluster.
 	DescribeNode(ctx context.Context, in *DescribeNodeRequest, opts ...grpc.CallOption) (*NodeDescription, error)
 	// Transfers the leadership of a shard to another member. This node must lead the shard.
 	TransferLeadership(ctx context.Context, in *TransferLeadershipRequest, opts ...grpc.CallOption) (*TransferLeadershipResponse, error)
 	// Lists the subscriptions on this node, sorted by descending lag.
 	ListSubscriptions(ctx context.Context, in *ListSubscriptionsRequest, opts ...grpc.CallOption) (*ListSubscriptionsResponse, error)
-	// Describes the cluster map, as this node knows it, and the shards whose replicas will move.
+	// Returns this node's view of the cluster map, and the shards with pending replica moves.
 	DescribeCluster(ctx context.Context, in *DescribeClusterRequest, opts ...grpc.CallOption) (*ClusterDescription, error)
 	// Changes the cluster map. Any node accepts the call, and responds as soon as the map is changed. The replicas then
 	// move; DescribeCluster shows the progress. Errors: NOT_FOUND (MEMBER_UNKNOWN), FAILED_PRECONDITION (MOVE_REFUSED,
 	// LEVEL_UNSUPPORTED).
 	ChangeCluster(ctx context.Context, in *ChangeClusterRequest, opts ...grpc.CallOption) (*ClusterDescription, error)
-	// Creates a subject with its own settings, before the first publish. Fails with ALREADY_EXISTS (SUBJECT_EXISTS) if it
-	// exists. This call is optional: the first publish on a new subject creates it with the default settings.
+	// Creates a subject with its own settings, before the first publish. Fails with ALREADY_EXISTS (SUBJECT_EXISTS) if
+	// the subject already exists. This call is optional: the first publish to a new subject creates it with the default
+	// settings.
 	CreateSubject(ctx context.Context, in *CreateSubjectRequest, opts ...grpc.CallOption) (*SubjectDescription, error)
 	// Lists subjects in pages, sorted by the UTF-8 bytes of their names.
 	ListSubjects(ctx context.Context, in *ListSubjectsRequest, opts ...grpc.CallOption) (*ListSubjectsResponse, error)
-	// Describes one subject, including everything acknowledged before the call. Fails with NOT_FOUND (SUBJECT_NOT_FOUND)
-	// if it does not exist.
+	// Describes a subject. The result reflects all writes acknowledged before the call. Fails with NOT_FOUND
+	// (SUBJECT_NOT_FOUND) if the subject does not exist.
 	DescribeSubject(ctx context.Context, in *DescribeSubjectRequest, opts ...grpc.CallOption) (*SubjectDescription, error)
-	// Changes the settings that are set in the request, and keeps the others.
+	// Updates a subject's settings. Unset fields are left unchanged.
 	UpdateSubject(ctx context.Context, in *UpdateSubjectRequest, opts ...grpc.CallOption) (*SubjectDescription, error)
 	// Removes a subject's messages, either all of them or up to an ID. The ID sequence is not reset. Other nodes apply
 	// the purge shortly afterwards, and disk space is reclaimed in the background.
@@ -97,21 +98,22 @@ type AdminClient interface {
 	// until they expire: a retried publish of a deleted message still returns its ID.
 	DeleteSubject(ctx context.Context, in *DeleteSubjectRequest, opts ...grpc.CallOption) (*DeleteSubjectResponse, error)
 	// Creates a consumer group: a work queue over a set of subjects, shared by workers. Applications may call this at
-	// every startup, because an existing group with the same subjects, ordering and fairness depth is left unchanged,
-	// even if an operator has changed its other settings. Errors: INVALID_ARGUMENT (GROUP_INVALID), ALREADY_EXISTS
-	// (GROUP_EXISTS).
+	// every startup. If the group already exists with the same subjects, ordering and fairness depth, it is left
+	// unchanged, even if an operator has changed its other settings. Errors: INVALID_ARGUMENT (GROUP_INVALID),
+	// ALREADY_EXISTS (GROUP_EXISTS).
 	CreateGroup(ctx context.Context, in *CreateGroupRequest, opts ...grpc.CallOption) (*GroupDescription, error)
 	// Lists groups in pages, sorted by name.
 	ListGroups(ctx context.Context, in *ListGroupsRequest, opts ...grpc.CallOption) (*ListGroupsResponse, error)
 	// Describes a group. This and the following methods fail with NOT_FOUND (GROUP_NOT_FOUND) if the group does not
 	// exist.
 	DescribeGroup(ctx context.Context, in *DescribeGroupRequest, opts ...grpc.CallOption) (*GroupDescription, error)
-	// Changes the settings that are set in the request, and keeps the others. Also pauses and resumes a group.
+	// Updates a group's settings. Unset fields are left unchanged. Also used to pause and resume a group.
 	UpdateGroup(ctx context.Context, in *UpdateGroupRequest, opts ...grpc.CallOption) (*GroupDescription, error)
 	// Moves a group's position backward or forward, in all subjects or in one. Workers lose their leases on the affected
 	// subjects, and attempt numbers restart at 1. Dead letters are kept.
 	SeekGroup(ctx context.Context, in *SeekGroupRequest, opts ...grpc.CallOption) (*GroupDescription, error)
-	// Deletes a group with its dead letters, and ends the streams of its workers. The subjects keep their messages.
+	// Deletes a group and its dead letters, and closes its workers' streams. The messages in its subjects are not
+	// deleted.
 	DeleteGroup(ctx context.Context, in *DeleteGroupRequest, opts ...grpc.CallOption) (*DeleteGroupResponse, error)
 	// Lists a group's workers, sorted by name, with the messages that they hold.
 	ListWorkers(ctx context.Context, in *ListWorkersRequest, opts ...grpc.CallOption) (*ListWorkersResponse, error)
@@ -120,7 +122,7 @@ type AdminClient interface {
 	// Lists a group's dead letters in pages, sorted by subject and ID, without bodies and headers.
 	ListDeadLetters(ctx context.Context, in *ListDeadLettersRequest, opts ...grpc.CallOption) (*ListDeadLettersResponse, error)
 	// Returns a dead letter with its body and headers. This and the following methods fail with NOT_FOUND
-	// (DEAD_LETTER_NOT_FOUND) if it does not exist.
+	// (DEAD_LETTER_NOT_FOUND) if the dead letter does not exist.
 	ReadDeadLetter(ctx context.Context, in *DeadLetterRequest, opts ...grpc.CallOption) (*DeadLetter, error)
 	// Atomically removes a dead letter and redelivers it to its group. Other groups and subscribers do not receive it. A
 	// dead letter that stopped its subject keeps its ID and position. Any other dead letter gets the subject's next ID,
@@ -138,26 +140,28 @@ type AdminClient interface {
 	// Deletes the retention policy of a pattern. Its subjects then follow the next policy that matches them, if any.
 	// Errors: NOT_FOUND (RETENTION_NOT_FOUND).
 	DeleteRetention(ctx context.Context, in *DeleteRetentionRequest, opts ...grpc.CallOption) (*DeleteRetentionResponse, error)
-	// Resumes retention, which a disaster recovery pauses. Requires the permission to administer all subjects.
+	// Resumes retention enforcement after a disaster recovery has paused it. Requires the permission to administer all
+	// subjects.
 	ResumeRetention(ctx context.Context, in *ResumeRetentionRequest, opts ...grpc.CallOption) (*ResumeRetentionResponse, error)
 	// Describes the API keys, permissions and tenants.
 	DescribeAccess(ctx context.Context, in *DescribeAccessRequest, opts ...grpc.CallOption) (*AccessPolicy, error)
-	// Changes a key, a permission or a tenant. Responds once all reachable nodes have applied the change, including to
-	// open streams. Errors: INVALID_ARGUMENT (POLICY_INVALID), NOT_FOUND (NOT_IN_POLICY).
+	// Changes an API key, a permission or a tenant. Responds once all reachable nodes have applied the change, including
+	// to open streams. Errors: INVALID_ARGUMENT (POLICY_INVALID), NOT_FOUND (NOT_IN_POLICY).
 	ChangeAccess(ctx context.Context, in *ChangeAccessRequest, opts ...grpc.CallOption) (*ChangeAccessResponse, error)
 	// Returns whether the caller, or another principal, is authorized for an action.
 	CheckAccess(ctx context.Context, in *CheckAccessRequest, opts ...grpc.CallOption) (*CheckAccessResponse, error)
-	// Creates a checkpoint of this node's replica of a shard for a backup. It contains everything acknowledged before the
-	// call. The node deletes the checkpoint if nothing reads it for ten minutes, or if its disk is nearly full. Errors:
-	// UNAVAILABLE (REPLICA_UNAVAILABLE) without a replica, FAILED_PRECONDITION (BACKUP_REFUSED).
+	// Creates a checkpoint of this node's replica of a shard for a backup. The checkpoint contains everything
+	// acknowledged before the call. The node deletes the checkpoint if nothing reads it for ten minutes, or if the node's
+	// disk is nearly full. Errors: UNAVAILABLE (REPLICA_UNAVAILABLE) if the node has no replica, FAILED_PRECONDITION
+	// (BACKUP_REFUSED).
 	CreateCheckpoint(ctx context.Context, in *CreateCheckpointRequest, opts ...grpc.CallOption) (*Checkpoint, error)
 	// Reads up to 1 MiB of a checkpoint file, on the node that created the checkpoint. Errors: NOT_FOUND
 	// (CHECKPOINT_NOT_FOUND).
 	ReadCheckpoint(ctx context.Context, in *ReadCheckpointRequest, opts ...grpc.CallOption) (*ReadCheckpointResponse, error)
-	// Deletes a checkpoint, if this node still has it.
+	// Deletes a checkpoint from this node, if it still exists.
 	DeleteCheckpoint(ctx context.Context, in *DeleteCheckpointRequest, opts ...grpc.CallOption) (*DeleteCheckpointResponse, error)
 	// Reads committed entries from this node's replica of a shard. Log compaction does not wait for readers. Errors:
-	// NOT_FOUND (LOG_DROPPED) if the replica no longer has the next entry.
+	// NOT_FOUND (LOG_DROPPED) if the next entry has been removed from the replica's log.
 	ReadLog(ctx context.Context, in *ReadLogRequest, opts ...grpc.CallOption) (*ReadLogResponse, error)
 	// Records the latest point in time that a backup can restore. Every node exports the most recent value as a metric.
 	RecordBackup(ctx context.Context, in *RecordBackupRequest, opts ...grpc.CallOption) (*RecordBackupResponse, error)
@@ -165,11 +169,12 @@ type AdminClient interface {
 	// leader has the most complete status. Fails with ARCHIVE_DISABLED on a node without an archive, as do the next two
 	// calls.
 	CheckStorage(ctx context.Context, in *CheckStorageRequest, opts ...grpc.CallOption) (*CheckStorageResponse, error)
-	// Returns the scripts with which an administrator prepares both databases for users without schema privileges.
+	// Returns the Cassandra and PostgreSQL schema scripts. An administrator runs them if the broker's database users lack
+	// schema privileges.
 	DescribeSchema(ctx context.Context, in *DescribeSchemaRequest, opts ...grpc.CallOption) (*DescribeSchemaResponse, error)
 	// Skips messages that Cassandra has lost, so that subscribers and groups can continue. This cannot be undone. The
-	// call stops at the first message in the range that Cassandra returns, and never skips a message that has a local
-	// copy.
+	// call stops at the first message in the range that is still readable from Cassandra, and never skips a message that
+	// has a local copy.
 	SkipLostMessages(ctx context.Context, in *SkipLostMessagesRequest, opts ...grpc.CallOption) (*SkipLostMessagesResponse, error)
 }
 
@@ -575,28 +580,29 @@ func (c *adminClient) SkipLostMessages(ctx context.Context, in *SkipLostMessages
 // All implementations must embed UnimplementedAdminServer
 // for forward compatibility.
 type AdminServer interface {
-	// Describes this node, the members that it knows, and its own replicas. A node may not have a replica of every shard:
-	// call each member to see the whole cluster.
+	// Describes this node, its view of the membership, and its local replicas. A node may not have a replica of every
+	// shard: call each member to see the whole cluster.
 	DescribeNode(context.Context, *DescribeNodeRequest) (*NodeDescription, error)
 	// Transfers the leadership of a shard to another member. This node must lead the shard.
 	TransferLeadership(context.Context, *TransferLeadershipRequest) (*TransferLeadershipResponse, error)
 	// Lists the subscriptions on this node, sorted by descending lag.
 	ListSubscriptions(context.Context, *ListSubscriptionsRequest) (*ListSubscriptionsResponse, error)
-	// Describes the cluster map, as this node knows it, and the shards whose replicas will move.
+	// Returns this node's view of the cluster map, and the shards with pending replica moves.
 	DescribeCluster(context.Context, *DescribeClusterRequest) (*ClusterDescription, error)
 	// Changes the cluster map. Any node accepts the call, and responds as soon as the map is changed. The replicas then
 	// move; DescribeCluster shows the progress. Errors: NOT_FOUND (MEMBER_UNKNOWN), FAILED_PRECONDITION (MOVE_REFUSED,
 	// LEVEL_UNSUPPORTED).
 	ChangeCluster(context.Context, *ChangeClusterRequest) (*ClusterDescription, error)
-	// Creates a subject with its own settings, before the first publish. Fails with ALREADY_EXISTS (SUBJECT_EXISTS) if it
-	// exists. This call is optional: the first publish on a new subject creates it with the default settings.
+	// Creates a subject with its own settings, before the first publish. Fails with ALREADY_EXISTS (SUBJECT_EXISTS) if
+	// the subject already exists. This call is optional: the first publish to a new subject creates it with the default
+	// settings.
 	CreateSubject(context.Context, *CreateSubjectRequest) (*SubjectDescription, error)
 	// Lists subjects in pages, sorted by the UTF-8 bytes of their names.
 	ListSubjects(context.Context, *ListSubjectsRequest) (*ListSubjectsResponse, error)
-	// Describes one subject, including everything acknowledged before the call. Fails with NOT_FOUND (SUBJECT_NOT_FOUND)
-	// if it does not exist.
+	// Describes a subject. The result reflects all writes acknowledged before the call. Fails with NOT_FOUND
+	// (SUBJECT_NOT_FOUND) if the subject does not exist.
 	DescribeSubject(context.Context, *DescribeSubjectRequest) (*SubjectDescription, error)
-	// Changes the settings that are set in the request, and keeps the others.
+	// Updates a subject's settings. Unset fields are left unchanged.
 	UpdateSubject(context.Context, *UpdateSubjectRequest) (*SubjectDescription, error)
 	// Removes a subject's messages, either all of them or up to an ID. The ID sequence is not reset. Other nodes apply
 	// the purge shortly afterwards, and disk space is reclaimed in the background.
@@ -606,21 +612,22 @@ type AdminServer interface {
 	// until they expire: a retried publish of a deleted message still returns its ID.
 	DeleteSubject(context.Context, *DeleteSubjectRequest) (*DeleteSubjectResponse, error)
 	// Creates a consumer group: a work queue over a set of subjects, shared by workers. Applications may call this at
-	// every startup, because an existing group with the same subjects, ordering and fairness depth is left unchanged,
-	// even if an operator has changed its other settings. Errors: INVALID_ARGUMENT (GROUP_INVALID), ALREADY_EXISTS
-	// (GROUP_EXISTS).
+	// every startup. If the group already exists with the same subjects, ordering and fairness depth, it is left
+	// unchanged, even if an operator has changed its other settings. Errors: INVALID_ARGUMENT (GROUP_INVALID),
+	// ALREADY_EXISTS (GROUP_EXISTS).
 	CreateGroup(context.Context, *CreateGroupRequest) (*GroupDescription, error)
 	// Lists groups in pages, sorted by name.
 	ListGroups(context.Context, *ListGroupsRequest) (*ListGroupsResponse, error)
 	// Describes a group. This and the following methods fail with NOT_FOUND (GROUP_NOT_FOUND) if the group does not
 	// exist.
 	DescribeGroup(context.Context, *DescribeGroupRequest) (*GroupDescription, error)
-	// Changes the settings that are set in the request, and keeps the others. Also pauses and resumes a group.
+	// Updates a group's settings. Unset fields are left unchanged. Also used to pause and resume a group.
 	UpdateGroup(context.Context, *UpdateGroupRequest) (*GroupDescription, error)
 	// Moves a group's position backward or forward, in all subjects or in one. Workers lose their leases on the affected
 	// subjects, and attempt numbers restart at 1. Dead letters are kept.
 	SeekGroup(context.Context, *SeekGroupRequest) (*GroupDescription, error)
-	// Deletes a group with its dead letters, and ends the streams of its workers. The subjects keep their messages.
+	// Deletes a group and its dead letters, and closes its workers' streams. The messages in its subjects are not
+	// deleted.
 	DeleteGroup(context.Context, *DeleteGroupRequest) (*DeleteGroupResponse, error)
 	// Lists a group's workers, sorted by name, with the messages that they hold.
 	ListWorkers(context.Context, *ListWorkersRequest) (*ListWorkersResponse, error)
@@ -629,7 +636,7 @@ type AdminServer interface {
 	// Lists a group's dead letters in pages, sorted by subject and ID, without bodies and headers.
 	ListDeadLetters(context.Context, *ListDeadLettersRequest) (*ListDeadLettersResponse, error)
 	// Returns a dead letter with its body and headers. This and the following methods fail with NOT_FOUND
-	// (DEAD_LETTER_NOT_FOUND) if it does not exist.
+	// (DEAD_LETTER_NOT_FOUND) if the dead letter does not exist.
 	ReadDeadLetter(context.Context, *DeadLetterRequest) (*DeadLetter, error)
 	// Atomically removes a dead letter and redelivers it to its group. Other groups and subscribers do not receive it. A
 	// dead letter that stopped its subject keeps its ID and position. Any other dead letter gets the subject's next ID,
@@ -647,26 +654,28 @@ type AdminServer interface {
 	// Deletes the retention policy of a pattern. Its subjects then follow the next policy that matches them, if any.
 	// Errors: NOT_FOUND (RETENTION_NOT_FOUND).
 	DeleteRetention(context.Context, *DeleteRetentionRequest) (*DeleteRetentionResponse, error)
-	// Resumes retention, which a disaster recovery pauses. Requires the permission to administer all subjects.
+	// Resumes retention enforcement after a disaster recovery has paused it. Requires the permission to administer all
+	// subjects.
 	ResumeRetention(context.Context, *ResumeRetentionRequest) (*ResumeRetentionResponse, error)
 	// Describes the API keys, permissions and tenants.
 	DescribeAccess(context.Context, *DescribeAccessRequest) (*AccessPolicy, error)
-	// Changes a key, a permission or a tenant. Responds once all reachable nodes have applied the change, including to
-	// open streams. Errors: INVALID_ARGUMENT (POLICY_INVALID), NOT_FOUND (NOT_IN_POLICY).
+	// Changes an API key, a permission or a tenant. Responds once all reachable nodes have applied the change, including
+	// to open streams. Errors: INVALID_ARGUMENT (POLICY_INVALID), NOT_FOUND (NOT_IN_POLICY).
 	ChangeAccess(context.Context, *ChangeAccessRequest) (*ChangeAccessResponse, error)
 	// Returns whether the caller, or another principal, is authorized for an action.
 	CheckAccess(context.Context, *CheckAccessRequest) (*CheckAccessResponse, error)
-	// Creates a checkpoint of this node's replica of a shard for a backup. It contains everything acknowledged before the
-	// call. The node deletes the checkpoint if nothing reads it for ten minutes, or if its disk is nearly full. Errors:
-	// UNAVAILABLE (REPLICA_UNAVAILABLE) without a replica, FAILED_PRECONDITION (BACKUP_REFUSED).
+	// Creates a checkpoint of this node's replica of a shard for a backup. The checkpoint contains everything
+	// acknowledged before the call. The node deletes the checkpoint if nothing reads it for ten minutes, or if the node's
+	// disk is nearly full. Errors: UNAVAILABLE (REPLICA_UNAVAILABLE) if the node has no replica, FAILED_PRECONDITION
+	// (BACKUP_REFUSED).
 	CreateCheckpoint(context.Context, *CreateCheckpointRequest) (*Checkpoint, error)
 	// Reads up to 1 MiB of a checkpoint file, on the node that created the checkpoint. Errors: NOT_FOUND
 	// (CHECKPOINT_NOT_FOUND).
 	ReadCheckpoint(context.Context, *ReadCheckpointRequest) (*ReadCheckpointResponse, error)
-	// Deletes a checkpoint, if this node still has it.
+	// Deletes a checkpoint from this node, if it still exists.
 	DeleteCheckpoint(context.Context, *DeleteCheckpointRequest) (*DeleteCheckpointResponse, error)
 	// Reads committed entries from this node's replica of a shard. Log compaction does not wait for readers. Errors:
-	// NOT_FOUND (LOG_DROPPED) if the replica no longer has the next entry.
+	// NOT_FOUND (LOG_DROPPED) if the next entry has been removed from the replica's log.
 	ReadLog(context.Context, *ReadLogRequest) (*ReadLogResponse, error)
 	// Records the latest point in time that a backup can restore. Every node exports the most recent value as a metric.
 	RecordBackup(context.Context, *RecordBackupRequest) (*RecordBackupResponse, error)
@@ -674,11 +683,12 @@ type AdminServer interface {
 	// leader has the most complete status. Fails with ARCHIVE_DISABLED on a node without an archive, as do the next two
 	// calls.
 	CheckStorage(context.Context, *CheckStorageRequest) (*CheckStorageResponse, error)
-	// Returns the scripts with which an administrator prepares both databases for users without schema privileges.
+	// Returns the Cassandra and PostgreSQL schema scripts. An administrator runs them if the broker's database users lack
+	// schema privileges.
 	DescribeSchema(context.Context, *DescribeSchemaRequest) (*DescribeSchemaResponse, error)
 	// Skips messages that Cassandra has lost, so that subscribers and groups can continue. This cannot be undone. The
-	// call stops at the first message in the range that Cassandra returns, and never skips a message that has a local
-	// copy.
+	// call stops at the first message in the range that is still readable from Cassandra, and never skips a message that
+	// has a local copy.
 	SkipLostMessages(context.Context, *SkipLostMessagesRequest) (*SkipLostMessagesResponse, error)
 	mustEmbedUnimplementedAdminServer()
 }

@@ -125,13 +125,13 @@ const (
 	GroupStatus_SUBJECTS_STOPPED GroupStatus_Idle = 2
 	// Messages are waiting for a retry or for their delivery time.
 	GroupStatus_WAITING GroupStatus_Idle = 3
-	// Workers hold all subjects that have work.
+	// All subjects with pending messages are currently leased to workers.
 	GroupStatus_SUBJECTS_BUSY GroupStatus_Idle = 4
 	// After the group's creation or a seek, the leader is still scanning existing subjects for work.
 	GroupStatus_SEARCHING GroupStatus_Idle = 5
 	// A new leader is waiting up to 10 s for the previous leader's workers to reconnect.
 	GroupStatus_NEW_LEADER GroupStatus_Idle = 6
-	// This worker holds as many batches as its concurrency allows, is draining, or does not read its stream.
+	// This worker holds as many batches as its concurrency allows, is draining, or is not reading its stream.
 	GroupStatus_WORKER_BUSY GroupStatus_Idle = 7
 	GroupStatus_PAUSED      GroupStatus_Idle = 8
 	// A shard has no leader that this node can reach.
@@ -202,20 +202,21 @@ type PublishRequest struct {
 	// Seconds until the message expires, counted from its acceptance by the leader. 0 means never, unless the subject has
 	// a default expiration (broker.admin). A negative value is rejected with INVALID_ARGUMENT.
 	ExpirationSeconds int32 `protobuf:"varint,3,opt,name=expirationSeconds,proto3" json:"expirationSeconds,omitempty"`
-	// Delivered unchanged with the message. Keys and values may total 16 KiB, and each key is 1 to 128 bytes long.
+	// The message headers, which are delivered unchanged. Keys and values may total 16 KiB, and each key is 1 to 128
+	// bytes long.
 	Headers map[string]string `protobuf:"bytes,4,rep,name=headers,proto3" json:"headers,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// Prevents duplicates: a retried publish with the same subject and key within an hour (setting
 	// limits.idempotencyWindow) returns the original ID. 1 to 128 bytes of UTF-8; empty disables deduplication. If you
 	// generate a key for every message, use "#", a unique prefix and a counter ("#kXb9-1", "#kXb9-2", …), which nodes
 	// store compactly.
 	IdempotencyKey string `protobuf:"bytes,5,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
-	// Makes the publish conditional: it succeeds only if this is the subject's highest ID, where 0 requires an unused
-	// subject. Otherwise it fails with FAILED_PRECONDITION / UNEXPECTED_LAST_ID. A retry with the same idempotency_key
-	// returns the original ID. Not supported by Broadcast.
+	// Makes the publish conditional: it succeeds only if this is the subject's highest ID. Use 0 to require an unused
+	// subject. On a mismatch, the publish fails with FAILED_PRECONDITION / UNEXPECTED_LAST_ID. A retry with the same
+	// idempotency_key returns the original ID. Not supported by Broadcast.
 	ExpectedLastId *int64 `protobuf:"varint,6,opt,name=expected_last_id,json=expectedLastId,proto3,oneof" json:"expected_last_id,omitempty"`
-	// Groups deliver the message no earlier than this many milliseconds after its acceptance; at most 366 days. In an
-	// ordered group, later messages of the subject wait for it. Subscribe and Fetch return it immediately. Not supported
-	// by Broadcast.
+	// The delivery delay. Groups deliver the message no earlier than this many milliseconds after its acceptance; at most
+	// 366 days. In an ordered group, later messages of the subject wait for it. Subscribe and Fetch return it
+	// immediately. Not supported by Broadcast.
 	DeliverAfterMillis int64 `protobuf:"varint,7,opt,name=deliver_after_millis,json=deliverAfterMillis,proto3" json:"deliver_after_millis,omitempty"`
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
@@ -550,7 +551,7 @@ type PublishResult struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The message's ID; 0 if it was rejected.
 	Id int64 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
-	// Why the message was rejected; absent if it was published. Has the same code and details as an error of Publish.
+	// Why the message was rejected; absent if it was published. Has the same code and details as a Publish error.
 	Error         *status.Status `protobuf:"bytes,2,opt,name=error,proto3" json:"error,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -617,9 +618,9 @@ type SubscribeRequest struct {
 	// messages. The server sends one when the stream has caught up with the head, and then at least every 10 s while it
 	// stays caught up. For a pattern, the first frame is a progress frame, so that the client always has a position.
 	Progress bool `protobuf:"varint,5,opt,name=progress,proto3" json:"progress,omitempty"`
-	// With from_id, improves rollback detection: the published_at_millis of the last message received, or the
-	// recovery_point_millis of a Rollback received after that message; 0 if the subscriber has received neither. If
-	// absent, the broker assumes that the subscriber has received the message before from_id.
+	// Improves rollback detection when resuming with from_id. Set it to the published_at_millis of the last message
+	// received. If a Rollback arrived after that message, use its recovery_point_millis instead. Use 0 if the subscriber
+	// has received neither. If absent, the broker assumes that the subscriber has received the message before from_id.
 	LastReceivedMillis *int64 `protobuf:"varint,7,opt,name=last_received_millis,json=lastReceivedMillis,proto3,oneof" json:"last_received_millis,omitempty"`
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
@@ -742,8 +743,8 @@ type SubscribeRequest_FromEarliest struct {
 
 type SubscribeRequest_FromPosition struct {
 	// Resumes a pattern subscription after the frame that carried this position, on any node. No message is missed.
-	// After a very long interruption (millions of publishes), messages from the position's millisecond are delivered
-	// again.
+	// After a very long interruption (millions of publishes), messages published in the same millisecond as the
+	// position are delivered again.
 	FromPosition []byte `protobuf:"bytes,6,opt,name=from_position,json=fromPosition,proto3,oneof"`
 }
 
@@ -758,21 +759,22 @@ func (*SubscribeRequest_FromPosition) isSubscribeRequest_Start() {}
 type MessageResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Body  []byte                 `protobuf:"bytes,1,opt,name=body,proto3" json:"body,omitempty"`
-	// 0 only for a Broadcast and for a progress frame.
+	// The message ID; 0 for broadcasts and progress frames.
 	Id      int64  `protobuf:"varint,2,opt,name=id,proto3" json:"id,omitempty"`
 	Subject string `protobuf:"bytes,3,opt,name=subject,proto3" json:"subject,omitempty"`
 	// When the leader accepted the message: milliseconds since the Unix epoch. Never decreases within a subject.
 	PublishedAtMillis int64 `protobuf:"varint,4,opt,name=published_at_millis,json=publishedAtMillis,proto3" json:"published_at_millis,omitempty"`
-	// When the message becomes unreadable: milliseconds since the Unix epoch; 0 means never.
+	// When the message expires, in milliseconds since the Unix epoch; 0 means never.
 	ExpiresAtMillis int64             `protobuf:"varint,5,opt,name=expires_at_millis,json=expiresAtMillis,proto3" json:"expires_at_millis,omitempty"`
 	Headers         map[string]string `protobuf:"bytes,6,rep,name=headers,proto3" json:"headers,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// The ID of the subject's previous message; 0 for the first message. IDs between the two were reserved.
+	// The ID of the subject's previous message; 0 for the first message. Any IDs between previous_id and id were
+	// reserved.
 	PreviousId int64 `protobuf:"varint,7,opt,name=previous_id,json=previousId,proto3" json:"previous_id,omitempty"`
 	// Running CRC-32C of the subject, calculated from the previous message's checksum (4 bytes, big-endian; 0 for the
 	// first message), this ID (8 bytes, big-endian) and this body. Equal checksums prove that no earlier message was
 	// missed or changed.
 	Checksum uint32 `protobuf:"fixed32,8,opt,name=checksum,proto3" json:"checksum,omitempty"`
-	// Set only in a progress frame.
+	// The subscription's progress. Set only in a progress frame.
 	Progress *Progress `protobuf:"bytes,9,opt,name=progress,proto3" json:"progress,omitempty"`
 	// When groups may deliver the message: milliseconds since the Unix epoch; 0 means immediately.
 	DeliverAtMillis int64 `protobuf:"varint,10,opt,name=deliver_at_millis,json=deliverAtMillis,proto3" json:"deliver_at_millis,omitempty"`
@@ -892,8 +894,8 @@ func (x *MessageResponse) GetPosition() []byte {
 
 type Progress struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The highest ID of the subject that this node has applied. Everything up to it was sent on this stream, except
-	// messages that expired or were removed, and reserved IDs. 0 for a pattern.
+	// The subject's highest ID on this node. All messages up to this ID have been sent on this stream, except messages
+	// that expired or were removed, and reserved IDs. 0 for a pattern.
 	HeadId int64 `protobuf:"varint,1,opt,name=head_id,json=headId,proto3" json:"head_id,omitempty"`
 	// Set if a disaster recovery has lost messages that the subscriber had received. Such a frame precedes the messages
 	// of the affected subjects, and does not mean that the stream has reached the head. The subscription continues.
@@ -1040,7 +1042,7 @@ func (x *MessageBatch) GetMessages() []*MessageResponse {
 type FetchRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Subject string                 `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
-	// At least 1.
+	// The ID of the message to fetch. Must be at least 1.
 	Id            int64 `protobuf:"varint,2,opt,name=id,proto3" json:"id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1258,20 +1260,21 @@ type Worker struct {
 	// A human-readable worker name that appears in dead letters, such as host and process ID. At most 128 bytes. Defaults
 	// to the worker's address.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	// The maximum number of batches in flight: 1 to 10,000; 0 means 1. A batch counts until the worker settles its last
-	// message or reports a failure. This also applies after the lease has expired, so a hung worker receives no further
-	// batches.
+	// The maximum number of batches in flight: 1 to 10,000; 0 means 1. A batch counts toward the limit until the worker
+	// settles its last message or reports a failure. This also applies after the lease has expired, so a hung worker
+	// receives no further batches.
 	Concurrency int32 `protobuf:"varint,3,opt,name=concurrency,proto3" json:"concurrency,omitempty"`
 	// A random session ID that the worker chooses when it starts, and keeps for all its streams. 0 means each stream is a
 	// new worker.
 	Session uint64 `protobuf:"fixed64,4,opt,name=session,proto3" json:"session,omitempty"`
-	// The number of earlier connection attempts in this session. A stream replaces streams with a lower number.
+	// The number of earlier connection attempts in this session. A new stream replaces any stream of the session that has
+	// a lower value.
 	Reconnects int32 `protobuf:"varint,5,opt,name=reconnects,proto3" json:"reconnects,omitempty"`
 	// The leases from earlier streams that the worker still holds, in delivery order. Omit leases that have a settlement
 	// result or were lost. The server releases the session's other batches, because the worker never received them.
 	Held []*Lease `protobuf:"bytes,6,rep,name=held,proto3" json:"held,omitempty"`
-	// If true, the worker sends START for a batch that is `alone`. The group then never counts an attempt that no handler
-	// has started.
+	// If true, the worker sends START before processing a batch marked `alone`, so that the group counts an attempt only
+	// if a handler actually started.
 	ReportsStart  bool `protobuf:"varint,7,opt,name=reports_start,json=reportsStart,proto3" json:"reports_start,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1358,9 +1361,9 @@ func (x *Worker) GetReportsStart() bool {
 
 type ConsumeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Required in the first frame, and not allowed in later frames.
+	// Identifies the worker. Required in the first frame, and not allowed in later frames.
 	Worker *Worker `protobuf:"bytes,1,opt,name=worker,proto3" json:"worker,omitempty"`
-	// At most 10,000 per frame.
+	// The settlements to apply; at most 10,000 per frame.
 	Settlements []*Settlement `protobuf:"bytes,2,rep,name=settlements,proto3" json:"settlements,omitempty"`
 	// If true, the server stops sending batches. Some batches may already be in transit.
 	Drain bool `protobuf:"varint,3,opt,name=drain,proto3" json:"drain,omitempty"`
@@ -1430,22 +1433,23 @@ func (x *ConsumeRequest) GetStuckHandlers() int32 {
 	return 0
 }
 
-// A frame may have any of the fields. The first frame has the status, and confirms that the group exists.
+// A frame sent to a worker. Any combination of fields may be set. The first frame contains the group status, which
+// confirms that the group exists.
 type ConsumeResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Batches []*Batch               `protobuf:"bytes,1,rep,name=batches,proto3" json:"batches,omitempty"`
 	// One result per settlement except EXTEND, sent once a majority has fsynced the settlement. Results may arrive out of
 	// order.
 	Results []*SettleResult `protobuf:"bytes,2,rep,name=results,proto3" json:"results,omitempty"`
-	// The tokens of batches whose lease has expired or was revoked. Start no further messages of these batches, and
-	// cancel the message in progress. Settle that message anyway, to free the batch's concurrency slot.
+	// The tokens of batches whose lease has expired or was revoked. Do not process any more messages from these batches,
+	// and cancel the message in progress. Settle that message anyway, to free the batch's concurrency slot.
 	Lost []uint64 `protobuf:"fixed64,3,rep,packed,name=lost,proto3" json:"lost,omitempty"`
-	// Sent at least every 2 s.
+	// The group status, sent at least every 2 s.
 	Status *GroupStatus `protobuf:"bytes,4,opt,name=status,proto3" json:"status,omitempty"`
 	// The session guarantee: for this many milliseconds after the frame arrives, neither a leader election nor a broken
-	// connection reassigns the worker's batches. Usually 6 to 8 s. Replaces the previous deadline, unless it is 0. When
-	// the deadline passes, cancel the messages in progress and start no others until a frame extends it. Not set by
-	// Receive.
+	// connection reassigns the worker's batches. Usually 6 to 8 s. A non-zero value replaces the previous deadline. When
+	// the deadline passes, cancel the messages in progress and process no further messages until a later frame extends
+	// the deadline. Not set by Receive.
 	HeldMillis    int64 `protobuf:"varint,5,opt,name=held_millis,json=heldMillis,proto3" json:"held_millis,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1516,9 +1520,9 @@ func (x *ConsumeResponse) GetHeldMillis() int64 {
 	return 0
 }
 
-// Messages of one subject for one worker, which must process and settle them in this order. Any action but ACK, EXTEND
-// and START ends the batch: the remaining messages return to the group without counting as an attempt, and must not be
-// processed or settled.
+// Messages from one subject that are leased to one worker. The worker must process and settle them in order. Any action
+// but ACK, EXTEND and START ends the batch: the remaining messages return to the group without counting as an attempt,
+// and must not be processed or settled.
 type Batch struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Between 1 and the group's max_batch_size messages, limited to about 256 KiB.
@@ -1588,7 +1592,7 @@ type LeasedMessage struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Lease   *Lease                 `protobuf:"bytes,1,opt,name=lease,proto3" json:"lease,omitempty"`
 	Message *MessageResponse       `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
-	// Why the previous attempt failed; empty in the first attempt.
+	// Why the previous attempt failed; empty on the first attempt.
 	LastFailure   string `protobuf:"bytes,3,opt,name=last_failure,json=lastFailure,proto3" json:"last_failure,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1645,7 +1649,7 @@ func (x *LeasedMessage) GetLastFailure() string {
 	return ""
 }
 
-// The right to settle a message. Return it unchanged.
+// A worker's right to settle a message. Pass the lease back unchanged in the settlement.
 type Lease struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Subject string                 `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
@@ -1800,7 +1804,7 @@ func (x *Settlement) GetLeaseMillis() int64 {
 type SettleRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Group string                 `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
-	// 1 to 10,000.
+	// The settlements to apply: 1 to 10,000.
 	Settlements   []*Settlement `protobuf:"bytes,2,rep,name=settlements,proto3" json:"settlements,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1852,7 +1856,7 @@ func (x *SettleRequest) GetSettlements() []*Settlement {
 
 type SettleResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// One for each settlement, in the same order.
+	// One result per settlement, in request order.
 	Results       []*SettleResult `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1900,9 +1904,9 @@ type SettleResult struct {
 	// The token of the settled lease.
 	Token uint64 `protobuf:"fixed64,1,opt,name=token,proto3" json:"token,omitempty"`
 	Id    int64  `protobuf:"varint,2,opt,name=id,proto3" json:"id,omitempty"`
-	// Absent if the settlement took effect. LEASE_LOST means that the lease has ended and the group may redeliver the
-	// message; a retried settlement also gets this error if the original took effect. SETTLED_OUT_OF_ORDER means that an
-	// earlier message of the batch must be settled first.
+	// Why the settlement was rejected; absent if the settlement took effect. LEASE_LOST means that the lease has ended
+	// and the group may redeliver the message; a retried settlement also gets this error if the original took effect.
+	// SETTLED_OUT_OF_ORDER means that an earlier message of the batch must be settled first.
 	Error         *status.Status `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

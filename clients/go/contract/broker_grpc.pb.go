@@ -76,8 +76,8 @@ type BrokerClient interface {
 	PublishStream(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[PublishStreamRequest, PublishStreamResponse], error)
 	// Streams the messages of a subject in ID order, without gaps or duplicates, on any node. The response headers are
 	// sent as soon as the subscription is established. A slow subscriber is never dropped: it reads at its own pace. When
-	// the node stops, it ends the stream with UNAVAILABLE / SHUTTING_DOWN: resume from the last ID + 1 at another node.
-	// With a pattern, it streams all matching subjects, including new ones, each in ID order; resume from the last
+	// the node stops, it ends the stream with UNAVAILABLE / SHUTTING_DOWN: resume from the last ID + 1 on another node.
+	// With a pattern, the call streams all matching subjects, including new ones, each in ID order; resume from the last
 	// position.
 	Subscribe(ctx context.Context, in *SubscribeRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[MessageResponse], error)
 	// Like Subscribe, but with many messages per frame, for rates above about 100,000 messages per second.
@@ -93,15 +93,15 @@ type BrokerClient interface {
 	IncIdx(ctx context.Context, in *IncIdxRequest, opts ...grpc.CallOption) (*IncIdxResponse, error)
 	// Joins a consumer group (see broker.admin) as a worker, on any node. The worker receives batches of messages and
 	// settles each message; delivery is at least once. Unless the group is unordered, only one worker holds a subject at
-	// a time. A leader election closes the stream only if it takes several seconds. If the stream breaks or goes silent,
-	// stop starting messages, open a stream to another node with the same session and the held leases, and resend the
-	// settlements that have no result. A worker that does not reconnect within 10 s loses its leases. To leave the group,
-	// close the request stream: the node releases the worker's remaining messages, sends the pending results and ends the
-	// call.
+	// a time. A leader election closes the stream only if it takes several seconds. If the stream breaks or stalls, stop
+	// passing messages to handlers. Then open a stream to another node with the same session and the held leases, and
+	// resend the settlements that are still awaiting a result. A worker that does not reconnect within 10 s loses its
+	// leases. To leave the group, close the request stream: the node releases the worker's remaining messages, sends the
+	// pending results and ends the call.
 	Consume(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ConsumeRequest, ConsumeResponse], error)
-	// Receives messages in a unary call, to be settled later with Settle. Suitable for browsers and curl, which do not
-	// support client streaming. Each batch contains one message. The lease is stored in the Raft log, so it survives the
-	// end of the call, node failures and leader elections.
+	// Receives messages in a server-streaming call, to be settled later with Settle. Suitable for browsers and curl,
+	// which do not support client streaming. Each batch contains one message. The lease is stored in the Raft log, so it
+	// survives the end of the call, node failures and leader elections.
 	Receive(ctx context.Context, in *Worker, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ConsumeResponse], error)
 	// Settles messages, on any node and from any process. Returns once a majority has fsynced the settlements.
 	Settle(ctx context.Context, in *SettleRequest, opts ...grpc.CallOption) (*SettleResponse, error)
@@ -277,8 +277,8 @@ type BrokerServer interface {
 	PublishStream(grpc.BidiStreamingServer[PublishStreamRequest, PublishStreamResponse]) error
 	// Streams the messages of a subject in ID order, without gaps or duplicates, on any node. The response headers are
 	// sent as soon as the subscription is established. A slow subscriber is never dropped: it reads at its own pace. When
-	// the node stops, it ends the stream with UNAVAILABLE / SHUTTING_DOWN: resume from the last ID + 1 at another node.
-	// With a pattern, it streams all matching subjects, including new ones, each in ID order; resume from the last
+	// the node stops, it ends the stream with UNAVAILABLE / SHUTTING_DOWN: resume from the last ID + 1 on another node.
+	// With a pattern, the call streams all matching subjects, including new ones, each in ID order; resume from the last
 	// position.
 	Subscribe(*SubscribeRequest, grpc.ServerStreamingServer[MessageResponse]) error
 	// Like Subscribe, but with many messages per frame, for rates above about 100,000 messages per second.
@@ -294,15 +294,15 @@ type BrokerServer interface {
 	IncIdx(context.Context, *IncIdxRequest) (*IncIdxResponse, error)
 	// Joins a consumer group (see broker.admin) as a worker, on any node. The worker receives batches of messages and
 	// settles each message; delivery is at least once. Unless the group is unordered, only one worker holds a subject at
-	// a time. A leader election closes the stream only if it takes several seconds. If the stream breaks or goes silent,
-	// stop starting messages, open a stream to another node with the same session and the held leases, and resend the
-	// settlements that have no result. A worker that does not reconnect within 10 s loses its leases. To leave the group,
-	// close the request stream: the node releases the worker's remaining messages, sends the pending results and ends the
-	// call.
+	// a time. A leader election closes the stream only if it takes several seconds. If the stream breaks or stalls, stop
+	// passing messages to handlers. Then open a stream to another node with the same session and the held leases, and
+	// resend the settlements that are still awaiting a result. A worker that does not reconnect within 10 s loses its
+	// leases. To leave the group, close the request stream: the node releases the worker's remaining messages, sends the
+	// pending results and ends the call.
 	Consume(grpc.BidiStreamingServer[ConsumeRequest, ConsumeResponse]) error
-	// Receives messages in a unary call, to be settled later with Settle. Suitable for browsers and curl, which do not
-	// support client streaming. Each batch contains one message. The lease is stored in the Raft log, so it survives the
-	// end of the call, node failures and leader elections.
+	// Receives messages in a server-streaming call, to be settled later with Settle. Suitable for browsers and curl,
+	// which do not support client streaming. Each batch contains one message. The lease is stored in the Raft log, so it
+	// survives the end of the call, node failures and leader elections.
 	Receive(*Worker, grpc.ServerStreamingServer[ConsumeResponse]) error
 	// Settles messages, on any node and from any process. Returns once a majority has fsynced the settlements.
 	Settle(context.Context, *SettleRequest) (*SettleResponse, error)
