@@ -25,7 +25,7 @@ public record WarmUp(Duration atLeast, Duration atMost) {
 
   public WarmUp {
     if (atLeast.isNegative() || atMost.compareTo(atLeast) < 0) {
-      throw new BenchException("warm-up must not be negative (--warm-up)");
+      throw new BenchException("the warm-up duration must not be negative (--warm-up)");
     }
   }
 

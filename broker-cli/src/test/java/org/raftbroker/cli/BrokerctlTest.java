@@ -391,7 +391,8 @@ class BrokerctlTest {
     Ctl run = ctl("subscribe", "orders", "--from", from);
 
     assertThat(run.exitCode()).isEqualTo(ExitCode.USAGE);
-    assertThat(run.err()).contains("is not one of: new, earliest, an id");
+    assertThat(run.err())
+        .contains("is not a valid starting point; specify 'new', 'earliest', an ID");
   }
 
   @Test

@@ -41,7 +41,7 @@ public final class FeatureLevel {
     return new BrokerException(
         Reason.LEVEL_TOO_LOW,
         String.format(
-            "this request requires feature level %s, but the cluster has level %s; upgrade"
+            "this request requires feature level %s, but the cluster is at level %s; upgrade"
                 + " all nodes, then run \"brokerctl cluster finalize\"",
             needed, level));
   }

@@ -33,7 +33,7 @@ public final class SubjectPattern {
           Reason.SUBJECT_INVALID,
           "pattern "
               + Subject.shown(text)
-              + " has a misplaced wildcard; * must be a whole token, and > the whole last token, as in \"orders.*.eu.>\"");
+              + " has a misplaced wildcard; * must be a whole token, and > must be the whole last token, as in \"orders.*.eu.>\"");
     }
     var unused = new Subject(example);
     return new SubjectPattern(text);

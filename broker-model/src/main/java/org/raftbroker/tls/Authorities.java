@@ -26,7 +26,8 @@ public final class Authorities {
       factory.init(store);
       trust = (X509TrustManager) factory.getTrustManagers()[0];
     } catch (GeneralSecurityException e) {
-      throw new IOException("cannot trust " + file.file() + ": " + e.getMessage(), e);
+      throw new IOException(
+          "cannot load CA certificates from " + file.file() + ": " + e.getMessage(), e);
     }
   }
 

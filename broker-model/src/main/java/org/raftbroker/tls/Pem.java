@@ -82,7 +82,8 @@ public record Pem(Path file, Secret text) {
       }
       return key;
     } catch (GeneralSecurityException | IllegalArgumentException e) {
-      throw new IOException(file + " is not the RSA or EC key of its certificate", e);
+      throw new IOException(
+          file + " does not contain an RSA or EC key that matches the certificate", e);
     }
   }
 }

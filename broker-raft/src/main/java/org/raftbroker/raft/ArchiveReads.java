@@ -173,7 +173,7 @@ final class ArchiveReads {
       throw new BrokerException(
           Reason.ARCHIVE_UNAVAILABLE,
           String.format(
-              "messages of \"%s\" are in an archive, but none is configured on this node"
+              "messages in \"%s\" are archived, but no archive is configured on this node"
                   + " (archive.enabled)",
               subject));
     }

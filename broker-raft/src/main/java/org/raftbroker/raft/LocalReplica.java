@@ -183,7 +183,7 @@ final class LocalReplica implements ShardQueries {
     return reader.isReserved(subject, id)
         ? new BrokerException(
             Reason.ID_RESERVED,
-            "id " + id + " of \"" + subject + "\" was reserved; it has no message")
+            "ID " + id + " of \"" + subject + "\" was reserved; it has no message")
         : expired(which(subject, id));
   }
 

@@ -94,7 +94,7 @@ record ArchiveOwnership(MapEditor editor, CassandraArchive archive, Catalog cata
             .exceptionally(
                 failure -> {
                   throw new ArchiveException(
-                      "cannot record the archive ID in the cluster map right now", failure);
+                      "temporarily unable to record the archive ID in the cluster map", failure);
                 }));
     ArchiveException.join(archive.refresh());
   }

@@ -115,7 +115,7 @@ record ForceNewCluster(NodeConfig config) {
     if (own.getClusterId().isEmpty()) {
       throw new IOException(
           config.node().dataDir()
-              + " has no cluster data; run the command on a node that has kept its disk");
+              + " contains no cluster data; run the command on a node whose disk is intact");
     }
     Set<String> lost = new TreeSet<>();
     List<DiskReport> reports = collect(own, lost);

@@ -135,7 +135,7 @@ public final class ClusterSurvey {
     if (e.getCause() instanceof StatusRuntimeException rejected) {
       return BrokerClientException.of(rejected, member.getGrpcAddress());
     }
-    throw new IllegalStateException("querying member " + member.getId() + " failed", e);
+    throw new IllegalStateException("the query to member " + member.getId() + " failed", e);
   }
 
   private void takeIfNewer(@Nullable ClusterDescription other) {

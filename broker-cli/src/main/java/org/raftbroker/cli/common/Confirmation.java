@@ -20,8 +20,7 @@ public final class Confirmation {
   public boolean needed(Terminal terminal) {
     if (!yes && !terminal.interactive()) {
       throw Failure.usage(
-          "this cannot be undone, and there is no terminal to ask for a confirmation; add --yes to"
-              + " skip it");
+          "this operation cannot be undone and requires confirmation, but no terminal is attached; add --yes to confirm");
     }
     return !yes;
   }

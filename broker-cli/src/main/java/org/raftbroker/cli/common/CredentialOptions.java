@@ -67,11 +67,11 @@ public final class CredentialOptions {
     }
     if (!token.matches("[!-~]+")) {
       throw Failure.usage(
-          "the token must contain no whitespace and be an API key or a JWT (--token-file,"
+          "the token must be an API key or a JWT and must not contain whitespace (--token-file,"
               + " BROKERCTL_TOKEN)");
     }
     if (ca == null) {
-      throw Failure.usage("a token is only sent with TLS; specify --tls-ca");
+      throw Failure.usage("a token can only be sent over TLS; specify --tls-ca");
     }
     return CompositeChannelCredentials.create(
         tls(), new BearerToken(Suppliers.memoizeWithExpiration(this::token, REREAD_TOKEN)));

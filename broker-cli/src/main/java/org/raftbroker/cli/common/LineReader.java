@@ -30,7 +30,7 @@ public final class LineReader {
     }
     while (next >= 0 && next != '\n') {
       if (line.size() == MAX_LINE_BYTES) {
-        throw Failure.usage("a line of standard input has more than " + MAX_LINE_BYTES + " bytes");
+        throw Failure.usage("a line of standard input exceeds " + MAX_LINE_BYTES + " bytes");
       }
       line.write(next);
       next = in.read();

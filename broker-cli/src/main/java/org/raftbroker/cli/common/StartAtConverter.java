@@ -55,8 +55,7 @@ public final class StartAtConverter implements ITypeConverter<StartAt> {
       return StartAt.time(time(text));
     } catch (IllegalArgumentException | DateTimeException e) {
       throw new TypeConversionException(
-          ("'%s' is not one of: new, earliest, an id (42 or id:42), position:P with a"
-                  + " position printed by --output json, %s")
+          ("'%s' is not a valid starting point; specify 'new', 'earliest', an ID (42 or id:42), a position from --output json (position:P), %s")
               .formatted(text, TIMES));
     }
   }

@@ -106,7 +106,7 @@ record LocalNode(Path cluster, int number) {
     }
     if (!text.contains(sections)) {
       throw Failure.usage(
-          "--settings only apply to a new cluster; edit %s, or use 'dev down --delete'"
+          "--settings applies only to a new cluster; edit %s, or use 'dev down --delete'"
               .formatted(config()));
     }
   }
@@ -117,7 +117,8 @@ record LocalNode(Path cluster, int number) {
       try (Stream<Path> files = Files.list(directory())) {
         if (files.anyMatch(file -> !file.endsWith(CONFIG_DRAFT))) {
           throw Failure.usage(
-              directory() + " has files that brokerctl dev did not create; choose another --dir");
+              directory()
+                  + " contains files that brokerctl dev did not create; choose another --dir");
         }
       }
     }

@@ -124,7 +124,7 @@ public final class PublishCommand implements Callable<Integer> {
     if (expires != null) {
       long seconds = expires.plusMillis(999).toSeconds(); // rounded up
       if (seconds < 1 || seconds > Integer.MAX_VALUE) {
-        throw Failure.usage("--expires must be 1s to " + Integer.MAX_VALUE + "s");
+        throw Failure.usage("--expires must be between 1s and " + Integer.MAX_VALUE + "s");
       }
       template.setExpirationSeconds((int) seconds);
     }

@@ -93,7 +93,7 @@ public final class CertsCommand implements Runnable {
       throw Failure.usage("specify at least one --node, --all-nodes, --client or --proxy");
     }
     if (valid.isZero() || valid.toDays() > 3650) {
-      throw Failure.usage("--valid must be from 1s to 3650d");
+      throw Failure.usage("--valid must be between 1s and 3650d");
     }
     try {
       write();

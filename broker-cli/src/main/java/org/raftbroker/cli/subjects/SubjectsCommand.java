@@ -185,7 +185,7 @@ public final class SubjectsCommand {
     // Reject IDs below 1. The server treats 0 as "all messages", so a script that computed 0 would
     // purge the whole subject by accident.
     if (upToId != null && upToId < 1) {
-      throw Failure.usage("--up-to " + upToId + ": ids start at 1; omit it to remove all messages");
+      throw Failure.usage("--up-to " + upToId + ": IDs start at 1; omit it to remove all messages");
     }
     if (confirmation.needed(parent.terminal)) {
       String removed =

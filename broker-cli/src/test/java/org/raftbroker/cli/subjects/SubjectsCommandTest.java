@@ -394,7 +394,7 @@ class SubjectsCommandTest {
     Ctl run = ctl("subjects", "purge", "orders", "--up-to", upTo, "--yes");
 
     assertThat(run.exitCode()).isEqualTo(ExitCode.USAGE);
-    assertThat(run.err()).startsWith("error: USAGE --up-to " + upTo + ": ids start at 1");
+    assertThat(run.err()).startsWith("error: USAGE --up-to " + upTo + ": IDs start at 1");
     assertThat(describe("orders").getMessages()).isEqualTo(3);
   }
 
@@ -509,7 +509,9 @@ class SubjectsCommandTest {
     Ctl run = Ctl.withInput("orders\n", server(broker.address(), "subjects", command, "orders"));
 
     assertThat(run.exitCode()).isEqualTo(ExitCode.USAGE);
-    assertThat(run.err()).startsWith("error: USAGE this cannot be undone").contains("add --yes");
+    assertThat(run.err())
+        .startsWith("error: USAGE this operation cannot be undone")
+        .contains("add --yes");
     assertThat(broker.calls()).isZero();
   }
 

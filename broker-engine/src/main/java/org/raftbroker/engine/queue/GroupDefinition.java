@@ -38,7 +38,7 @@ public final class GroupDefinition {
   public static String name(String name) {
     if (!NAME.matcher(name).matches()) {
       throw invalid(
-          "the group name is "
+          "invalid group name "
               + Subject.shown(name)
               + "; use 1 to 64 letters, digits, '.', '_' and '-'");
     }

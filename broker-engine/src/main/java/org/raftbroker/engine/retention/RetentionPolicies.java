@@ -76,7 +76,7 @@ public record RetentionPolicies(
           if (after.policies().size() > before.policies().size() && Share.isExhausted(used, free)) {
             throw new BrokerException(
                 Reason.RETENTION_INVALID,
-                "the owner of \"%s\" has %s retention policies, which is its share of the cluster-wide limit of %s; delete a policy, or use wider patterns"
+                "the owner of \"%s\" already has %s retention policies, its full share of the cluster-wide limit of %s; delete a policy, or use wider patterns"
                     .formatted(policy.subjects(), used, Retention.MAX_POLICIES));
           }
           return after;

@@ -44,7 +44,7 @@ record ShardOpening(ReplicatedShard shard, ArchiveContext context) {
     }
     if (incarnation.number() > 1) {
       throw new ArchiveException(
-          "release 1.1 has not finished the recovery of shard %s; start all nodes with empty directories and --recover-from-archive"
+          "release 1.1 left shard %s partially recovered; start all nodes with empty directories and --recover-from-archive"
               .formatted(shard.number()));
     }
     if (!context.ownership().claim(true)) {
@@ -79,7 +79,7 @@ record ShardOpening(ReplicatedShard shard, ArchiveContext context) {
     Optional<ArchivedShard> known = context.catalog().shard(shard.number());
     if (known.isPresent()) {
       throw new ArchiveException(
-          ("shard %s is empty on this cluster, but the catalog has %s subjects for it; to"
+          ("shard %s is empty on this cluster, but the catalog contains %s subjects for it; to"
                   + " recover them, start all nodes with empty directories and"
                   + " --recover-from-archive; to start empty, use a different schema and keyspace"
                   + " (postgres.schema, cassandra.keyspace)")

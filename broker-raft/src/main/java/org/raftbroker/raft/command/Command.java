@@ -177,7 +177,8 @@ public sealed interface Command {
   record ReserveIds(Subject subject, int count) implements SubjectCommand {
     public ReserveIds {
       if (count < 1) {
-        throw new IllegalArgumentException("cannot reserve " + count + " ids of " + subject);
+        throw new IllegalArgumentException(
+            "cannot reserve " + count + " IDs for subject " + subject);
       }
     }
   }

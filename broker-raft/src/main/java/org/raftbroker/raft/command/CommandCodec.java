@@ -254,7 +254,7 @@ public final class CommandCodec {
           .addAllTenantPrefixes(apply.tenantPrefixes())
           .addAllSubjects(apply.subjects().stream().map(Subject::name).toList());
     } else {
-      throw new IllegalStateException("no encoding for " + command.getClass().getName());
+      throw new IllegalStateException("cannot encode command type " + command.getClass().getName());
     }
     return proto.build();
   }

@@ -89,8 +89,7 @@ public record ShardHealth(
     return new BrokerException(
         Reason.DISK_FULL,
         String.format(
-            "the disk of node %s has reached its reserve (disk.reserveBytes): it has %s"
-                + " bytes free, and publishing resumes automatically at %s; purge, delete or"
+            "the disk on node %s has reached its reserve (disk.reserveBytes): it has %s bytes free, and publishing resumes automatically once %s bytes are free; purge, delete or"
                 + " limit subjects (\"brokerctl subjects\"), or enlarge the disks",
             memberId, disk.freeBytes(), DiskBudget.resumeBytes(disk.reserveBytes())));
   }

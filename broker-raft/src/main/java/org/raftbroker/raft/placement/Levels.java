@@ -40,7 +40,7 @@ public record Levels(int level, int target, long supportedSinceMillis, long fina
         ? null
         : new BrokerException(
             Reason.REPLICA_UNAVAILABLE,
-            "this node has not yet confirmed that all shards have feature level %s; retry"
+            "this node has not yet confirmed that all shards are at feature level %s; retry"
                 .formatted(needed));
   }
 

@@ -37,7 +37,7 @@ public final class Upgrade {
             .collect(Collectors.joining(", "));
     throw new BrokerException(
         Reason.LEVEL_UNSUPPORTED,
-        "feature level %s is not supported by %s; upgrade or remove every such member first"
+        "feature level %s is not supported by %s; upgrade or remove those members first"
             .formatted(highest, behind));
   }
 

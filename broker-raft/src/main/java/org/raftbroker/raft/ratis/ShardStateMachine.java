@@ -222,7 +222,7 @@ final class ShardStateMachine extends BaseStateMachine {
     try {
       snapshots.syncMembers();
     } catch (IOException e) {
-      throw new UncheckedIOException("cannot record the members of the shard", e);
+      throw new UncheckedIOException("cannot record the shard membership", e);
     }
   }
 

@@ -64,7 +64,7 @@ final class SnapshotDirectory implements StateMachineStorage {
   static Path latestIn(Path stateMachineDirectory) throws IOException {
     return newestFirst(stateMachineDirectory).stream()
         .findFirst()
-        .orElseThrow(() -> new IOException(stateMachineDirectory + " has no snapshot"))
+        .orElseThrow(() -> new IOException(stateMachineDirectory + " contains no snapshot"))
         .path;
   }
 

@@ -107,7 +107,7 @@ public record Caller(
     if (isWithdrawn.getAsBoolean()) {
       throw new BrokerException(
           Reason.CREDENTIAL_EXPIRED,
-          "the key that signed the token of %s was withdrawn; use a new token"
+          "the key that signed the token for %s was withdrawn; use a new token"
               .formatted(principal.name()));
     }
   }
@@ -117,7 +117,7 @@ public record Caller(
     if (expires != Long.MAX_VALUE && expires <= access.clock.millis()) {
       throw new BrokerException(
           otherwise,
-          "the credential of %s expired at %s; use a new credential"
+          "the credential for %s expired at %s; use a new credential"
               .formatted(principal.name(), Instant.ofEpochMilli(expires)));
     }
   }

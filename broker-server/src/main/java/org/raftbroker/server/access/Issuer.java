@@ -137,7 +137,7 @@ final class Issuer {
           ? rejection("its signing key is unknown")
           : new BrokerException(
               Reason.ACCESS_UNAVAILABLE,
-              "this node cannot load the keys of the issuer "
+              "this node cannot load the signing keys for issuer "
                   + config.name()
                   + "; see its log for the cause");
     } catch (BadJOSEException | JOSEException e) {

@@ -57,8 +57,7 @@ public record ClusterConfig(String name, int shards, int replicas, List<Member> 
     List<ConfigSection> sections = yaml.sections("members");
     if (sections.isEmpty()) {
       yaml.problem(
-          "members",
-          "missing; list the initial members with their id, grpc, raft and http address");
+          "members", "missing; list the initial members with their id, grpc, raft and http fields");
     }
     List<Member> members = new ArrayList<>();
     Map<String, String> placeById = new HashMap<>();

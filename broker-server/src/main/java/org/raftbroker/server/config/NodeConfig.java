@@ -135,7 +135,7 @@ public record NodeConfig(
     if (bytes > max) {
       yaml.problem(
           key,
-          "must be at most half of the heap, so at most "
+          "must be at most half the heap size, that is, at most "
               + (max / ConfigSection.MIB)
               + " MiB; to allow more, increase BROKER_MEMORY");
     }
@@ -152,7 +152,7 @@ public record NodeConfig(
       String ids = cluster.members().stream().map(Member::id).collect(Collectors.joining(", "));
       yaml.problem(
           "id",
-          "must be the id of one of cluster.members: "
+          "must be one of the IDs in cluster.members: "
               + ids
               + "; or, for a node that joins later, set its addresses: node.grpc, node.raft and"
               + " node.http");

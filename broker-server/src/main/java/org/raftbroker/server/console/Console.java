@@ -121,7 +121,7 @@ public final class Console implements Pages, AutoCloseable {
                     "TOO_MANY_WATCHERS",
                     "this node has reached its limit of watched subjects; close another"
                         + " page, or watch on another node")
-                : new Rejection(503, "BUSY", "the console of this node is busy; try again"));
+                : new Rejection(503, "BUSY", "this node's console is busy; try again"));
       }
     }
     return true;

@@ -28,7 +28,7 @@ public record Member(
   public Member {
     if (disk.length() > MAX_DISK_CHARS) {
       throw new IllegalArgumentException(
-          "the disk id \"" + disk + "\" has more than " + MAX_DISK_CHARS + " characters");
+          "the disk ID \"" + disk + "\" is longer than " + MAX_DISK_CHARS + " characters");
     }
   }
 

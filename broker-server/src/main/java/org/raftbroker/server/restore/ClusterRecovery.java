@@ -224,7 +224,7 @@ public final class ClusterRecovery {
             .findFirst();
     if (point.isPresent() && config.from().isEmpty()) {
       throw new BackupException(
-          "the recovery plan needs "
+          "the recovery plan requires "
               + RecoveryPlans.source(point.get())
               + "; set restore.from on this node");
     }

@@ -37,7 +37,7 @@ public record RestoreConfig(
     if (fromDatabases && !until.isEmpty()) {
       yaml.problem(
           "until",
-          "cannot be used with restore.fromDatabases, because the databases have only their latest state");
+          "cannot be used with restore.fromDatabases, because the databases retain only their latest state");
     }
     boolean drill = yaml.flag("drill", false);
     if (drill && from.isEmpty() && !fromDatabases) {

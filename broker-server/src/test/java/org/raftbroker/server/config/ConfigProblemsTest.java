@@ -72,8 +72,7 @@ class ConfigProblemsTest {
         file(
             "more than the heap can take",
             GOOD + "store: {writeBufferBytes: 1GiB}\n",
-            "line 11: store.writeBufferBytes is \"1GiB\"; must be at most half of the"
-                + " heap, so at most "
+            "line 11: store.writeBufferBytes is \"1GiB\"; must be at most half the heap size, that is, at most "
                 + (Runtime.getRuntime().maxMemory() >> 21)
                 + " MiB; to allow more, increase BROKER_MEMORY"),
         file(
@@ -161,7 +160,7 @@ class ConfigProblemsTest {
             node: {id: n1, dataDir: data}
             """,
             "line 1: cluster.members[0] is \"n1\"; must be a section: keys with values",
-            "line 2: node.id is \"n1\"; must be the id of one of cluster.members: ; or,"
+            "line 2: node.id is \"n1\"; must be one of the IDs in cluster.members: ; or,"
                 + " for a node that joins later, set its addresses: node.grpc, node.raft and"
                 + " node.http"),
         file(
@@ -169,7 +168,7 @@ class ConfigProblemsTest {
             "cluster: {}\n",
             "cluster.name: missing; must be 1 to 64 characters from a-z, 0-9 and -",
             "cluster.members: missing; list the initial members with their id, grpc, raft"
-                + " and http address",
+                + " and http fields",
             "node.id: missing; specify this node's member ID",
             "node.dataDir: missing; specify the directory for this node's log and store"),
         file(
@@ -182,7 +181,7 @@ class ConfigProblemsTest {
         file(
             "unknown self",
             GOOD.replace("  id: n1\n  data", "  id: n2\n  data"),
-            "line 9: node.id is \"n2\"; must be the id of one of cluster.members: n1; or,"
+            "line 9: node.id is \"n2\"; must be one of the IDs in cluster.members: n1; or,"
                 + " for a node that joins later, set its addresses: node.grpc, node.raft and"
                 + " node.http"),
         file(
@@ -401,7 +400,7 @@ class ConfigProblemsTest {
         variable(
             "BROKER_NODE_ID",
             "n9",
-            "BROKER_NODE_ID is \"n9\"; must be the id of one of cluster.members: n1; or,"
+            "BROKER_NODE_ID is \"n9\"; must be one of the IDs in cluster.members: n1; or,"
                 + " for a node that joins later, set its addresses: node.grpc, node.raft and"
                 + " node.http"),
         variable(
@@ -452,7 +451,7 @@ class ConfigProblemsTest {
                 + "  line 2: cluster.shards is \"100\"; must be a whole number from 1 to 64"
                 + " (default 1)\n"
                 + "  cluster.members: missing; list the initial members with their id, grpc,"
-                + " raft and http address\n"
+                + " raft and http fields\n"
                 + "  node.id: missing; specify this node's member ID\n"
                 + "  node.dataDir: missing; specify the directory for this node's log and"
                 + " store\n"

@@ -195,7 +195,7 @@ final class MembershipTest {
   @Test
   void limitsDiskIdLength() {
     assertThatThrownBy(() -> SELF.withDisk("x".repeat(37)))
-        .hasMessageContaining("has more than 36 characters");
+        .hasMessageContaining("is longer than 36 characters");
   }
 
   private static Member member(String id, int port) {

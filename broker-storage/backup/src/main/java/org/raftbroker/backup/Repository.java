@@ -125,7 +125,7 @@ public final class Repository implements AutoCloseable {
     if (times.isEmpty()) {
       throw new BackupException(
           location
-              + " has no completed backup; specify a location that \"brokerctl backup create\" has"
+              + " contains no completed backup; specify a location that \"brokerctl backup create\" has"
               + " written to");
     }
     return times;
@@ -254,7 +254,7 @@ public final class Repository implements AutoCloseable {
       }
       if (clusterId.equals(id)) {
         throw new BackupException(
-            "%s has newer backups of cluster %s, which was recovered from this cluster (%s); stop this cluster, or give it its own target"
+            "%s contains newer backups of cluster %s, which was recovered from this cluster (%s); stop this cluster, or give it its own target"
                 .formatted(location, newestId, clusterId));
       }
     }
@@ -331,7 +331,7 @@ public final class Repository implements AutoCloseable {
     if (!timesIn(UNFINISHED).contains(time)
         || !completeParts(manifest).equals(partNames(manifest))) {
       throw new BackupException(
-          "files of backup %s were deleted while it was being written; create it again"
+          "files belonging to backup %s were deleted while it was being written; create it again"
               .formatted(time));
     }
     clearDamageMarks();

@@ -39,7 +39,7 @@ final class S3Store implements ObjectStore {
   S3Store(String location) throws IOException {
     String[] parts = location.substring(SCHEME.length()).replaceFirst("/+$", "").split("/", 2);
     if (parts[0].isEmpty()) {
-      throw new BackupException(location + " has no bucket; use s3://BUCKET/PREFIX");
+      throw new BackupException(location + " does not specify a bucket; use s3://BUCKET/PREFIX");
     }
     bucket = parts[0];
     prefix = parts.length == 1 ? "" : parts[1] + "/";

@@ -72,7 +72,7 @@ public record CassandraConfig(
     Path keyFile = config.credentials.keyFile();
     if ((certFile != null || keyFile != null)
         && (certFile == null || keyFile == null || config.caFile == null)) {
-      yaml.problem("certFile", "a client certificate needs all of certFile, keyFile and caFile");
+      yaml.problem("certFile", "a client certificate requires certFile, keyFile and caFile");
       return DEFAULT;
     }
     return config;

@@ -205,7 +205,7 @@ final class Connection implements AutoCloseable {
     if (!closed && !found.equals(connected)) {
       connected = found;
       isStarting = false;
-      notFoundError = new ArchiveException(config.where() + " is being reconnected; try again");
+      notFoundError = new ArchiveException(config.where() + " is reconnecting; try again");
       outage.over();
       log.atInfo()
           .addKeyValue("contactPoints", config.contacts())

@@ -76,7 +76,7 @@ record CatalogSchema(PostgresConfig config, String clusterName, int shards) {
     if (!encoding.equals("UTF8")) {
       throw new ArchiveException(
           String.format(
-              "the database at %s has encoding %s, which cannot represent every subject;"
+              "the database at %s uses encoding %s, which cannot represent every subject;"
                   + " create a database with ENCODING 'UTF8'",
               config.url(), encoding));
     }
@@ -119,7 +119,7 @@ record CatalogSchema(PostgresConfig config, String clusterName, int shards) {
     if (current != null && current.getState() == MigrationState.FUTURE_SUCCESS) {
       throw new ArchiveException(
           String.format(
-              "schema \"%s\" at %s has version %s, which was written by a newer"
+              "schema \"%s\" at %s is at version %s, which was written by a newer"
                   + " RaftBroker; run that version on this node too",
               config.schema(), config.url(), current.getVersion()));
     }

@@ -130,7 +130,7 @@ public final class RecoveryTables {
           if (!heartbeat(connection, shard, incarnation)
               || !pageHashes(connection, snapshot.range).containsAll(snapshot.pages)) {
             throw new ArchiveException(
-                "a failover has interrupted the metadata snapshot of shard " + shard);
+                "a failover interrupted the metadata snapshot of shard " + shard);
           }
           Sql.update(connection, DELETE_UNUSED, shard, modulus, pages);
           Sql.update(connection, SAVE, shard, modulus, snapshot.takenAtMillis, pages);

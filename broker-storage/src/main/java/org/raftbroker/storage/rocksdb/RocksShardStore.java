@@ -160,7 +160,7 @@ public final class RocksShardStore implements AutoCloseable {
    */
   public void write(Changes changes) {
     if (failed) {
-      throw db.problem("accepts no more writes after an earlier failure");
+      throw db.problem("no longer accepts writes because of an earlier failure");
     }
     if (changes.logIndex() <= appliedIndex()) {
       throw new IllegalStateException(

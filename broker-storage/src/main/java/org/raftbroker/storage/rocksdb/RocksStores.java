@@ -232,7 +232,7 @@ public final class RocksStores implements AutoCloseable {
         throw new StoreException(
             "cannot open the store in "
                 + directory
-                + ", which is corrupt: it has SST files but no CURRENT file",
+                + ", which is corrupt: it contains SST files but no CURRENT file",
             new IOException("no CURRENT"),
             true);
       }

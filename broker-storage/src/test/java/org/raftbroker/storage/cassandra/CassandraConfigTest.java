@@ -63,7 +63,7 @@ final class CassandraConfigTest {
     "consistency, MOST, 'ONE, TWO, THREE, QUORUM, ALL, LOCAL_QUORUM, LOCAL_ONE'",
     "password, p, username: is required",
     "passwordFile, p, username: is required",
-    "certFile, c, needs all of certFile",
+    "certFile, c, requires certFile",
   })
   void reportsInvalidValue(String key, String value, String problem) {
     MapSection section = new MapSection(Map.of(key, value));

@@ -286,7 +286,7 @@ final class OutageTest {
     String url = TestPostgres.url(database);
 
     assertRejected(
-        TestPostgres.config(url, "raftbroker", "raftbroker", "s"), "has encoding LATIN1");
+        TestPostgres.config(url, "raftbroker", "raftbroker", "s"), "uses encoding LATIN1");
   }
 
   @Test
@@ -300,7 +300,7 @@ final class OutageTest {
             + " 'V99__later.sql', checksum, installed_by, installed_on, execution_time, success"
             + " FROM %s.flyway_schema_history WHERE version = '1.1'".formatted(config.schema()));
 
-    assertRejected(config, "has version 99, which was written by a newer RaftBroker");
+    assertRejected(config, "is at version 99, which was written by a newer RaftBroker");
   }
 
   @Test

@@ -57,7 +57,7 @@ final class FullDiskTest {
 
       StoreException again =
           catchThrowableOfType(StoreException.class, () -> write(store, (int) applied + 1));
-      assertThat(again).hasMessageContaining("accepts no more writes");
+      assertThat(again).hasMessageContaining("no longer accepts writes");
       assertThat(store.appliedIndex()).isEqualTo(applied);
       // Reads continue, and return whole entries only.
       assertThat(store.reader().head(ORDERS)).isEqualTo(applied + 1);

@@ -28,7 +28,7 @@ final class Texts {
       int point = text.codePointAt(i);
       if (point >= Character.MIN_SURROGATE && point <= Character.MAX_SURROGATE) {
         throw new IllegalArgumentException(
-            what + " has a lone surrogate at index " + i + ", which UTF-8 cannot encode");
+            what + " contains a lone surrogate at index " + i + ", which UTF-8 cannot encode");
       }
     }
   }

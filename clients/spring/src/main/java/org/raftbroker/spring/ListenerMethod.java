@@ -35,7 +35,8 @@ final class ListenerMethod implements MessageHandler {
     }
     if (Stream.of(declared.getParameterTypes()).filter(each -> each != Delivery.class).count()
         > 1) {
-      throw new IllegalArgumentException(declared + " may only take the body and a Delivery");
+      throw new IllegalArgumentException(
+          declared + " may take only the body and a Delivery as parameters");
     }
     this.bean = bean;
     this.method = AopUtils.selectInvocableMethod(declared, bean.getClass());

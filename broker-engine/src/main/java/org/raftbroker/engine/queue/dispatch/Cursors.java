@@ -104,7 +104,7 @@ final class Cursors {
           if (!result.isApplied() && !closed && !subject.isDropped()) {
             if (step.kind() != Step.Kind.SKIP) {
               throw new IllegalStateException(
-                  "the log rejected step %s of group %s in %s at id %s"
+                  "the log rejected step %s of group %s in %s at ID %s"
                       .formatted(step.kind(), group.name(), step.subject(), step.id()));
             }
             discard(subject.subject); // the state machine has already resolved the group's start

@@ -275,7 +275,7 @@ record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
     if (step.kind() == Step.Kind.SEEK && step.id() > head + 1) {
       throw new BrokerException(
           Reason.ID_INVALID,
-          "id is %s, but the highest id of \"%s\" is %s; seek to %s at most"
+          "id is %s, but the highest ID of \"%s\" is %s; seek to %s or lower"
               .formatted(step.id(), subject, head, head + 1));
     }
     // Look up the dead letter's size. All dead letters that a log entry resends are loaded into

@@ -63,7 +63,7 @@ final class PublishFrame {
       throw new BrokerException(
           Reason.BATCH_INVALID,
           String.format(
-              "the frame has %d messages; send 1 to %d (limits.maxBatchMessages)",
+              "the frame contains %d messages; send 1 to %d (limits.maxBatchMessages)",
               requests.size(), limits.maxBatchMessages()));
     }
     PublishFrame frame = new PublishFrame(requests.size(), tracer);

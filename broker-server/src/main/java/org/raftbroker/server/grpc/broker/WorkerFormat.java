@@ -36,7 +36,7 @@ public final class WorkerFormat {
     if (worker.getNameBytes().size() > MAX_NAME_BYTES) {
       throw invalid(
           "name",
-          "name has %s bytes; the limit is %s; shorten it"
+          "name is %s bytes; the limit is %s; shorten it"
               .formatted(worker.getNameBytes().size(), MAX_NAME_BYTES));
     }
     return Worker.newBuilder()
@@ -68,7 +68,7 @@ public final class WorkerFormat {
     if (settlements.size() < minCount || settlements.size() > MAX_SETTLEMENTS) {
       throw new BrokerException(
           Reason.SETTLEMENT_INVALID,
-          "the request has %s settlements; send %s to %s"
+          "the request contains %s settlements; send %s to %s"
               .formatted(settlements.size(), minCount, MAX_SETTLEMENTS));
     }
     return settlements.stream().map(WorkerFormat::checked).toList();
@@ -138,7 +138,7 @@ public final class WorkerFormat {
     return status == SettleStatus.OUT_OF_ORDER
         ? new BrokerException(
             Reason.SETTLED_OUT_OF_ORDER,
-            which + " is not the first in its batch; settle the earlier messages before it")
+            which + " is not the first in its batch; settle the earlier messages first")
         : new BrokerException(
             Reason.LEASE_LOST,
             "the lease for "

@@ -101,7 +101,7 @@ public record Authentication(
         connections.close(call.getAttributes().get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR));
         throw new BrokerException(
             Reason.CREDENTIAL_EXPIRED,
-            "the certificate of %s expired at %s; reconnect with a new certificate"
+            "the certificate for %s expired at %s; reconnect with a new certificate"
                 .formatted(direct, direct.expires()));
       }
       return access.authenticate(null, certificates.of(call, headers), address(call, headers));

@@ -155,13 +155,13 @@ final class RequestDecoder<T> {
                 .formatted(limits.maxBodyBytes());
     return new BrokerException(
         Reason.BODY_TOO_LARGE,
-        "%s has more than %s bytes; %s".formatted(type.getName(), maxBytes, advice));
+        "%s is larger than %s bytes; %s".formatted(type.getName(), maxBytes, advice));
   }
 
   private BrokerException tooManyElements() {
     return new BrokerException(
         type.findFieldByName("messages") == null ? Reason.MALFORMED_REQUEST : Reason.BATCH_INVALID,
-        "%s has more than %s messages, headers and other list elements in total; send smaller requests"
+        "%s contains more than %s messages, headers and other list elements in total; send smaller requests"
             .formatted(type.getName(), maxElements));
   }
 

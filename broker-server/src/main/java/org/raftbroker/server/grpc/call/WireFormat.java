@@ -41,7 +41,7 @@ public record WireFormat(LimitsConfig limits) {
       throw new BrokerException(
           Reason.BODY_TOO_LARGE,
           String.format(
-              "body of \"%s\" has %d bytes; the limit is %d (limits.maxBodyBytes)",
+              "the message body for \"%s\" is %d bytes; the limit is %d (limits.maxBodyBytes)",
               subject, bodyBytes, limits.maxBodyBytes()));
     }
     if (request.getExpirationSeconds() < 0) {
@@ -49,7 +49,7 @@ public record WireFormat(LimitsConfig limits) {
           Reason.EXPIRATION_INVALID,
           "expirationSeconds is "
               + request.getExpirationSeconds()
-              + "; specify the seconds until the message expires, or 0 for never");
+              + "; specify the number of seconds until the message expires, or 0 for no expiration");
     }
     if (request.getExpectedLastId() < 0) {
       throw new BrokerException(
@@ -107,7 +107,7 @@ public record WireFormat(LimitsConfig limits) {
       throw new BrokerException(
           Reason.BODY_TOO_LARGE,
           String.format(
-              "body of \"%s\" has %d bytes, the limit of this subject is %d (max_body_bytes)",
+              "the message body for \"%s\" is %d bytes; the limit for this subject is %d (max_body_bytes)",
               message.subject(), bodyBytes, maxBytes));
     }
   }
@@ -157,7 +157,7 @@ public record WireFormat(LimitsConfig limits) {
     if (count < 0 || count > MAX_RESERVED_IDS) {
       throw new BrokerException(
           Reason.COUNT_INVALID,
-          "count is %s; reserve 1 to %s ids at a time (0 means 1)"
+          "count is %s; reserve 1 to %s IDs at a time (0 means 1)"
               .formatted(count, MAX_RESERVED_IDS));
     }
     return count == 0 ? 1 : count;
@@ -201,7 +201,7 @@ public record WireFormat(LimitsConfig limits) {
       if (keyBytes < 1 || keyBytes > MAX_HEADER_KEY_BYTES) {
         throw new BrokerException(
             Reason.HEADERS_INVALID,
-            "a header key has %s bytes; each key must be 1 to %s bytes of UTF-8"
+            "a header key is %s bytes; each key must be 1 to %s bytes of UTF-8"
                 .formatted(keyBytes, MAX_HEADER_KEY_BYTES));
       }
       bytes += keyBytes + utf8Bytes(header.getValue());
@@ -210,8 +210,7 @@ public record WireFormat(LimitsConfig limits) {
       throw new BrokerException(
           Reason.HEADERS_INVALID,
           String.format(
-              "headers have %d bytes of keys and values; the limit is %d; put large values"
-                  + " into the body",
+              "header keys and values total %d bytes; the limit is %d; put large values in the body",
               bytes, MAX_HEADER_BYTES));
     }
   }
@@ -224,7 +223,7 @@ public record WireFormat(LimitsConfig limits) {
     if (bytes > MAX_IDEMPOTENCY_KEY_BYTES) {
       throw new BrokerException(
           Reason.IDEMPOTENCY_KEY_INVALID,
-          "idempotency_key has %s bytes; the limit is %s; use a UUID or a hash"
+          "idempotency_key is %s bytes; the limit is %s; use a UUID or a hash"
               .formatted(bytes, MAX_IDEMPOTENCY_KEY_BYTES));
     }
     return new Idempotency(key, (int) limits.idempotencyWindow().toSeconds());

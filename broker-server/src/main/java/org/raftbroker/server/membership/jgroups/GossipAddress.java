@@ -63,7 +63,7 @@ record GossipAddress(Member member, long startedAtMillis) {
     byte[] bytes = value.getBytes(StandardCharsets.UTF_8);
     if (bytes.length > MAX_VALUE_BYTES) {
       throw new IllegalArgumentException(
-          ("%s of this node has %s bytes, but the gossip limit is %s; use a shorter name or"
+          ("this node's %s is %s bytes, but the gossip limit is %s; use a shorter name or"
                   + " an IP address: %s")
               .formatted(key, bytes.length, MAX_VALUE_BYTES, value));
     }

@@ -116,7 +116,7 @@ final class GossipStack {
       throw new IOException(
           "gossip cannot resolve this node's own host "
               + address.host()
-              + "; correct the gossip address of this member, or listen.gossip",
+              + "; correct this member's gossip address or listen.gossip",
           e);
     }
   }

@@ -45,7 +45,7 @@ record ServiceAccount(Path directory) {
               + " automountServiceAccountToken is false");
     }
     if (Files.size(file) > MAX_BYTES) {
-      throw new IOException(what(file) + " has more than " + MAX_BYTES + " bytes");
+      throw new IOException(what(file) + " is larger than " + MAX_BYTES + " bytes");
     }
     String text = Files.readString(file).strip();
     if (text.isEmpty()) {

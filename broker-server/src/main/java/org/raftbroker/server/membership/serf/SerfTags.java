@@ -39,7 +39,7 @@ final class SerfTags {
     if (bytes > MAX_BYTES) {
       throw new IOException(
           String.format(
-              "the tags of this node need %s bytes, but the Serf limit is %s; use shorter"
+              "this node's tags total %s bytes, but the Serf limit is %s; use shorter"
                   + " host names or IP addresses: %s",
               bytes, MAX_BYTES, tags));
     }

@@ -244,7 +244,7 @@ final class SubjectAdminTest {
     assertThat(rejection.code()).isEqualTo(Code.RESOURCE_EXHAUSTED);
     assertThat(rejection.reason()).isEqualTo("BODY_TOO_LARGE");
     assertThat(rejection.message())
-        .contains("has 4 bytes")
+        .contains("is 4 bytes")
         .contains("is 3")
         .contains("max_body_bytes");
 

@@ -116,7 +116,7 @@ final class SerfMembershipTest extends DynamicMembershipTest {
     assertThatThrownBy(
             () -> serf().membership(far, "").start(SystemScheduler.create("membership", 1)))
         .isInstanceOf(IOException.class)
-        .hasMessageStartingWith("the tags of this node need 5")
+        .hasMessageStartingWith("this node's tags total 5")
         .hasMessageContaining("the Serf limit is 512; use shorter host names");
   }
 }
