@@ -158,9 +158,9 @@ func (p *Publisher) run() {
 			p.retries = newRetries(p.client.nodes)
 		}
 		pause := p.retries.pauseAfter(failure)
-		hopeless := p.retries.shouldFailFast()
-		p.requeue(failure, hopeless)
-		if hopeless {
+		failFast := p.retries.shouldFailFast()
+		p.requeue(failure, failFast)
+		if failFast {
 			p.retries = newRetries(p.client.nodes)
 		}
 		time.Sleep(pause)
@@ -324,7 +324,7 @@ func (p *Publisher) settle(results []*contract.PublishResult, node *node) error 
 }
 
 // requeue returns all in-flight messages to the queue, except those that have failed.
-func (p *Publisher) requeue(failure *Error, hopeless bool) {
+func (p *Publisher) requeue(failure *Error, failFast bool) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	p.sent = 0
@@ -336,7 +336,7 @@ func (p *Publisher) requeue(failure *Error, hopeless bool) {
 		return
 	}
 	p.unanswered = slices.DeleteFunc(p.unanswered, func(message *Pending) bool {
-		overdue := hopeless || message.isOverdue()
+		overdue := failFast || message.isOverdue()
 		if overdue {
 			p.answer(message, 0, failure)
 		}

@@ -297,12 +297,12 @@ export class Publisher {
   }
 
   /** Requeues all in-flight messages, except those that have failed. */
-  private requeue(failure: BrokerError, hopeless: boolean): void {
+  private requeue(failure: BrokerError, failFast: boolean): void {
     this.sent = 0;
     // A node rejects a whole frame only after responding to the earlier frames, so the first in-flight message is in
     // the rejected frame.
     const failed = failure.isTransient
-      ? this.unanswered.filter((message) => hopeless || isOverdue(message))
+      ? this.unanswered.filter((message) => failFast || isOverdue(message))
       : this.unanswered.slice(0, 1);
     this.unanswered = this.unanswered.filter((message) => !failed.includes(message));
     failed.forEach((message) => this.fail(message, failure));

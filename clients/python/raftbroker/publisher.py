@@ -223,11 +223,11 @@ class Publisher:
         self._watch()
         return outage
 
-    def _requeue(self, failure: BrokerError, hopeless: bool) -> None:
+    def _requeue(self, failure: BrokerError, fail_fast: bool) -> None:
         """Requeues all in-flight messages, except those that have failed."""
         self._sent = 0
         if failure.is_transient:
-            failed = [message for message in self._unanswered if hopeless or message.is_overdue]
+            failed = [message for message in self._unanswered if fail_fast or message.is_overdue]
         else:
             # Fail the first in-flight message. It must belong to the rejected frame, because the node responds to all
             # earlier frames before rejecting a frame.

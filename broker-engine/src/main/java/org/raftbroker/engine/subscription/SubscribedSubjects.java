@@ -23,7 +23,10 @@ final class SubscribedSubjects {
     this.feeds = feeds;
   }
 
-  /** Adds a subscription. After this returns, the tail receives everything that is applied. */
+  /**
+   * Adds a subscription. After this returns, every message applied to the subject is added to its
+   * cache.
+   */
   SubscribedSubject join(Subject subject) {
     return bySubject.compute(
         subject,

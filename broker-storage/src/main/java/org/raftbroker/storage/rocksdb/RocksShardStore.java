@@ -348,8 +348,8 @@ public final class RocksShardStore implements AutoCloseable {
   }
 
   /**
-   * Returns the archived ranges that must be deleted from the store immediately, which happens
-   * below feature level 3.
+   * Returns the archived ranges that must be deleted from the store immediately. The result is
+   * empty at feature level 3 and above.
    */
   static List<BacklogRange> moved(Changes changes) {
     return changes.archived().isEmpty()

@@ -49,7 +49,7 @@ final class Faults {
     }
   }
 
-  /** Doubles the shard count, and injects publishes and a fault in each phase of a split. */
+  /** Doubles the shard count, and in each split phase publishes messages and injects a fault. */
   private void split() {
     cluster.doubleShards();
     cluster.onSplit =

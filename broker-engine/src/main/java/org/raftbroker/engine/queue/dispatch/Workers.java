@@ -45,8 +45,8 @@ final class Workers {
   }
 
   /**
-   * Adds a worker, and returns the previous worker with the same session, if any. The older of the
-   * two workers is closed.
+   * Adds a worker, and returns the previous worker with the same session, if any. Of these two
+   * workers, only the one with the more recent connection attempt is kept; the other is closed.
    */
   @Nullable AttachedWorker add(AttachedWorker worker) {
     AttachedWorker previous = bySession.get(worker.session());

@@ -6,7 +6,7 @@ public record Finding(Finding.Kind kind, String subject, String what) {
     LOST,
     /** A message was acknowledged, delivered or read with different content than was published. */
     ALTERED,
-    /** A message is stored more often than it was published. */
+    /** A message was stored more times than it was published. */
     DUPLICATED,
     /** IDs do not follow the order of calls, or of a publish stream. */
     REORDERED,

@@ -9,7 +9,7 @@ import org.raftbroker.proto.admin.Replica;
 import org.raftbroker.proto.admin.RetentionPolicy;
 
 /**
- * Compares the cost of jobs with embedded storage and with the database tier. Each job has its own
+ * Compares the per-job cost of embedded storage and the database tier. Each job has its own
  * subject, and is measured until that subject is removed. Not thread-safe.
  */
 final class JobCost {
