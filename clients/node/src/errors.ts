@@ -52,7 +52,7 @@ export class BrokerError extends Error {
     );
   }
 
-  /** Converts the error for a single rejected message on a stream. */
+  /** Converts the status of a rejected message on a stream to a BrokerError. */
   static refusal(status: Status, node: string): BrokerError {
     const error = new ConnectError(status.message, status.code);
     error.details = status.details.map(({ typeUrl, value }) => ({

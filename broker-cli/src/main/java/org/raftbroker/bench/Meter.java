@@ -64,7 +64,7 @@ final class Meter {
     return new Interval(done.sumThenReset(), micros.getIntervalHistogram(), failed);
   }
 
-  /** Returns the violations of the whole run, including the warm-up. */
+  /** Returns the violations detected during the entire run, including the warm-up. */
   SortedMap<String, Long> violations() {
     SortedMap<String, Long> all = new TreeMap<>();
     violations.forEach((rule, count) -> all.put(rule, count.sum()));

@@ -59,7 +59,7 @@ final class PublishLoad implements Load {
     double ratePerSecond = limit == Long.MAX_VALUE ? settings.ratePerSecond() : 0;
     long startNanos = System.nanoTime();
     for (int i = 0; i < used; i++) {
-      Mode modeOf = modeOf(clients.all().get(i).broker(), mode);
+      Mode publishMode = modeOf(clients.all().get(i).broker(), mode);
       // Each client starts at a different subject; otherwise all clients would hit the same subject
       // at the same time.
       int first = i;
@@ -71,7 +71,7 @@ final class PublishLoad implements Load {
               (caller, number, intended) ->
                   publish(
                       caller,
-                      modeOf,
+                      publishMode,
                       (int) ((first + number) % subjects.count()),
                       body(number * used + first),
                       intended)));
@@ -112,10 +112,11 @@ final class PublishLoad implements Load {
     return randomBytes.substring(from, from + bodyBytes);
   }
 
-  private void publish(Caller caller, Mode modeOf, int subject, ByteString body, long intendedNanos)
+  private void publish(
+      Caller caller, Mode publishMode, int subject, ByteString body, long intendedNanos)
       throws InterruptedException {
     var unused =
-        modeOf
+        publishMode
             .publish(subjects.name(subject), body)
             .whenComplete((id, failure) -> responded(caller, subject, intendedNanos, id, failure));
   }

@@ -603,7 +603,7 @@ class BrokerctlTest {
   }
 
   @Test
-  void invalidValueErrorsUseTheTermsFromHelp() {
+  void invalidValueErrorsMatchTheHelpText() {
     assertThat(ctl("fetch", "orders", "first").err())
         .contains("for ID: 'first' is not a whole number");
     assertThat(ctl("fetch", "orders", "1", "2").err()).contains("Unknown argument: '2'");

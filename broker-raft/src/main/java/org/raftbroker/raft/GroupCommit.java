@@ -222,9 +222,9 @@ final class GroupCommit {
   // -- Splits. Lock order: the parent shard's lock before the child shard's lock.
 
   /** Implements {@link ReplicatedShard#begin}. */
-  synchronized void begin(HashRange first, IntConsumer reported) {
+  synchronized void begin(HashRange first, IntConsumer moveListener) {
     range = first;
-    onMoved = reported;
+    onMoved = moveListener;
   }
 
   /** Records a split. Must be called before the child gets its first request. */

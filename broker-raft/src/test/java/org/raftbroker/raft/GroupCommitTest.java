@@ -410,13 +410,13 @@ class GroupCommitTest {
       }
       int fate = random.nextInt(10);
       List<Outcome> outcomes = fate == 0 ? List.of() : apply(submissions);
-      boolean observer = fate > 2;
-      if (!observer) {
+      boolean isReported = fate > 2;
+      if (!isReported) {
         failures++;
       }
       Runnable tell =
           () -> {
-            if (observer) {
+            if (isReported) {
               response.complete(outcomes);
             } else {
               response.completeExceptionally(new CompletionException("leader lost", null));

@@ -99,10 +99,10 @@ public record SubjectState(
   public record Gap(long fromId, long toId) {}
 
   /**
-   * A backup hold, which keeps unreadable messages in the archive because earlier backups still
-   * refer to them.
+   * A backup hold, which keeps removed messages in the archive because earlier backups still refer
+   * to them.
    *
-   * @param sinceMillis a log time by which all messages up to {@code toId} were unreadable
+   * @param sinceMillis a log time by which all messages up to {@code toId} had been removed
    */
   public record Hold(long toId, long sinceMillis) {
     public static final Hold NONE = new Hold(0, 0);

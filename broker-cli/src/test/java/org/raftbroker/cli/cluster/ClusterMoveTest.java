@@ -209,15 +209,15 @@ class ClusterMoveTest {
   @Test
   void removeRejectsUnknownMember() {
     Ctl asked = Ctl.atTerminal("n9\n", nodes.asking("n1", "cluster", "remove", "n9"));
-    Ctl untried = ctl("cluster", "remove", "n9", "--yes");
+    Ctl withoutPrompt = ctl("cluster", "remove", "n9", "--yes");
 
     assertThat(asked.exitCode()).isEqualTo(ExitCode.NOT_FOUND);
     assertThat(asked.err())
         .isEqualTo(
             "error: NOT_FOUND MEMBER_UNKNOWN \"n9\" is not a member of this cluster; the members"
                 + " are n1, n2, n3, n4, n5\n");
-    assertThat(untried.exitCode()).isEqualTo(ExitCode.NOT_FOUND);
-    assertThat(untried.err()).contains("NOT_FOUND MEMBER_UNKNOWN \"n9\" is not a member");
+    assertThat(withoutPrompt.exitCode()).isEqualTo(ExitCode.NOT_FOUND);
+    assertThat(withoutPrompt.err()).contains("NOT_FOUND MEMBER_UNKNOWN \"n9\" is not a member");
   }
 
   @Test

@@ -92,7 +92,7 @@ public final class GroupDefinition {
     if (settings.getUnordered() && settings.getStopOnDeadLetter()) {
       throw invalid(
           "an unordered group cannot stop on a dead letter, because later messages may"
-              + " already have been delivered; set only one of the two options");
+              + " already have been delivered; set only one of unordered and stop_on_dead_letter");
     }
     // Strip unknown fields, because replicas would reject them.
     return settings.setUnknownFields(UnknownFieldSet.getDefaultInstance()).build();

@@ -209,7 +209,7 @@ final class LogFiles {
     }
     // Truncation also removes the preallocated space, which Ratis would otherwise read byte by
     // byte.
-    cut(open.file, scan.entries() == 0 ? 0 : scan.end());
+    truncateAndSync(open.file, scan.entries() == 0 ? 0 : scan.end());
     long last = open.first + scan.entries() - 1;
     if (isLast || scan.entries() == 0) {
       return new Segment(open.file, open.first, last, scan.lastTerm());
@@ -222,11 +222,11 @@ final class LogFiles {
   }
 
   /**
-   * Truncates and fsyncs a file; Ratis itself deletes files without entries. The fsync is always
-   * needed: entries that a killed process wrote but did not fsync can still be read, and are
+   * Truncates and fsyncs a file. A file without entries is left for Ratis to delete. The fsync is
+   * always needed: entries that a killed process wrote but did not fsync can still be read, and are
    * treated as durable from now on.
    */
-  private static void cut(Path file, int end) throws IOException {
+  private static void truncateAndSync(Path file, int end) throws IOException {
     try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
       channel.truncate(end);
       channel.force(true);

@@ -38,7 +38,7 @@ final class MaxAgeTask {
   private static final Duration PAUSE_PER_SEARCH = Duration.ofMillis(20);
   private static final Duration MAX_PAUSE = Duration.ofHours(1);
 
-  // The age cutoff advances in increments of the maximum age divided by this value, so that one
+  // The age cutoff advances in steps of {@code maxAge / STEPS_PER_MAX_AGE}, so that one
   // purge covers many messages of a busy subject.
   private static final int STEPS_PER_MAX_AGE = 16;
   private static final long MAX_STEP_MILLIS = 60_000;

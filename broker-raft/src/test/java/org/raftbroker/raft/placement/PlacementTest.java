@@ -48,7 +48,7 @@ class PlacementTest {
   }
 
   @Test
-  void drainingMemberMovesFewUnrelatedReplicas() {
+  void drainMinimizesUnrelatedReplicaMoves() {
     ClusterMap before = placed(clusterOf(5, 24, 3));
     int there = loads(before).getOrDefault("n2", 0);
 

@@ -349,7 +349,7 @@ final class MeteredConnection extends ChannelDuplexHandler {
         int stream,
         Http2Headers headers,
         int dependency,
-        short estimatedBytes,
+        short weight,
         boolean exclusive,
         int padding,
         boolean last)
@@ -361,8 +361,7 @@ final class MeteredConnection extends ChannelDuplexHandler {
       if (call != null) {
         call.countHeaders(length(headers.authority()) + length(headers.path()));
       }
-      super.onHeadersRead(
-          context, stream, headers, dependency, estimatedBytes, exclusive, padding, last);
+      super.onHeadersRead(context, stream, headers, dependency, weight, exclusive, padding, last);
       // Enforce the budget for each call, because header compression lets a single read start
       // thousands of calls with large headers.
       budget.enforce();

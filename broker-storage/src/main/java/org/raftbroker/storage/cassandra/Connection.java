@@ -40,7 +40,7 @@ final class Connection implements AutoCloseable {
   // once the tables exist.
   private volatile @Nullable CqlSession session;
   private volatile @Nullable Connected connected;
-  private volatile ArchiveException notFoundError;
+  private volatile ArchiveException unavailableError;
   private volatile @Nullable String replicationShortfall;
   private volatile boolean isStarting = true;
 
@@ -76,7 +76,8 @@ final class Connection implements AutoCloseable {
     this.commitLog = commitLog;
     this.failures = failures;
     this.outage = outage;
-    this.notFoundError = new ArchiveException(config.where() + " is not connected yet; try again");
+    this.unavailableError =
+        new ArchiveException(config.where() + " is not connected yet; try again");
   }
 
   void start() {
@@ -129,7 +130,7 @@ final class Connection implements AutoCloseable {
     if (now == null) {
       // Create a new exception per caller, because stack traces and suppressed exceptions cannot be
       // shared.
-      ArchiveException why = notFoundError;
+      ArchiveException why = unavailableError;
       throw new ArchiveException(String.valueOf(why.getMessage()), why);
     }
     return now;
@@ -205,7 +206,7 @@ final class Connection implements AutoCloseable {
     if (!closed && !found.equals(connected)) {
       connected = found;
       isStarting = false;
-      notFoundError = new ArchiveException(config.where() + " is reconnecting; try again");
+      unavailableError = new ArchiveException(config.where() + " is reconnecting; try again");
       outage.over();
       log.atInfo()
           .addKeyValue("contactPoints", config.contacts())
@@ -216,7 +217,7 @@ final class Connection implements AutoCloseable {
 
   private synchronized ArchiveException remember(ArchiveException failure) {
     if (!closed) {
-      notFoundError = failure;
+      unavailableError = failure;
     }
     isStarting = false;
     return failure;
@@ -230,7 +231,7 @@ final class Connection implements AutoCloseable {
       closed = true;
       isStarting = false;
       last = session;
-      notFoundError = new ArchiveException("the archive is closed");
+      unavailableError = new ArchiveException("the archive is closed");
       connected = null;
     }
     connecting.close();

@@ -44,7 +44,7 @@ final class Lifetime {
     return seconds > MAX_TTL_SECONDS ? NO_TTL : (int) seconds;
   }
 
-  /** Returns a comparable expiry, using {@link #NEVER_MICROS} for no expiration. */
+  /** Returns the expiration time in microseconds, or {@link #NEVER_MICROS} for no expiration. */
   static long expiryMicros(long expiresAtMillis) {
     return expiresAtMillis == 0 || expiresAtMillis > NEVER_MICROS / 1000
         ? NEVER_MICROS

@@ -18,14 +18,14 @@ final class ErrorStatusTest {
   void everyErrorIncludesReasonDomainAndMetadata(Reason reason) {
     BrokerException rejection = new BrokerException(reason, "why", Map.of("key", "value"));
 
-    Rejection observer = Rejection.of(ErrorStatus.of(rejection).proto());
+    Rejection converted = Rejection.of(ErrorStatus.of(rejection).proto());
 
-    assertThat(observer.code()).isNotIn(Code.OK, Code.UNKNOWN, Code.INTERNAL);
-    assertThat(observer.message()).isEqualTo("why");
-    assertThat(observer.reason()).isEqualTo(reason.name());
-    assertThat(observer.domain()).isEqualTo("raftbroker");
-    assertThat(observer.metadata()).containsEntry("key", "value");
-    assertThat(observer.field() != null).isEqualTo(observer.code() == Code.INVALID_ARGUMENT);
+    assertThat(converted.code()).isNotIn(Code.OK, Code.UNKNOWN, Code.INTERNAL);
+    assertThat(converted.message()).isEqualTo("why");
+    assertThat(converted.reason()).isEqualTo(reason.name());
+    assertThat(converted.domain()).isEqualTo("raftbroker");
+    assertThat(converted.metadata()).containsEntry("key", "value");
+    assertThat(converted.field() != null).isEqualTo(converted.code() == Code.INVALID_ARGUMENT);
   }
 
   @ParameterizedTest
@@ -46,19 +46,19 @@ final class ErrorStatusTest {
 
   @Test
   void unwrapsCompletionException() {
-    ErrorStatus observer =
+    ErrorStatus converted =
         ErrorStatus.of(new CompletionException(new BrokerException(Reason.NO_QUORUM, "why")));
 
-    assertThat(observer.code()).isEqualTo(Code.UNAVAILABLE);
-    assertThat(observer.reason()).isEqualTo("NO_QUORUM");
+    assertThat(converted.code()).isEqualTo(Code.UNAVAILABLE);
+    assertThat(converted.reason()).isEqualTo("NO_QUORUM");
   }
 
   @Test
   void internalErrorRevealsNoDetails() {
-    ErrorStatus observer = ErrorStatus.of(new IllegalStateException("/secret/path"));
+    ErrorStatus converted = ErrorStatus.of(new IllegalStateException("/secret/path"));
 
-    assertThat(observer.code()).isEqualTo(Code.INTERNAL);
-    assertThat(observer.proto().getMessage()).doesNotContain("secret");
-    assertThat(observer.proto().getDetailsList()).isEmpty();
+    assertThat(converted.code()).isEqualTo(Code.INTERNAL);
+    assertThat(converted.proto().getMessage()).doesNotContain("secret");
+    assertThat(converted.proto().getDetailsList()).isEmpty();
   }
 }

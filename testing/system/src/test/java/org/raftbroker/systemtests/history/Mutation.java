@@ -253,14 +253,14 @@ enum Mutation {
     @Override
     boolean apply(RandomHistory h, Random random) {
       Wanted victim = pick(acknowledged(h), random);
-      Try observer = victim.tries().get(victim.tries().size() - 1);
+      Try acknowledgedTry = victim.tries().get(victim.tries().size() - 1);
       h.fetches.add(
           new FetchCall(
               h.node(),
               RandomHistory.SUBJECT,
-              observer.id(),
-              observer.to() + 1,
-              observer.to() + 2,
+              acknowledgedTry.id(),
+              acknowledgedTry.to() + 1,
+              acknowledgedTry.to() + 2,
               new FetchCall.Absent("ID_NOT_PUBLISHED")));
       return true;
     }

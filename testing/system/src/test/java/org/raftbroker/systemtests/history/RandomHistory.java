@@ -81,8 +81,8 @@ final class RandomHistory {
         Try unacknowledged = newTry(0, "UNAVAILABLE");
         long id = append(bytes(body));
         now += STEP + OVERLAP;
-        Try observer = newTry(key == null ? append(bytes(body)) : id, "");
-        wanted.add(new Wanted(bytes(body), key, tries(unacknowledged, observer)));
+        Try acknowledgedTry = newTry(key == null ? append(bytes(body)) : id, "");
+        wanted.add(new Wanted(bytes(body), key, tries(unacknowledged, acknowledgedTry)));
       }
       default -> publishAcknowledged(body, key);
     }
@@ -104,7 +104,7 @@ final class RandomHistory {
 
   private void reserve() {
     int count = 1 + random.nextInt(4);
-    boolean observer = random.nextInt(4) > 0;
+    boolean isAcknowledged = random.nextInt(4) > 0;
     lastId += count;
     happenedAtById.put(lastId, now);
     reservations.add(
@@ -112,7 +112,7 @@ final class RandomHistory {
             count,
             now - random.nextInt(OVERLAP),
             now + random.nextInt(OVERLAP),
-            observer ? lastId : 0));
+            isAcknowledged ? lastId : 0));
   }
 
   private long append(ByteString body) {

@@ -88,7 +88,10 @@ final class HostileClient implements AutoCloseable {
     send(port, "h2", out.toByteArray());
   }
 
-  /** Opens a connection with one idle stream, whose request has this many additional headers. */
+  /**
+   * Opens a connection with one idle stream, whose request has {@code extraHeaders} additional
+   * headers.
+   */
   void idleStream(int port, int extraHeaders) throws IOException {
     ByteArrayOutputStream out = preface();
     frame(out, HEADERS, END_HEADERS, 1, headers("broker.Broker/PublishStream", extraHeaders));
