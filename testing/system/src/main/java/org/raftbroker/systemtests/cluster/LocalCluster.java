@@ -7,6 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
@@ -411,7 +412,7 @@ public final class LocalCluster implements AutoCloseable {
     Awaitility.await("every shard has a leader that all its replicas know")
         .atMost(START_TIMEOUT)
         .pollInterval(POLL)
-        .until(() -> IntStream.range(0, shardsNow()).allMatch(this::isAgreed));
+        .until(this::areLeadersAgreed);
   }
 
   /** Returns the number of shards, including those created by splits. */
@@ -421,15 +422,23 @@ public final class LocalCluster implements AutoCloseable {
         .reduce(shards(), Math::max);
   }
 
-  private boolean isAgreed(int shard) {
-    OptionalInt leader = leaderNow(shard);
-    return leader.isPresent()
-        && IntStream.rangeClosed(1, size())
-                .mapToObj(n -> replica(n, shard))
-                .flatMap(Optional::stream)
-                .filter(r -> r.getLeaderId().equals(node(leader.getAsInt()).id()))
-                .count()
-            == spec.replicas();
+  /** Queries each node once, because a single query that times out fails the whole check. */
+  private boolean areLeadersAgreed() {
+    List<Replica> all =
+        IntStream.rangeClosed(1, size()).mapToObj(this::replicas).flatMap(List::stream).toList();
+    int count = all.stream().mapToInt(r -> r.getShard() + 1).reduce(shards(), Math::max);
+    return IntStream.range(0, count)
+        .allMatch(shard -> isAgreed(all.stream().filter(r -> r.getShard() == shard).toList()));
+  }
+
+  private boolean isAgreed(List<Replica> replicas) {
+    return replicas.stream()
+        .filter(r -> r.getRole() == Replica.Role.LEADER && !r.getLeaderId().isEmpty())
+        .max(Comparator.comparingLong(Replica::getTerm))
+        .map(Replica::getLeaderId)
+        .map(id -> replicas.stream().filter(r -> r.getLeaderId().equals(id)).count())
+        .filter(agreeing -> agreeing == spec.replicas())
+        .isPresent();
   }
 
   public String lastLogLines() {
