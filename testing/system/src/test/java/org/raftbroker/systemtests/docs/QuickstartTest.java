@@ -14,6 +14,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.ResourceLock;
 import org.raftbroker.systemtests.support.FixedPorts;
 import org.raftbroker.systemtests.support.Program;
@@ -82,8 +83,15 @@ class QuickstartTest {
 
   /** The script fails unless its nodes reject an unauthenticated client and a forbidden subject. */
   @Test
-  void secureClusterRequiresItsApiKey() throws Exception {
+  void secureClusterStartsAndRestoresItsOwnBackup(@TempDir Path backups) throws Exception {
+    String admin = "bin/brokerctl --tls-ca data/certs/ca.crt --token-file data/admin.token ";
     Shell.run("./quickstart --secure --detach");
+    Shell.run(admin + "backup create " + backups);
+    Shell.run("./quickstart --clean");
+
+    Shell.run("./quickstart --secure --detach --restore " + backups);
+
+    assertThat(Shell.run(admin + "fetch quickstart.demo 1")).isEqualTo("hello");
   }
 
   @Test
