@@ -20,7 +20,9 @@ def schedule_jobs(broker: BlockingClient) -> None:
     new_id = broker.publish("timers.reminder.ada", "your trial ends today", deliver_after_seconds=1)
     broker.subjects.purge("timers.reminder.ada", up_to_id=new_id - 1)
 
-    broker.publish("timers.report", "1", deliver_after_seconds=REPORT_INTERVAL_SECONDS)
+    first_id = broker.publish("timers.report", "1", deliver_after_seconds=REPORT_INTERVAL_SECONDS)
+    if first_id > 1:  # replaces the schedule of an interrupted run
+        broker.subjects.purge("timers.report", up_to_id=first_id - 1)
 
 
 def run_jobs(broker: BlockingClient) -> None:
