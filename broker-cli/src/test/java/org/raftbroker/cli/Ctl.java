@@ -9,8 +9,8 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.PrintStream;
 import java.util.List;
-import org.raftbroker.cli.common.StandardOutput;
-import org.raftbroker.cli.common.Terminal;
+import org.raftbroker.cli.framework.StandardOutput;
+import org.raftbroker.cli.framework.Terminal;
 
 /** One run of brokerctl: its exit code and its output. */
 public record Ctl(int exitCode, ByteString outBytes, String err) {

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.raftbroker.cli.common.ExitCode;
+import org.raftbroker.cli.framework.ExitCode;
 import org.raftbroker.proto.PublishRequest;
 
 /** Uses a server that requires TLS and client certificates, like a proxy in front of nodes. */

@@ -5,7 +5,7 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.bench.BenchSettings;
 import org.raftbroker.bench.WarmUp;
-import org.raftbroker.cli.common.CommandContext;
+import org.raftbroker.cli.framework.CommandContext;
 import picocli.CommandLine.Option;
 
 /** The options common to all workloads. */

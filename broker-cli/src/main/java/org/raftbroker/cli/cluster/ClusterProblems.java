@@ -11,7 +11,7 @@ import java.util.stream.Collectors;
 import org.raftbroker.cli.cluster.ClusterView.MemberView;
 import org.raftbroker.cli.cluster.ShardReplicas.Arrival;
 import org.raftbroker.cli.cluster.ShardReplicas.Placed;
-import org.raftbroker.cli.common.Quantity;
+import org.raftbroker.cli.framework.Quantity;
 import org.raftbroker.proto.admin.ClusterMember;
 import org.raftbroker.proto.admin.Member;
 import org.raftbroker.proto.admin.Replica;

@@ -12,7 +12,7 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.cli.cluster.ShardReplicas.Placed;
-import org.raftbroker.cli.common.Quantity;
+import org.raftbroker.cli.framework.Quantity;
 import org.raftbroker.proto.admin.ClusterDescription;
 import org.raftbroker.proto.admin.ClusterMember;
 import org.raftbroker.proto.admin.Member;

@@ -2,9 +2,9 @@ package org.raftbroker.cli.cluster;
 
 import java.util.List;
 import java.util.Optional;
-import org.raftbroker.cli.common.ExitCode;
-import org.raftbroker.cli.common.Failure;
-import org.raftbroker.cli.common.Quantity;
+import org.raftbroker.cli.framework.ExitCode;
+import org.raftbroker.cli.framework.Failure;
+import org.raftbroker.cli.framework.Quantity;
 import org.raftbroker.proto.admin.ClusterMember;
 
 /** The replica placement that a command waits for. Has no side effects. */

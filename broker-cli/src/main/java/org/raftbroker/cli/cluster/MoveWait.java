@@ -4,9 +4,9 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
-import org.raftbroker.cli.common.CommandContext;
-import org.raftbroker.cli.common.ExitCode;
-import org.raftbroker.cli.common.Failure;
+import org.raftbroker.cli.framework.CommandContext;
+import org.raftbroker.cli.framework.ExitCode;
+import org.raftbroker.cli.framework.Failure;
 import org.raftbroker.proto.admin.ClusterDescription;
 import org.raftbroker.proto.admin.ClusterMember;
 

@@ -7,7 +7,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.cli.common.Quantity;
+import org.raftbroker.cli.framework.Quantity;
 import org.raftbroker.proto.admin.Replica;
 
 /**

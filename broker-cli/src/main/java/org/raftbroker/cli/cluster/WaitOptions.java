@@ -1,7 +1,7 @@
 package org.raftbroker.cli.cluster;
 
 import java.time.Duration;
-import org.raftbroker.cli.common.CommandContext;
+import org.raftbroker.cli.framework.CommandContext;
 import org.raftbroker.proto.admin.ClusterDescription;
 import picocli.CommandLine.Option;
 

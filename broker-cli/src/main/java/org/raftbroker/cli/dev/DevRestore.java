@@ -12,9 +12,9 @@ import org.raftbroker.backup.BackupException;
 import org.raftbroker.backup.Repository;
 import org.raftbroker.backup.RestorePoint;
 import org.raftbroker.backup.Verifier;
-import org.raftbroker.cli.common.ExitCode;
-import org.raftbroker.cli.common.Failure;
-import org.raftbroker.cli.common.StartAtConverter;
+import org.raftbroker.cli.framework.ExitCode;
+import org.raftbroker.cli.framework.Failure;
+import org.raftbroker.cli.framework.StartAtConverter;
 
 /**
  * The settings for restoring a local cluster from a backup.

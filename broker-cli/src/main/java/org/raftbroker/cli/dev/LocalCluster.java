@@ -15,8 +15,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
-import org.raftbroker.cli.common.ExitCode;
-import org.raftbroker.cli.common.Failure;
+import org.raftbroker.cli.framework.ExitCode;
+import org.raftbroker.cli.framework.Failure;
 
 /** Three nodes on this machine, with all their files in one directory. Not thread-safe. */
 final class LocalCluster {

@@ -18,7 +18,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.raftbroker.cli.common.Failure;
+import org.raftbroker.cli.framework.Failure;
 
 /**
  * One of the three nodes of a cluster on this machine: its files, its ports and its process.

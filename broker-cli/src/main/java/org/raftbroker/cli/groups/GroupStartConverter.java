@@ -1,7 +1,7 @@
 package org.raftbroker.cli.groups;
 
 import java.time.DateTimeException;
-import org.raftbroker.cli.common.StartAtConverter;
+import org.raftbroker.cli.framework.StartAtConverter;
 import org.raftbroker.proto.admin.GroupStart;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;

@@ -8,7 +8,7 @@ import java.util.Map;
 import java.util.function.LongPredicate;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.cli.common.Json;
+import org.raftbroker.cli.framework.Json;
 import org.raftbroker.proto.MessageResponse;
 
 /**

@@ -1,11 +1,11 @@
 package org.raftbroker.cli.messages;
 
 import java.util.concurrent.Callable;
-import org.raftbroker.cli.common.CommandContext;
-import org.raftbroker.cli.common.ExitCode;
-import org.raftbroker.cli.common.Failure;
-import org.raftbroker.cli.common.Json;
-import org.raftbroker.cli.common.Servers;
+import org.raftbroker.cli.framework.CommandContext;
+import org.raftbroker.cli.framework.ExitCode;
+import org.raftbroker.cli.framework.Failure;
+import org.raftbroker.cli.framework.Json;
+import org.raftbroker.cli.framework.Servers;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;

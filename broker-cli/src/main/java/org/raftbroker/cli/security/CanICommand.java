@@ -1,8 +1,8 @@
 package org.raftbroker.cli.security;
 
 import java.util.concurrent.Callable;
-import org.raftbroker.cli.common.CommandContext;
-import org.raftbroker.cli.common.ExitCode;
+import org.raftbroker.cli.framework.CommandContext;
+import org.raftbroker.cli.framework.ExitCode;
 import org.raftbroker.proto.admin.Action;
 import org.raftbroker.proto.admin.AdminGrpc;
 import org.raftbroker.proto.admin.CheckAccessRequest;

@@ -8,7 +8,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.Base64;
 import java.util.List;
-import org.raftbroker.cli.common.Json;
+import org.raftbroker.cli.framework.Json;
 import org.raftbroker.proto.admin.ApiKey;
 import org.raftbroker.proto.admin.ChangeAccessRequest;
 import picocli.CommandLine.Command;

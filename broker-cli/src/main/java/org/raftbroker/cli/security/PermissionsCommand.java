@@ -4,7 +4,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.stream.Stream;
-import org.raftbroker.cli.common.Choice;
+import org.raftbroker.cli.framework.Choice;
 import org.raftbroker.proto.admin.Action;
 import org.raftbroker.proto.admin.ChangeAccessRequest;
 import org.raftbroker.proto.admin.Permission;

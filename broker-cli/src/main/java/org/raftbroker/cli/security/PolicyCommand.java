@@ -1,7 +1,7 @@
 package org.raftbroker.cli.security;
 
 import java.util.List;
-import org.raftbroker.cli.common.CommandContext;
+import org.raftbroker.cli.framework.CommandContext;
 import org.raftbroker.client.RetryPolicy;
 import org.raftbroker.proto.admin.AccessPolicy;
 import org.raftbroker.proto.admin.AdminGrpc;

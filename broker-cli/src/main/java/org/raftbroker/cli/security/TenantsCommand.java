@@ -3,7 +3,7 @@ package org.raftbroker.cli.security;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.cli.common.SizeConverter;
+import org.raftbroker.cli.framework.SizeConverter;
 import org.raftbroker.proto.admin.ChangeAccessRequest;
 import org.raftbroker.proto.admin.Tenant;
 import picocli.CommandLine.Command;
@@ -68,7 +68,7 @@ public final class TenantsCommand extends PolicyCommand {
   void list() throws InterruptedException {
     parent.print(
         policy().getTenantsList().stream(),
-        "NAME,PATTERNS,MESSAGES/S,BYTES/S,STORED BYTES,SUBJECTS,SUBSCRIPTIONS",
+        "NAME,PATTERNS,MESSAGES/S,BYTES/S,MAX STORED BYTES,MAX SUBJECTS,MAX SUBSCRIPTIONS",
         each ->
             List.of(
                 each.getName(),

@@ -1,9 +1,9 @@
 package org.raftbroker.cli.subjects;
 
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.cli.common.Failure;
-import org.raftbroker.cli.common.SecondsConverter;
-import org.raftbroker.cli.common.SizeConverter;
+import org.raftbroker.cli.framework.Failure;
+import org.raftbroker.cli.framework.SecondsConverter;
+import org.raftbroker.cli.framework.SizeConverter;
 import org.raftbroker.config.Units;
 import org.raftbroker.proto.admin.SubjectSettings;
 import picocli.CommandLine.Option;

@@ -19,7 +19,7 @@ import org.raftbroker.cli.Ctl;
 import org.raftbroker.cli.MemoryBroker;
 import org.raftbroker.cli.MemoryStore;
 import org.raftbroker.cli.RunningCtl;
-import org.raftbroker.cli.common.ExitCode;
+import org.raftbroker.cli.framework.ExitCode;
 
 @Tag("integration")
 class BenchCommandTest {

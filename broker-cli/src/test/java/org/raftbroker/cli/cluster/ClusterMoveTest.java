@@ -11,7 +11,7 @@ import org.raftbroker.cli.Ctl;
 import org.raftbroker.cli.MemoryBroker;
 import org.raftbroker.cli.MemoryStore;
 import org.raftbroker.cli.RunningCtl;
-import org.raftbroker.cli.common.ExitCode;
+import org.raftbroker.cli.framework.ExitCode;
 import org.raftbroker.proto.admin.ClusterMember.State;
 
 /** Tests the commands that change replica placement. */

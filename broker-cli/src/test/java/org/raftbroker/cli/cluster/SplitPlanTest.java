@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
-import org.raftbroker.cli.common.Failure;
+import org.raftbroker.cli.framework.Failure;
 import org.raftbroker.proto.admin.ClusterDescription;
 import org.raftbroker.proto.admin.Member;
 import org.raftbroker.proto.admin.NodeDescription;

@@ -13,7 +13,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 import org.raftbroker.cli.Ctl;
 import org.raftbroker.cli.MemoryBroker;
 import org.raftbroker.cli.MemoryStore;
-import org.raftbroker.cli.common.ExitCode;
+import org.raftbroker.cli.framework.ExitCode;
 import org.raftbroker.proto.admin.RetentionPolicy;
 import org.raftbroker.proto.admin.SetRetentionResponse;
 

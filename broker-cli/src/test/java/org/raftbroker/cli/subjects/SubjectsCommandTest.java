@@ -24,7 +24,7 @@ import org.raftbroker.cli.Ctl;
 import org.raftbroker.cli.MemoryBroker;
 import org.raftbroker.cli.MemoryStore;
 import org.raftbroker.cli.MemorySubjects;
-import org.raftbroker.cli.common.ExitCode;
+import org.raftbroker.cli.framework.ExitCode;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.admin.CreateSubjectRequest;
 import org.raftbroker.proto.admin.Position;

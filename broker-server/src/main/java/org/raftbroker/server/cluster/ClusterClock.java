@@ -179,7 +179,7 @@ public final class ClusterClock implements InstantSource {
           "this node's clock has not been compared with a peer's clock yet");
     }
     if (!known.time.isConfirmed() || hasUnseenLog()) {
-      throw new IllegalStateException("this node is verifying its clock after a long downtime");
+      throw new IllegalStateException("this node is confirming its clock after a long downtime");
     }
     isEstablished = true;
   }

@@ -187,7 +187,7 @@ class ConfigProblemsTest {
         file(
             "a listed node with other addresses of its own",
             GOOD + "  raft: 127.0.0.1:9191\n  grpc: 127.0.0.1:9092\n  gossip: 0.0.0.0:9291\n",
-            "line 13: node.gossip is \"0.0.0.0:9291\"; it is not reachable from other"
+            "line 13: node.gossip is \"0.0.0.0:9291\"; the address is not reachable from other"
                 + " hosts; specify the advertised address here, and the bind address in"
                 + " listen.gossip",
             "line 12: node.grpc is \"127.0.0.1:9092\"; must be the same as for n1 in"
@@ -266,7 +266,7 @@ class ConfigProblemsTest {
                 + " 10.0.0.1:9091 or [::1]:9091: \"127.0.0.1\" is not host:port",
             "line 6: cluster.members[0].raft is \"127.0.0.1:99999\"; must be host:port,"
                 + " such as 10.0.0.1:9091 or [::1]:9091: port 99999 is out of range (1 to 65535)",
-            "line 7: cluster.members[0].http is \"0.0.0.0:9391\"; it is not reachable from"
+            "line 7: cluster.members[0].http is \"0.0.0.0:9391\"; the address is not reachable from"
                 + " other hosts; specify the advertised address here, and the bind address in"
                 + " listen.http",
             "line 9: listen.raft is \"::1:9091\"; must be host:port, such as 10.0.0.1:9091"

@@ -1,4 +1,4 @@
-package org.raftbroker.cli.common;
+package org.raftbroker.cli.framework;
 
 import com.google.protobuf.ByteString;
 import java.time.DateTimeException;
@@ -55,7 +55,7 @@ public final class StartAtConverter implements ITypeConverter<StartAt> {
       return StartAt.time(time(text));
     } catch (IllegalArgumentException | DateTimeException e) {
       throw new TypeConversionException(
-          ("'%s' is not a valid starting point; specify 'new', 'earliest', an ID (42 or id:42), a position from --output json (position:P), %s")
+          "'%s' is not a valid starting point; specify 'new', 'earliest', an ID (42 or id:42), a position from --output json (position:P), %s"
               .formatted(text, TIMES));
     }
   }

@@ -1,4 +1,4 @@
-package org.raftbroker.cli.common;
+package org.raftbroker.cli.framework;
 
 /** The exit codes, for scripts. {@code brokerctl --help} lists them. */
 public final class ExitCode {

@@ -1,4 +1,4 @@
-package org.raftbroker.cli.common;
+package org.raftbroker.cli.framework;
 
 import org.raftbroker.config.Units;
 import picocli.CommandLine.ITypeConverter;

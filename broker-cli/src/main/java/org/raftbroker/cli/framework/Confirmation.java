@@ -1,4 +1,4 @@
-package org.raftbroker.cli.common;
+package org.raftbroker.cli.framework;
 
 import java.io.IOException;
 import picocli.CommandLine.Option;

@@ -1,4 +1,4 @@
-package org.raftbroker.cli.common;
+package org.raftbroker.cli.framework;
 
 import java.time.Duration;
 import org.raftbroker.config.Units;

@@ -1,4 +1,4 @@
-package org.raftbroker.cli.common;
+package org.raftbroker.cli.framework;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -3,6 +3,6 @@
  * output.
  */
 @NullMarked
-package org.raftbroker.cli.common;
+package org.raftbroker.cli.framework;
 
 import org.jspecify.annotations.NullMarked;

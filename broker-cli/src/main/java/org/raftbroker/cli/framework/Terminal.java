@@ -1,4 +1,4 @@
-package org.raftbroker.cli.common;
+package org.raftbroker.cli.framework;
 
 import com.google.protobuf.ByteString;
 import java.io.BufferedOutputStream;

@@ -1,4 +1,4 @@
-package org.raftbroker.cli.common;
+package org.raftbroker.cli.framework;
 
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
