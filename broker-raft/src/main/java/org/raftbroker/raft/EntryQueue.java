@@ -87,7 +87,7 @@ final class EntryQueue {
       waitingBytes += added.bytes;
       proposed = proposeReady();
     }
-    proposed.forEach(this::followRemoteReplica);
+    proposed.forEach(this::followAsync);
     return added.outcome;
   }
 
@@ -95,7 +95,7 @@ final class EntryQueue {
    * Registers an entry's completion handler. If the entry completes before this method returns, the
    * handler runs on another thread.
    */
-  private void followRemoteReplica(Proposed proposed) {
+  private void followAsync(Proposed proposed) {
     AtomicBoolean hasReturned = new AtomicBoolean();
     var unused =
         proposed.outcomes.whenComplete(

@@ -154,13 +154,15 @@ class UnfinishedCallsTest {
   @Test
   void cancelsPublishStreamsWithUnreadResponses() throws IOException {
     Connection connection = connect(BrokerGrpc.getPublishStreamMethod(), 12);
+    // With more errors per frame, the node would throttle this client in proportion to the elapsed
+    // time, so a busy machine would not reach the memory limit before the timeout.
     byte[] invalid =
         compressed(
             PublishStreamRequest.newBuilder()
-                .addAllMessages(Collections.nCopies(10_000, PublishRequest.getDefaultInstance()))
+                .addAllMessages(Collections.nCopies(1_000, PublishRequest.getDefaultInstance()))
                 .build());
 
-    for (int i = 0; i < 3 * 12; i++) {
+    for (int i = 0; i < 15 * 12; i++) {
       connection.send(i % 12, invalid);
     }
 
