@@ -154,12 +154,13 @@ class UnfinishedCallsTest {
   @Test
   void cancelsPublishStreamsWithUnreadResponses() throws IOException {
     Connection connection = connect(BrokerGrpc.getPublishStreamMethod(), 12);
-    // With more errors per frame, the node would throttle this client in proportion to the elapsed
-    // time, so a busy machine would not reach the memory limit before the timeout.
+    // With more errors or no valid message in a frame, the node would throttle this client, and a
+    // busy machine would not reach the memory limit before the timeout.
     byte[] invalid =
         compressed(
             PublishStreamRequest.newBuilder()
                 .addAllMessages(Collections.nCopies(1_000, PublishRequest.getDefaultInstance()))
+                .addMessages(PublishRequest.newBuilder().setSubject("valid"))
                 .build());
 
     for (int i = 0; i < 15 * 12; i++) {
