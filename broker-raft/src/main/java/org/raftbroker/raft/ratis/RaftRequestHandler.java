@@ -29,9 +29,11 @@ import org.apache.ratis.protocol.Message;
 import org.apache.ratis.protocol.RaftClientReply;
 import org.apache.ratis.protocol.RaftClientRequest;
 import org.apache.ratis.protocol.RaftGroupId;
+import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.protocol.exceptions.ServerNotReadyException;
 import org.apache.ratis.rpc.CallId;
 import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.impl.ElectionTimer;
 import org.apache.ratis.thirdparty.com.google.protobuf.CodedInputStream;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
@@ -97,6 +99,25 @@ final class RaftRequestHandler implements RpcServer.Responses {
                       SetConfigurationRequestProto.parseFrom(request))));
       case HEALTH -> health.apply(HealthRequest.parseFrom(request)).toByteArray();
     };
+  }
+
+  /**
+   * Treats the progress of a large request from the leader as a heartbeat, because the leader
+   * cannot send real heartbeats until the request is complete.
+   */
+  @Override
+  public void onProgress(String from, int method, byte[] request) throws IOException {
+    if (method != RaftMethod.APPEND.number && method != RaftMethod.INSTALL.number) {
+      return;
+    }
+    // The header is the first field of both request types.
+    CodedInputStream in = CodedInputStream.newInstance(request);
+    in.readTag();
+    RaftServer.Division division =
+        server.getDivision(startedGroup(RaftRpcRequestProto.parseFrom(in.readBytes())));
+    if (RaftPeerId.valueOf(from).equals(division.getInfo().getLeaderId())) {
+      ElectionTimer.reset(division);
+    }
   }
 
   /** Rejects a request that impersonates another node. */

@@ -76,14 +76,15 @@ public final class RpcConnection implements AutoCloseable {
   /**
    * Sends a request and waits for the response, for as long as the peer sends keepalives.
    *
-   * @param onKeepalive called for each keepalive
+   * @param onKeepalive called for each keepalive, and whenever a slow write of the request makes
+   *     progress
    * @throws RejectedException if the peer rejects the call; the connection remains usable
    * @throws IOException if the connection failed, or the peer sent nothing for two seconds or did
    *     not accept the request within 30 seconds; the connection is then closed
    */
   public byte[] call(int method, byte[] request, Runnable onKeepalive) throws IOException {
     try {
-      write(method, request);
+      write(method, request, onKeepalive);
       while (true) {
         byte[] response = new byte[in.readInt()];
         int kind = in.readByte();
@@ -106,7 +107,7 @@ public final class RpcConnection implements AutoCloseable {
   }
 
   /** Writes a request. Closes the connection if writing a large request times out. */
-  private void write(int method, byte[] request) throws IOException {
+  private void write(int method, byte[] request, Runnable onProgress) throws IOException {
     CompletableFuture<@Nullable Void> written = new CompletableFuture<>();
     if (request.length > BUFFER_BYTES) {
       // Enforce the timeout with a timer, because sockets have no write timeout and TCP gives up
@@ -124,7 +125,15 @@ public final class RpcConnection implements AutoCloseable {
     try {
       out.writeInt(request.length);
       out.writeByte(method);
-      out.write(request);
+      long slowAtNanos =
+          System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(RpcServer.KEEPALIVE_MILLIS);
+      for (int offset = 0; offset < request.length; offset += RpcServer.CHUNK_BYTES) {
+        // Ignore early progress, because the send buffer accepts data even if the peer is dead.
+        if (offset > 0 && System.nanoTime() - slowAtNanos > 0) {
+          onProgress.run();
+        }
+        out.write(request, offset, Math.min(RpcServer.CHUNK_BYTES, request.length - offset));
+      }
       out.flush();
     } finally {
       written.complete(null);

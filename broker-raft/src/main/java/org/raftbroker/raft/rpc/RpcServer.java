@@ -32,6 +32,12 @@ public final class RpcServer implements AutoCloseable {
   static final int KEEPALIVE_MILLIS = 500;
   private static final int BACKLOG = 256;
 
+  /**
+   * The unit in which both sides report the progress of a large request. It is large enough that a
+   * link too slow to deliver the request before the write timeout does not appear alive.
+   */
+  static final int CHUNK_BYTES = 256 << 10;
+
   // Kinds of frames that the server sends.
   static final int RESPONSE = 0;
   static final int REJECTION = 1;
@@ -53,6 +59,12 @@ public final class RpcServer implements AutoCloseable {
      * sends the exception message to the caller.
      */
     byte[] answer(String from, int method, byte[] request) throws IOException;
+
+    /**
+     * Called after each chunk of a large request except the last. Only the beginning of {@code
+     * request} has been filled. Throwing an {@link IOException} closes the connection.
+     */
+    default void onProgress(String from, int method, byte[] request) throws IOException {}
   }
 
   /** Creates the server without starting it. */
@@ -133,9 +145,7 @@ public final class RpcServer implements AutoCloseable {
             throw new IOException(
                 "the request is " + length + " bytes; the limit is " + maxRequestBytes);
           }
-          byte[] request = new byte[length];
-          in.readFully(request);
-          answer(method, request);
+          answer(method, read(method, length));
         }
       } catch (EOFException e) {
         // The peer closed the connection.
@@ -144,6 +154,19 @@ public final class RpcServer implements AutoCloseable {
       } finally {
         connections.remove(this);
       }
+    }
+
+    private byte[] read(int method, int length) throws IOException {
+      byte[] request = new byte[length];
+      for (int offset = 0; offset < length; offset += CHUNK_BYTES) {
+        if (offset > 0) {
+          peer.requireSameCluster();
+          responses.onProgress(peer.peerId(), method, request);
+          write(PULSE, new byte[0]);
+        }
+        in.readFully(request, offset, Math.min(CHUNK_BYTES, length - offset));
+      }
+      return request;
     }
 
     private void answer(int method, byte[] request) throws IOException {

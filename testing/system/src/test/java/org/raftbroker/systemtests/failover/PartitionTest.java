@@ -89,6 +89,21 @@ class PartitionTest {
     }
   }
 
+  /** Regression test: followers started elections while a large entry was still in transit. */
+  @Test
+  void replicatesAnEntryWhoseTransferOutlastsTheElectionTimeout() {
+    PrivateNetwork net = PrivateNetwork.create(3);
+    network = net;
+    List<NodePlace> places =
+        IntStream.rangeClosed(1, 3).mapToObj(n -> net.place(n, directory)).toList();
+    LocalCluster cluster = own.startAt(places, new ClusterSpec(3, 1, ""), directory);
+    cluster.awaitSpreadOver(3);
+    int leader = cluster.leaderOf(0);
+    IntStream.rangeClosed(1, 3).forEach(net::throttle);
+
+    assertThat(cluster.client(leader).publish("large", "x".repeat(4_000_000))).isEqualTo(1);
+  }
+
   /**
    * Regression test: the isolated leader kept confirming its worker's leases until the new leader
    * had reassigned the batch.

@@ -105,6 +105,12 @@ final class PrivateNetwork implements AutoCloseable {
     ip("-n", switchName(), "link", "set", "p" + n, "down");
   }
 
+  /** Limits the rate at which a node receives data from its peers to 1 MB/s. */
+  void throttle(int n) {
+    String command = "tc -n %s qdisc add dev p%s root tbf rate 8mbit burst 64k latency 100ms";
+    Command.run(List.of(command.formatted(switchName(), n).split(" ", -1)));
+  }
+
   void heal(int n) {
     ip("-n", switchName(), "link", "set", "p" + n, "up");
   }
