@@ -95,9 +95,11 @@ public record NodePlace(
 
   /**
    * Returns a copy whose process runs in its own session. Linux then divides the CPUs among the
-   * nodes as it does among containers, instead of among all their threads (autogroups).
+   * nodes as it does among containers, instead of among all their threads (autogroups). The process
+   * also uses the production JVM options, because TLS is over 50 times slower without the
+   * optimizing compiler.
    */
-  public NodePlace withOwnCpuShare() {
+  public NodePlace asInProduction() {
     return new NodePlace(
         id,
         host,
@@ -107,7 +109,7 @@ public record NodePlace(
         httpPort,
         gossipPort,
         dataDirectory,
-        List.of("setsid"));
+        List.of("setsid", "env", "-u", "BROKER_JAVA_OPTS"));
   }
 
   /** Returns a copy whose process may open at most {@code maxFiles} files. */

@@ -129,7 +129,7 @@ class HostileClientsTest {
   @Test
   void attacksDoNotAffectOtherTenantsOrProbes(@TempDir Path directory) throws Exception {
     try (SecuredCluster cluster =
-            new SecuredCluster(directory, "HostileClientsTest", NodePlace::withOwnCpuShare);
+            new SecuredCluster(directory, "HostileClientsTest", NodePlace::asInProduction);
         Envoy envoy =
             cluster.startEnvoy(directory.resolve("envoy"), "HostileClientsTest.envoy.log")) {
       List<NodePlace> nodes =
@@ -230,6 +230,13 @@ class HostileClientsTest {
   private void startHonestTenant(SecuredCluster cluster, List<Integer> ports) throws Exception {
     cluster.tenant("shop", Tenant.newBuilder());
     Map<String, String> headers = Map.of("authorization", "Bearer " + cluster.key("shop", ACTIONS));
+    // The JIT compiler enables hardware-accelerated TLS only after many records.
+    for (int port : ports) {
+      NodeClient client = cluster.client("127.0.0.1:" + port, null, headers);
+      for (int i = 0; i < 150; i++) {
+        var unused = client.broker(TIMEOUT).publish(message("shop.warm-up." + i, 300_000));
+      }
+    }
     for (int port : ports) {
       String subject = "shop." + port;
       NodeClient client = cluster.client("127.0.0.1:" + port, null, headers);
