@@ -114,6 +114,9 @@ public final class TestShard
   public volatile boolean isServing;
   public volatile boolean knowsLeader;
 
+  /** Whether the log rejects new entries, as it does during a leadership transfer. */
+  public volatile boolean rejectsEntries;
+
   /** Whether the replica never reaches the commit index. */
   public volatile boolean isLagging;
 
@@ -348,6 +351,9 @@ public final class TestShard
 
   @Override
   public CompletableFuture<List<Outcome>> append(List<Submission> submissions) {
+    if (rejectsEntries) {
+      return failedFuture(new IllegalStateException("the leader is stepping down"));
+    }
     return CompletableFuture.supplyAsync(
         () -> {
           Applied applied =

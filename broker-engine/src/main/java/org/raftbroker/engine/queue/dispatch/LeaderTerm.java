@@ -59,7 +59,8 @@ final class LeaderTerm {
   private final HashRange storedRange;
   private final long tokenPrefix;
   private final Set<Consumer<BrokerException>> endListeners = new LinkedHashSet<>();
-  private CompletableFuture<?> lastProposal = completedFuture(null);
+  // Completes when all proposals so far have been committed or have failed.
+  private CompletableFuture<?> proposals = completedFuture(null);
   private long batches;
   private long confirmedNanos;
   private boolean confirming;
@@ -118,7 +119,7 @@ final class LeaderTerm {
    * after a new term has read them.
    */
   boolean isProposing() {
-    return !lastProposal.isDone();
+    return !proposals.isDone();
   }
 
   long nanos() {
@@ -196,19 +197,20 @@ final class LeaderTerm {
   /**
    * Proposes a command. If its outcome stays unknown, the term ends, because the in-memory state
    * may then diverge from the log.
+   *
+   * <p>Results are handled in proposal order, although the log may report them out of order. For
+   * example, during a leadership transfer it rejects new entries while earlier entries still
+   * commit.
    */
   void propose(Command command, Consumer<Outcome> committed) {
     CompletableFuture<Outcome> proposal = shard.propose(command);
-    lastProposal = proposal;
-    when(
-        proposal,
-        (outcome, failure) -> {
-          if (outcome == null) {
-            end("it could not commit");
-          } else {
-            committed.accept(outcome);
-          }
-        });
+    CompletableFuture<Runnable> reaction =
+        proposal.handle(
+            (outcome, failure) ->
+                failure == null
+                    ? () -> committed.accept(outcome)
+                    : () -> end("it could not commit"));
+    proposals = proposals.thenCompose(earlier -> reaction).thenAccept(this::execute);
   }
 
   /**
