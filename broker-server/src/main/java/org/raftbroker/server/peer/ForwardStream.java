@@ -26,6 +26,9 @@ import org.raftbroker.storage.Outcome;
  * outside of the lock.
  */
 final class ForwardStream extends ClientCall.Listener<ForwardResponse> {
+  /** The transfer time allowed in addition to the timeout, which corresponds to 1 MB/s. */
+  private static final long NANOS_PER_BYTE = 1_000;
+
   private final String peer;
   private final int shard;
   private final ClientCall<ForwardRequest, ForwardResponse> call;
@@ -38,7 +41,8 @@ final class ForwardStream extends ClientCall.Listener<ForwardResponse> {
   private boolean watching;
   private @Nullable PeerException ended;
 
-  private record InFlight(long sentNanos, CompletableFuture<List<Outcome>> outcomes) {}
+  private record InFlight(
+      int bytes, long deadlineNanos, CompletableFuture<List<Outcome>> outcomes) {}
 
   ForwardStream(
       String peer,
@@ -66,13 +70,16 @@ final class ForwardStream extends ClientCall.Listener<ForwardResponse> {
   /** Forwards submissions. They reach the peer in the order of the calls to this method. */
   CompletableFuture<List<Outcome>> forward(List<Submission> submissions) {
     LogSubmissions encoded = CommandCodec.toProto(submissions);
+    int bytes = encoded.getSerializedSize();
     CompletableFuture<List<Outcome>> outcomes = new CompletableFuture<>();
     synchronized (this) {
       if (ended != null) {
         return CompletableFuture.failedFuture(ended);
       }
       long number = ++lastCall;
-      inFlight.put(number, new InFlight(System.nanoTime(), outcomes));
+      long queuedBytes = bytes + inFlight.values().stream().mapToLong(InFlight::bytes).sum();
+      long deadlineNanos = System.nanoTime() + timeout.toNanos() + queuedBytes * NANOS_PER_BYTE;
+      inFlight.put(number, new InFlight(bytes, deadlineNanos, outcomes));
       call.sendMessage(
           ForwardRequest.newBuilder()
               .setCall(number)
@@ -156,9 +163,9 @@ final class ForwardStream extends ClientCall.Listener<ForwardResponse> {
         return;
       }
       InFlight oldest = inFlight.values().iterator().next();
-      long left = oldest.sentNanos + timeout.toNanos() - System.nanoTime();
+      long left = oldest.deadlineNanos - System.nanoTime();
       if (left > 0) {
-        watch(left);
+        watch(Math.min(left, timeout.toNanos())); // a smaller call may have an earlier deadline
         return;
       }
     }

@@ -48,12 +48,15 @@ final class PeerConnection {
   private final PeerConfig config;
   private final EventLoops loops;
   private final ManagedChannel channel;
-  private final Map<Integer, ForwardStream> streamByShard = new ConcurrentHashMap<>();
+  private final Map<StreamKey, ForwardStream> streams = new ConcurrentHashMap<>();
 
   private final AtomicLong lastReconnectNanos = new AtomicLong(System.nanoTime());
 
   // Guarded by this.
   private @Nullable LinkStream links;
+
+  /** Leader probes use their own stream, so that they do not queue behind large submissions. */
+  private record StreamKey(int shard, boolean isProbe) {}
 
   PeerConnection(Member peer, PeerCredentials credentials, PeerConfig config, EventLoops loops) {
     this.peer = peer;
@@ -77,11 +80,11 @@ final class PeerConnection {
   }
 
   CompletableFuture<List<Outcome>> forward(int shard, List<Submission> submissions) {
-    ForwardStream stream = streamByShard.get(shard);
+    StreamKey key = new StreamKey(shard, submissions.isEmpty());
+    ForwardStream stream = streams.get(key);
     if (stream == null || stream.hasEnded()) {
       stream =
-          streamByShard.compute(
-              shard, (key, now) -> now == null || now.hasEnded() ? open(shard) : now);
+          streams.compute(key, (same, now) -> now == null || now.hasEnded() ? open(shard) : now);
     }
     return stream.forward(submissions);
   }
@@ -126,7 +129,7 @@ final class PeerConnection {
   }
 
   void close() {
-    streamByShard.values().forEach(stream -> stream.cancel("this node is stopping"));
+    streams.values().forEach(stream -> stream.cancel("this node is stopping"));
     channel.shutdownNow();
   }
 
