@@ -24,6 +24,7 @@
     <module>broker-model</module>
     <module>broker-storage</module>
     <module>broker-storage/backup</module>
+    <module>broker-cluster</module>
     <module>broker-raft</module>
     <module>broker-engine</module>
     <module>testing/simulation</module>
@@ -381,6 +382,11 @@
         <artifactId>broker-model</artifactId>
         <version>${project.version}</version>
         <type>test-jar</type>
+      </dependency>
+      <dependency>
+        <groupId>org.raftbroker</groupId>
+        <artifactId>broker-cluster</artifactId>
+        <version>${project.version}</version>
       </dependency>
       <dependency>
         <groupId>org.raftbroker</groupId>

@@ -12,6 +12,7 @@ COPY .mvn/ .mvn/
 COPY proto/ proto/
 COPY broker-model/ broker-model/
 COPY broker-storage/ broker-storage/
+COPY broker-cluster/ broker-cluster/
 COPY broker-raft/ broker-raft/
 COPY broker-engine/ broker-engine/
 COPY broker-server/ broker-server/

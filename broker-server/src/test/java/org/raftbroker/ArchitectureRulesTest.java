@@ -71,7 +71,10 @@ final class ArchitectureRulesTest {
     wrong("onlyOnePackageKnowsJdbc", "raft", "java.sql.Connection connection;");
     wrong("command", "raft.command", "org.raftbroker.raft.Shard shard;");
     wrong("apply", "raft.apply", "org.raftbroker.raft.Shard shard;");
-    wrong("placement", "raft.placement", "org.raftbroker.raft.Shard shard;");
+    wrong("metadata", "cluster.metadata", "org.raftbroker.raft.Shard shard;");
+    wrong("placement", "cluster.placement", "org.raftbroker.raft.Shard shard;");
+    wrong("upgrade", "cluster.upgrade", "org.raftbroker.raft.Shard shard;");
+    wrong("bootstrap", "cluster.bootstrap", "org.raftbroker.raft.Shard shard;");
     wrong("cluster", "server.cluster", "org.raftbroker.server.grpc.call.RequestObserver observer;");
     wrong("applyIsPure", "raft.apply", "long now() { return System.currentTimeMillis(); }");
     wrong(

@@ -113,6 +113,22 @@ final class ArchitectureTest {
   static final ArchRule backup =
       mayDependOn("backup", "org.raftbroker.proto.backup", PROTOBUF, "software.amazon.awssdk..");
 
+  // --- broker-cluster
+
+  @ArchTest
+  static final ArchRule metadata =
+      mayDependOn("cluster.metadata", PROTOBUF, "org.raftbroker.proto.cluster");
+
+  @ArchTest
+  static final ArchRule placement = mayDependOn("cluster.placement", ours("cluster.metadata"));
+
+  @ArchTest
+  static final ArchRule upgrade = mayDependOn("cluster.upgrade", ours("cluster.metadata"));
+
+  @ArchTest
+  static final ArchRule bootstrap =
+      mayDependOn("cluster.bootstrap", PROTOBUF, "org.raftbroker.proto.cluster");
+
   // --- broker-raft
 
   /**
@@ -122,10 +138,6 @@ final class ArchitectureTest {
   static final ArchRule command =
       mayDependOn(
           "raft.command", ours("storage"), ours("group"), ours("retention"), PROTOBUF, LOG_FORMAT);
-
-  @ArchTest
-  static final ArchRule placement =
-      mayDependOn("raft.placement", ours("message"), PROTOBUF, "org.raftbroker.proto.cluster");
 
   @ArchTest
   static final ArchRule health =
@@ -189,7 +201,7 @@ final class ArchitectureTest {
               ours("raft"),
               ours("raft.apply"),
               ours("raft.command"),
-              ours("raft.placement"),
+              ours("cluster.."),
               ours("group"),
               ours("retention"),
               ours("message"))
@@ -252,7 +264,7 @@ final class ArchitectureTest {
           "raft.ratis",
           ours("raft.health"),
           "org.raftbroker.proto.cluster",
-          ours("raft.placement"),
+          ours("cluster.."),
           ours("group"),
           ours("retention"),
           LOG_FORMAT,
@@ -412,7 +424,7 @@ final class ArchitectureTest {
           ours("server.membership"),
           ours("raft"),
           ours("raft.command"),
-          ours("raft.placement"),
+          ours("cluster.."),
           ours("storage"),
           "org.raftbroker.proto.cluster",
           GRPC,
@@ -434,7 +446,7 @@ final class ArchitectureTest {
           ours("raft.command"),
           GUAVA,
           ours("raft"),
-          ours("raft.placement"),
+          ours("cluster.."),
           ours("raft.ratis"),
           PROTOBUF,
           LOGGING);
@@ -449,7 +461,7 @@ final class ArchitectureTest {
           "server.access",
           ours("engine.policy"),
           ours("server.cluster"),
-          ours("raft.placement"),
+          ours("cluster.."),
           "org.raftbroker.proto.admin",
           PROTOBUF,
           GUAVA,
@@ -485,7 +497,7 @@ final class ArchitectureTest {
           GUAVA,
           "javax.net.ssl..",
           ours("server.cluster"),
-          ours("raft.placement"),
+          ours("cluster.."),
           ours("engine.subscription"),
           ours("server.peer"),
           ours("server.transport"),

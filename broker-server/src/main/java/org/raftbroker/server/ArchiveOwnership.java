@@ -1,11 +1,11 @@
 package org.raftbroker.server;
 
 import java.util.concurrent.TimeUnit;
+import org.raftbroker.cluster.metadata.ClusterMap;
+import org.raftbroker.cluster.metadata.ClusterMember;
+import org.raftbroker.cluster.metadata.Levels;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.raft.archive.Ownership;
-import org.raftbroker.raft.placement.ClusterMap;
-import org.raftbroker.raft.placement.ClusterMember;
-import org.raftbroker.raft.placement.Levels;
 import org.raftbroker.server.cluster.CurrentMap;
 import org.raftbroker.server.cluster.MapEditor;
 import org.raftbroker.storage.ArchiveException;

@@ -8,7 +8,7 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.raft.placement.ClusterMap;
+import org.raftbroker.cluster.metadata.ClusterMap;
 
 /**
  * The members' Raft addresses, initially from the configuration and later from the cluster map.

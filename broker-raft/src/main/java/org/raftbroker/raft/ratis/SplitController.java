@@ -9,9 +9,9 @@ import java.util.concurrent.TimeoutException;
 import java.util.stream.Collectors;
 import org.apache.ratis.protocol.RaftPeer;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.raft.RaftState;
 import org.raftbroker.raft.Splitter;
-import org.raftbroker.raft.placement.ClusterMap;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.time.ProgressDeadline;
 

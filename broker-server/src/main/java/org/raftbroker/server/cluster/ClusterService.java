@@ -18,7 +18,6 @@ import org.raftbroker.proto.cluster.MapVersion;
 import org.raftbroker.proto.cluster.ReadClockRequest;
 import org.raftbroker.proto.cluster.RecoveryPlan;
 import org.raftbroker.proto.cluster.ScheduleRecoveryResponse;
-import org.raftbroker.raft.placement.ClusterMapCodec;
 import org.raftbroker.server.membership.Member;
 
 /**
@@ -116,7 +115,7 @@ public final class ClusterService extends ClusterGrpc.ClusterImplBase {
     // Omit the map if the caller already has it. Every node without a replica of shard 0 polls
     // every few seconds, and the map grows with the cluster.
     if (known.version() > afterVersion) {
-      reply.setMap(ClusterMapCodec.toProto(known.map()));
+      reply.setMap(known.map().toProto());
     }
     return reply.build();
   }

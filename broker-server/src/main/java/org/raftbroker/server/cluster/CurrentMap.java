@@ -7,8 +7,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.message.Layout;
-import org.raftbroker.raft.placement.ClusterMap;
 
 /**
  * The newest cluster map that this node knows. The version never decreases. Until a map is

@@ -2,14 +2,13 @@ package org.raftbroker.server.cluster;
 
 import java.util.concurrent.CompletableFuture;
 import java.util.function.UnaryOperator;
+import org.raftbroker.cluster.metadata.ClusterMap;
+import org.raftbroker.cluster.metadata.Levels;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Reason;
 import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.command.Command.ReplaceClusterMap;
-import org.raftbroker.raft.placement.ClusterMap;
-import org.raftbroker.raft.placement.ClusterMapCodec;
-import org.raftbroker.raft.placement.Levels;
 
 /**
  * Updates the cluster map from any node, with a compare-and-swap that is retried on conflict.
@@ -44,7 +43,7 @@ public record MapEditor(CurrentMap current, Shard shard) {
     // Write the map even if it is unchanged, because only a successful write proves that the change
     // was applied to the latest version.
     return shard
-        .submit(new ReplaceClusterMap(before.version(), ClusterMapCodec.encode(changed)))
+        .submit(new ReplaceClusterMap(before.version(), changed.encode()))
         .thenCompose(
             version -> {
               if (version != 0) {

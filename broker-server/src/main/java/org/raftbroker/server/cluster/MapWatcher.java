@@ -16,8 +16,8 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.BiFunction;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.proto.cluster.MapVersion;
-import org.raftbroker.raft.placement.ClusterMapCodec;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.VersionedMap;
 import org.raftbroker.time.Scheduler;
@@ -86,7 +86,7 @@ public final class MapWatcher {
       return false; // the local replica is missing or out of service
     }
     if (here.version() > current.get().version()) {
-      current.offer(here.version(), ClusterMapCodec.decode(ByteString.copyFrom(here.content())));
+      current.offer(here.version(), ClusterMap.decode(ByteString.copyFrom(here.content())));
     }
     return here.version() > 0;
   }
@@ -100,7 +100,7 @@ public final class MapWatcher {
           return;
         }
         if (response.hasMap()) {
-          current.offer(response.getVersion(), ClusterMapCodec.fromProto(response.getMap()));
+          current.offer(response.getVersion(), ClusterMap.of(response.getMap()));
         }
         if (response.getVersion() > 0) {
           return; // the peer has a map, so there is no need to ask others

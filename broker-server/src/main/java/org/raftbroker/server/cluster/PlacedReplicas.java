@@ -5,9 +5,9 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.raft.ReplicaDirectory;
-import org.raftbroker.raft.placement.ClusterMap;
 
 /**
  * Lists each shard's replicas: first those currently assigned by the cluster map, then those

@@ -14,6 +14,8 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.backup.BackupException;
 import org.raftbroker.backup.Repository;
+import org.raftbroker.cluster.metadata.ClusterMap;
+import org.raftbroker.cluster.placement.Placement;
 import org.raftbroker.group.Group;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
@@ -25,9 +27,6 @@ import org.raftbroker.proto.cluster.ShardRecovery.Source;
 import org.raftbroker.proto.log.LogGroup;
 import org.raftbroker.raft.apply.IdSkip;
 import org.raftbroker.raft.command.Command;
-import org.raftbroker.raft.placement.ClusterMap;
-import org.raftbroker.raft.placement.ClusterMapCodec;
-import org.raftbroker.raft.placement.Placement;
 import org.raftbroker.raft.ratis.DataDirectory;
 import org.raftbroker.raft.ratis.StagedReplica;
 import org.raftbroker.raft.ratis.StagedShards;
@@ -253,9 +252,7 @@ public final class ClusterRecovery {
     HashRange range =
         layout.range(shard).modulus() == layout.first() ? HashRange.ALL : layout.range(shard);
     ByteString map =
-        shard == 0
-            ? ClusterMapCodec.encode(recoveredMap(plan, layout, replica.view().clusterMap()))
-            : null;
+        shard == 0 ? recoveredMap(plan, layout, replica.view().clusterMap()).encode() : null;
     if (shard == 0) {
       adoptNewerGroups(plan, replica);
     }
@@ -291,9 +288,7 @@ public final class ClusterRecovery {
 
   private ClusterMap recoveredMap(RecoveryPlan plan, Layout layout, VersionedMap stored) {
     ClusterMap earlier =
-        stored.version() == 0
-            ? firstMap
-            : ClusterMapCodec.decode(ByteString.copyFrom(stored.content()));
+        stored.version() == 0 ? firstMap : ClusterMap.decode(ByteString.copyFrom(stored.content()));
     if (catalog != null && plan.getShards(0).getSource() != Source.REPLICA) {
       catalog.requireRestorable(earlier.archiveId(), !plan.getDrill());
     }

@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Layout;
 import org.raftbroker.message.Subject;
@@ -20,8 +21,6 @@ import org.raftbroker.proto.cluster.ShardRecovery.Source;
 import org.raftbroker.proto.log.LogMetadataPage;
 import org.raftbroker.raft.apply.RecoveryRules;
 import org.raftbroker.raft.command.Command;
-import org.raftbroker.raft.placement.ClusterMap;
-import org.raftbroker.raft.placement.ClusterMapCodec;
 import org.raftbroker.raft.ratis.StagedReplica;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.Catalog.ArchivedShard;
@@ -122,7 +121,7 @@ record DatabaseRestore(PostgresCatalog catalog, ClusterMap firstMap) {
         saved != null
             ? saved.toBuilder()
             : LogMetadataPage.newBuilder()
-                .setClusterMap(ClusterMapCodec.encode(firstMap.withArchiveId(catalog.archiveId())));
+                .setClusterMap(firstMap.withArchiveId(catalog.archiveId()).encode());
     long incarnation =
         catalog.shard(range.number() % firstShards()).map(ArchivedShard::incarnation).orElse(0L);
     long floor = new ArchiveState(new Incarnation(incarnation, 0), true).idFloor();

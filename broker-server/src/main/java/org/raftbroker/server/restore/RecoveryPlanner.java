@@ -10,14 +10,13 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Stream;
+import org.raftbroker.cluster.metadata.ClusterMap;
+import org.raftbroker.cluster.placement.Placement;
 import org.raftbroker.proto.cluster.DiskReport;
 import org.raftbroker.proto.cluster.DiskReport.Replica;
 import org.raftbroker.proto.cluster.RecoveryPlan;
 import org.raftbroker.proto.cluster.ShardRecovery;
 import org.raftbroker.proto.cluster.ShardRecovery.Source;
-import org.raftbroker.raft.placement.ClusterMap;
-import org.raftbroker.raft.placement.ClusterMapCodec;
-import org.raftbroker.raft.placement.Placement;
 import org.raftbroker.storage.ArchiveState;
 
 /**
@@ -54,8 +53,7 @@ record RecoveryPlanner(RestoreConfig config, long timeMillis, List<List<ShardRec
                 Comparator.comparing(source -> Collections.max(source, BY_RECENCY), BY_RECENCY))
             .size();
     ClusterMap empty = ClusterMap.of(firstMap.replicas(), shards, firstMap.members().values());
-    RecoveryPlan.Builder plan =
-        newPlan().addAllMembers(ClusterMapCodec.toProto(empty).getMembersList());
+    RecoveryPlan.Builder plan = newPlan().addAllMembers(empty.toProto().getMembersList());
     for (List<String> placement : Placement.of(empty)) {
       ShardRecovery best =
           storedCopies(plan.getShardsCount(), shards).max(BY_RECENCY).orElseThrow();

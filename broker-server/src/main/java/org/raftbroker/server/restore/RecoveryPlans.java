@@ -8,14 +8,13 @@ import java.util.Locale;
 import java.util.Optional;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.message.Layout;
 import org.raftbroker.proto.cluster.DiskReport;
 import org.raftbroker.proto.cluster.GroupCopies;
 import org.raftbroker.proto.cluster.RecoveryPlan;
 import org.raftbroker.proto.cluster.ShardRecovery;
 import org.raftbroker.proto.cluster.ShardRecovery.Source;
-import org.raftbroker.raft.placement.ClusterMap;
-import org.raftbroker.raft.placement.ClusterMapCodec;
 
 /**
  * Encodes and explains recovery plans, and derives the recovered cluster's map. Has no side
@@ -58,8 +57,7 @@ public final class RecoveryPlans {
             .mapToLong(ShardRecovery::getPointMillis)
             .max()
             .orElse(0);
-    return ClusterMap.of(
-            replicas, layout.first(), ClusterMapCodec.fromProto(members).members().values())
+    return ClusterMap.of(replicas, layout.first(), ClusterMap.of(members).members().values())
         .withShards(layout)
         .withPlacements(
             IntStream.range(0, layout.count())

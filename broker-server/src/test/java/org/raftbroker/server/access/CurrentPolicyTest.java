@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.engine.TestShard;
 import org.raftbroker.engine.policy.Policy;
 import org.raftbroker.engine.policy.PolicyChange;
@@ -15,7 +16,6 @@ import org.raftbroker.proto.admin.AccessPolicy;
 import org.raftbroker.proto.admin.Action;
 import org.raftbroker.proto.admin.ChangeAccessRequest;
 import org.raftbroker.proto.admin.Permission;
-import org.raftbroker.raft.placement.ClusterMap;
 import org.raftbroker.server.cluster.CurrentMap;
 import org.raftbroker.server.cluster.MapEditor;
 

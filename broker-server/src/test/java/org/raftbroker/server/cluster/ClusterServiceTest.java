@@ -7,13 +7,12 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
+import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.proto.cluster.AwaitMapRequest;
 import org.raftbroker.proto.cluster.BootstrapResponse;
 import org.raftbroker.proto.cluster.ClockReading;
 import org.raftbroker.proto.cluster.DiskReport;
 import org.raftbroker.proto.cluster.MapVersion;
-import org.raftbroker.raft.placement.ClusterMap;
-import org.raftbroker.raft.placement.ClusterMapCodec;
 
 class ClusterServiceTest {
   private static final ClusterMap MAP = ClusterMap.of(3, 2, List.of());
@@ -37,7 +36,7 @@ class ClusterServiceTest {
 
     MapVersion news = response.get(1, TimeUnit.SECONDS);
     assertThat(news.getVersion()).isEqualTo(7);
-    assertThat(ClusterMapCodec.fromProto(news.getMap())).isEqualTo(MAP);
+    assertThat(ClusterMap.of(news.getMap())).isEqualTo(MAP);
   }
 
   @Test

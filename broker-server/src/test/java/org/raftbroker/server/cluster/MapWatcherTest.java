@@ -7,8 +7,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Test;
-import org.raftbroker.raft.placement.ClusterMap;
-import org.raftbroker.raft.placement.ClusterMapCodec;
+import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.storage.VersionedMap;
 import org.raftbroker.time.Scheduler;
 import org.raftbroker.time.SystemScheduler;
@@ -30,7 +29,7 @@ final class MapWatcherTest {
             own::get,
             () -> List.of("n3"),
             (peer, version) -> {
-              own.set(new VersionedMap(7, ClusterMapCodec.encode(map).asReadOnlyByteBuffer()));
+              own.set(new VersionedMap(7, map.encode().asReadOnlyByteBuffer()));
               return new CompletableFuture<>();
             });
     try (Scheduler scheduler = SystemScheduler.create("test", 1)) {

@@ -1,4 +1,4 @@
-package org.raftbroker.raft.placement;
+package org.raftbroker.cluster.placement;
 
 import java.io.PrintStream;
 import java.time.Duration;
@@ -8,7 +8,9 @@ import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.IntStream;
-import org.raftbroker.raft.placement.ClusterMember.State;
+import org.raftbroker.cluster.metadata.ClusterMap;
+import org.raftbroker.cluster.metadata.ClusterMember;
+import org.raftbroker.cluster.metadata.ClusterMember.State;
 
 /**
  * Simulates placement in clusters that are too large for one machine, including a member that joins
@@ -127,7 +129,7 @@ final class PlacementSimulation {
     ClusterMap map =
         ClusterMap.of(
             REPLICAS, shards, IntStream.range(0, nodes).mapToObj(i -> member("n" + i)).toList());
-    return ClusterMapCodec.encode(map.withPlacements(Placement.of(map))).size();
+    return map.withPlacements(Placement.of(map)).encode().size();
   }
 
   private static double millis(Duration time) {

@@ -1,4 +1,4 @@
-package org.raftbroker.raft.placement;
+package org.raftbroker.cluster.placement;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -10,10 +10,13 @@ import java.util.Set;
 import java.util.stream.IntStream;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Test;
+import org.raftbroker.cluster.metadata.ClusterMap;
+import org.raftbroker.cluster.metadata.ClusterMember;
+import org.raftbroker.cluster.metadata.ClusterMember.State;
+import org.raftbroker.cluster.metadata.Levels;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Layout;
 import org.raftbroker.message.Reason;
-import org.raftbroker.raft.placement.ClusterMember.State;
 
 class RebalanceTest {
   @Test

@@ -1,4 +1,4 @@
-package org.raftbroker.raft.placement;
+package org.raftbroker.cluster.metadata;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -6,29 +6,30 @@ import com.google.protobuf.UnknownFieldSet;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-class ClusterMapCodecTest {
+class ClusterMapTest {
   private static final ClusterMember MEMBER =
-      new ClusterMember(
-          "n1", "a:1", "a:2", "a:3", "disk", ClusterMember.State.ACTIVE, "1.0.0", 4, true);
+      new ClusterMember("n1", "a:1", "a:2", "a:3", "disk", ClusterMember.State.ACTIVE)
+          .withProgram("1.0.0", 4)
+          .withArchive(true);
   private static final ClusterMap MAP =
       ClusterMap.of(3, 1, List.of(MEMBER)).withId("id").withLevels(new Levels(1, 2, 3, 4));
 
   @Test
   void clusterMapRoundTrips() {
-    assertThat(ClusterMapCodec.decode(ClusterMapCodec.encode(MAP))).isEqualTo(MAP);
+    assertThat(ClusterMap.decode(MAP.encode())).isEqualTo(MAP);
   }
 
   @Test
   void updatePreservesUnknownFields() {
-    var newer = ClusterMapCodec.toProto(MAP).toBuilder().setUnknownFields(field(97));
+    var newer = MAP.toProto().toBuilder().setUnknownFields(field(97));
     newer.getMembersBuilder(0).setUnknownFields(field(98));
     newer.getShardsBuilder(0).setUnknownFields(field(99));
 
     var changed =
-        ClusterMapCodec.toProto(
-            ClusterMapCodec.fromProto(newer.build())
-                .withMember(MEMBER.withState(ClusterMember.State.DRAINING))
-                .withPlacement(0, List.of("n1")));
+        ClusterMap.of(newer.build())
+            .withMember(MEMBER.withState(ClusterMember.State.DRAINING))
+            .withPlacement(0, List.of("n1"))
+            .toProto();
 
     assertThat(changed.getUnknownFields()).isEqualTo(field(97));
     assertThat(changed.getMembers(0).getUnknownFields()).isEqualTo(field(98));

@@ -1,8 +1,11 @@
-package org.raftbroker.raft.placement;
+package org.raftbroker.cluster.upgrade;
 
 import java.time.Duration;
 import java.util.Collection;
 import java.util.stream.Collectors;
+import org.raftbroker.cluster.metadata.ClusterMap;
+import org.raftbroker.cluster.metadata.ClusterMember;
+import org.raftbroker.cluster.metadata.Levels;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 

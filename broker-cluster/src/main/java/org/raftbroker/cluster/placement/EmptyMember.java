@@ -1,5 +1,7 @@
-package org.raftbroker.raft.placement;
+package org.raftbroker.cluster.placement;
 
+import org.raftbroker.cluster.metadata.ClusterMap;
+import org.raftbroker.cluster.metadata.ClusterMember;
 import org.raftbroker.message.Layout;
 
 /** Explains to an operator why a member has no replica. Free of side effects. */

@@ -1,9 +1,11 @@
-package org.raftbroker.raft.placement;
+package org.raftbroker.cluster.placement;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.raftbroker.cluster.metadata.ClusterMap;
+import org.raftbroker.cluster.metadata.ClusterMember;
 
 class EmptyMemberTest {
   @Test

@@ -1,4 +1,4 @@
-package org.raftbroker.raft.placement;
+package org.raftbroker.cluster.placement;
 
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -6,6 +6,8 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.IntPredicate;
 import java.util.stream.IntStream;
+import org.raftbroker.cluster.metadata.ClusterMap;
+import org.raftbroker.cluster.metadata.ClusterMember;
 
 /**
  * Moves the current placement towards the desired placement, one cluster map change at a time. Free

@@ -1,4 +1,4 @@
-package org.raftbroker.server.cluster;
+package org.raftbroker.cluster.bootstrap;
 
 import java.util.ArrayList;
 import java.util.List;
@@ -26,22 +26,24 @@ import org.raftbroker.proto.cluster.BootstrapResponse;
  * <p>Members that joined later are considered too, because they may be the only nodes that still
  * have data.
  */
-final class Bootstrap {
+public final class Bootstrap {
   private Bootstrap() {}
 
-  sealed interface Decision {}
+  /** The next action of a node with an empty disk. */
+  public sealed interface Decision {}
 
   /**
    * The cluster is new: bootstrap it on these disks, restoring a backup if a restore point is
    * given.
    */
-  record Begin(SortedMap<String, String> firstDisks, String restorePoint) implements Decision {}
+  public record Begin(SortedMap<String, String> firstDisks, String restorePoint)
+      implements Decision {}
 
   /** The cluster exists: join it with an empty disk. */
-  record Join(String why) implements Decision {}
+  public record Join(String why) implements Decision {}
 
   /** The responses are inconclusive: query the members again. */
-  record Wait(String why) implements Decision {}
+  public record Wait(String why) implements Decision {}
 
   /**
    * What this node has learned about the nodes that are not initial members.
@@ -51,7 +53,8 @@ final class Bootstrap {
    * @param isComplete whether the membership provider has responded and any undiscovered nodes have
    *     had time to announce themselves
    */
-  record Discovery(SortedSet<String> withData, SortedSet<String> unreachable, boolean isComplete) {}
+  public record Discovery(
+      SortedSet<String> withData, SortedSet<String> unreachable, boolean isComplete) {}
 
   /**
    * Decides this node's next action.
@@ -60,7 +63,7 @@ final class Bootstrap {
    * @param responses the responses of all other initial members, keyed by member ID; null for a
    *     member that did not respond
    */
-  static Decision decide(
+  public static Decision decide(
       BootstrapResponse own,
       SortedMap<String, @Nullable BootstrapResponse> responses,
       Discovery discovery) {

@@ -1,4 +1,4 @@
-package org.raftbroker.raft.placement;
+package org.raftbroker.cluster.placement;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -1,4 +1,4 @@
-package org.raftbroker.raft.placement;
+package org.raftbroker.cluster.metadata;
 
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
@@ -48,7 +48,7 @@ public record Levels(int level, int target, long supportedSinceMillis, long fina
    * Returns the feature levels after a recovery. A recovery requires level 3, which some shards may
    * not have reached yet.
    */
-  Levels recovered() {
+  public Levels recovered() {
     return new Levels(FeatureLevel.FIRST, Math.max(target, FeatureLevel.ISOLATION), 0, 0);
   }
 
@@ -56,11 +56,13 @@ public record Levels(int level, int target, long supportedSinceMillis, long fina
     return new Levels(Math.max(level, reached), target, supportedSinceMillis, finalizeAtMillis);
   }
 
-  Levels withTimer(long sinceMillis, long atMillis) {
+  /** Sets the finalization timer; zeros stop it. */
+  public Levels withTimer(long sinceMillis, long atMillis) {
     return new Levels(level, target, sinceMillis, atMillis);
   }
 
-  Levels finalizing(int next) {
+  /** Raises the target level, and stops the finalization timer. */
+  public Levels finalizing(int next) {
     return new Levels(level, next, 0, 0);
   }
 }

@@ -1,12 +1,14 @@
-package org.raftbroker.raft.placement;
+package org.raftbroker.cluster.placement;
 
 import java.util.ArrayList;
 import java.util.List;
+import org.raftbroker.cluster.metadata.ClusterMap;
+import org.raftbroker.cluster.metadata.ClusterMember;
+import org.raftbroker.cluster.metadata.ClusterMember.State;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Layout;
 import org.raftbroker.message.Reason;
-import org.raftbroker.raft.placement.ClusterMember.State;
 
 /**
  * Cluster map changes that operators can request. Free of side effects.

@@ -1,4 +1,4 @@
-package org.raftbroker.raft.placement;
+package org.raftbroker.cluster.upgrade;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -6,6 +6,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.raftbroker.cluster.metadata.ClusterMap;
+import org.raftbroker.cluster.metadata.ClusterMember;
+import org.raftbroker.cluster.metadata.Levels;
 
 class UpgradeTest {
   private static final Duration WEEK = Duration.ofDays(7);
@@ -82,7 +85,7 @@ class UpgradeTest {
   }
 
   private static ClusterMember member(String id, int level) {
-    return new ClusterMember(
-        id, "", "", "", "", ClusterMember.State.ACTIVE, "v" + level, level, false);
+    return new ClusterMember(id, "", "", "", "", ClusterMember.State.ACTIVE)
+        .withProgram("v" + level, level);
   }
 }

@@ -1,4 +1,4 @@
-package org.raftbroker.server.cluster;
+package org.raftbroker.cluster.bootstrap;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -10,11 +10,11 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
+import org.raftbroker.cluster.bootstrap.Bootstrap.Begin;
+import org.raftbroker.cluster.bootstrap.Bootstrap.Decision;
+import org.raftbroker.cluster.bootstrap.Bootstrap.Join;
+import org.raftbroker.cluster.bootstrap.Bootstrap.Wait;
 import org.raftbroker.proto.cluster.BootstrapResponse;
-import org.raftbroker.server.cluster.Bootstrap.Begin;
-import org.raftbroker.server.cluster.Bootstrap.Decision;
-import org.raftbroker.server.cluster.Bootstrap.Join;
-import org.raftbroker.server.cluster.Bootstrap.Wait;
 
 class BootstrapTest {
   private static final int SHARDS = 3;
