@@ -16,7 +16,7 @@ image:
 # BROKER_ variables.
 settings:
   cluster:
-    # Never change name, replicas or shards after bootstrap. The name also appears in the certificates. shards is the
+    # Never change name or shards after bootstrap. The name also appears in the certificates. shards is the
     # initial shard count: "brokerctl cluster split" doubles the shards of a running cluster, and this setting stays
     # unchanged.
     name: raftbroker

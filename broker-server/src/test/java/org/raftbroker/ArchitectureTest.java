@@ -592,6 +592,7 @@ final class ArchitectureTest {
   static final ArchRule serverConfig =
       mayDependOn(
           "server.config",
+          ours("cluster.metadata"),
           ours("server.restore"),
           ours("server.access"),
           ours("storage.rocksdb"),

@@ -49,6 +49,9 @@ import org.slf4j.LoggerFactory;
 final class ControlPlane {
   private static final Logger log = LoggerFactory.getLogger(ControlPlane.class);
 
+  /** The system property through which the launcher passes {@code BROKER_MEMORY}, in bytes. */
+  private static final String MEMORY_PROPERTY = "raftbroker.memoryBytes";
+
   private final NodeConfig config;
   private final RatisNode ratis;
   private final MapEditor editor;
@@ -125,7 +128,9 @@ final class ControlPlane {
             disk(listener),
             clusterMember(self)
                 .withProgram(version, FeatureLevel.supported())
-                .withArchive(sharedStorage != null),
+                .withArchive(sharedStorage != null)
+                .withZone(config.node().zone())
+                .withMemoryBytes(Long.getLong(MEMORY_PROPERTY, 0)),
             () -> bootstrapResponse(self),
             discovery,
             editor);
@@ -189,7 +194,8 @@ final class ControlPlane {
       log.atWarn()
           .addKeyValue("configured", config.cluster().replicas())
           .addKeyValue("inEffect", known.replicas())
-          .log("cluster.replicas cannot change after the cluster's creation; ignoring it");
+          .log(
+              "cluster.replicas applies only to a bootstrap or restore; update the setting, or run 'brokerctl cluster replicas'");
     }
   }
 

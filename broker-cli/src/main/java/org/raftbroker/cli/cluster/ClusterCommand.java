@@ -256,7 +256,7 @@ public final class ClusterCommand implements Callable<Integer> {
       @Option(
               names = "--to",
               paramLabel = "N",
-              description = "The target shard count. Makes the command idempotent.")
+              description = "The target shard count. Required after the first split.")
           @Nullable Integer to,
       @Mixin WaitOptions wait)
       throws InterruptedException {
@@ -270,6 +270,37 @@ public final class ClusterCommand implements Callable<Integer> {
             .formatted(
                 done ? "has" : "is being split into", Quantity.count(plan.shards(), "shard")),
         Json.object("shards", plan.shards(), "done", done));
+  }
+
+  @Command(
+      description = {
+        "Changes the replication factor, and waits until replicas are added or removed.",
+        "Lowering it prompts for the cluster name to confirm. Progress goes to standard"
+            + " error; Ctrl-C stops waiting but does not cancel the operation."
+      })
+  void replicas(
+      @Parameters(paramLabel = "N", description = "Replicas per shard, from 1 to 7.") int count,
+      @Mixin Confirmation confirmation,
+      @Mixin WaitOptions wait)
+      throws InterruptedException, IOException {
+    ClusterView before = ClusterSurvey.of(parent.servers());
+    ClusterDescription map = before.map();
+    boolean lowers = count > 0 && (map == null || count < map.getReplicas());
+    if (lowers && confirmation.needed(parent.terminal)) {
+      confirmation.ask(
+          parent.terminal,
+          "cluster",
+          before.cluster(),
+          "this deletes replicas; each shard will then tolerate "
+              + Quantity.count((count - 1) / 2, "node failure"));
+    }
+    ClusterDescription changed =
+        change(ChangeClusterRequest.newBuilder().setReplicas(count), RetryPolicy.ALWAYS);
+    warnIfPaused(changed);
+    boolean done = wait.until(new MoveGoal.Replicated(count), changed, parent);
+    parent.print(
+        "the replication factor is " + (done ? "" : "being changed to ") + count,
+        Json.object("replicas", count, "done", done));
   }
 
   @Command(

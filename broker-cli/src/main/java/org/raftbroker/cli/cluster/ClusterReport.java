@@ -34,6 +34,9 @@ final class ClusterReport {
     if (map != null && !map.getClusterId().isEmpty()) {
       lines.add("id " + map.getClusterId() + ", " + new UpgradeReport(map).text());
     }
+    if (map != null && !new ZoneReport(map).members().isEmpty()) {
+      lines.add("zones: " + new ZoneReport(map).text());
+    }
     String split = SplitPlan.progress(view);
     if (!split.isEmpty()) {
       lines.add("split: " + split);
@@ -67,6 +70,9 @@ final class ClusterReport {
         notes.add(
             "member " + member.member().getId() + " has no replica: " + node.getNoReplicaReason());
       }
+    }
+    if (view.map() != null) {
+      notes.addAll(new ZoneReport(view.map()).notes());
     }
     return notes;
   }
@@ -159,6 +165,7 @@ final class ClusterReport {
       json.put("upgrade", new UpgradeReport(map).json());
       json.put("mapVersion", map.getVersion());
       json.put("replicas", map.getReplicas());
+      json.put("zones", new ZoneReport(map).json());
       json.put("targetShards", map.getTargetShards());
       json.put(
           "rebalance",

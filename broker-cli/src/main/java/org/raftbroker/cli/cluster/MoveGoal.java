@@ -1,10 +1,12 @@
 package org.raftbroker.cli.cluster;
 
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import org.raftbroker.cli.framework.ExitCode;
 import org.raftbroker.cli.framework.Failure;
 import org.raftbroker.cli.framework.Quantity;
+import org.raftbroker.proto.admin.ClusterDescription;
 import org.raftbroker.proto.admin.ClusterMember;
 
 /** The replica placement that a command waits for. Has no side effects. */
@@ -67,6 +69,35 @@ interface MoveGoal {
         return "shard " + shard + " has no voting replica on " + toId + " yet";
       }
       return replicas.at(fromId).isEmpty() ? "" : "shard " + shard + " is still on " + fromId;
+    }
+  }
+
+  record Replicated(int replicas) implements MoveGoal {
+    @Override
+    public String left(ClusterView view) {
+      ClusterDescription map = Objects.requireNonNull(view.map());
+      if (map.getReplicas() != replicas) {
+        throw changed("another command has set the replication factor to " + map.getReplicas());
+      }
+      long active =
+          map.getMembersList().stream()
+              .filter(member -> member.getState() == ClusterMember.State.ACTIVE)
+              .count();
+      long wanted = Math.min(replicas, active);
+      long left =
+          view.shards().stream()
+              .filter(
+                  shard ->
+                      shard.wanted().size() != wanted
+                          || shard.isMoving()
+                          || !shard.wanted().stream().allMatch(shard::votes))
+              .count();
+      return left == 0
+          ? ""
+          : "waiting for "
+              + Quantity.count(left, "shard")
+              + " to have "
+              + Quantity.count(wanted, "replica");
     }
   }
 

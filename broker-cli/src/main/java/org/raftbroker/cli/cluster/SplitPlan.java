@@ -23,7 +23,8 @@ record SplitPlan(int shards) implements MoveGoal {
    * Returns the split in progress, or else plans the next split. Fails if its preconditions are not
    * met.
    *
-   * @param wanted the target shard count, or null for twice the current count
+   * @param wanted the target shard count, or null to start the cluster's first split or resume a
+   *     split
    */
   static SplitPlan of(ClusterView view, @Nullable Integer wanted) {
     ClusterDescription map = view.map();
@@ -38,6 +39,12 @@ record SplitPlan(int shards) implements MoveGoal {
       throw rejected("the nodes run a version that cannot split; upgrade them to 1.1 or later");
     }
     boolean isSplitting = !progress(view).isEmpty();
+    if (wanted == null && !isSplitting && map.getTargetShards() != map.getInitialShards()) {
+      throw Failure.usage(
+          "the cluster already has %s, and a split cannot be undone; to double the count, pass --to %s"
+              .formatted(
+                  Quantity.count(map.getTargetShards(), "shard"), 2 * map.getTargetShards()));
+    }
     int shards = wanted != null ? wanted : map.getTargetShards() * (isSplitting ? 1 : 2);
     if (shards == 2 * map.getTargetShards()) {
       List<String> obstacles = obstacles(view);

@@ -19,6 +19,7 @@ class SplitPlanTest {
   private final ClusterDescription.Builder map =
       ClusterDescription.newBuilder()
           .setVersion(1)
+          .setInitialShards(1)
           .setTargetShards(1)
           .addShards(ShardPlacement.newBuilder().addReplicas("n1").addReplicas("n2"));
   private final NodeDescription.Builder n1 = node("n1", Replica.Role.LEADER);
@@ -56,6 +57,16 @@ class SplitPlanTest {
 
     assertThat(SplitPlan.of(view(), null)).isEqualTo(plan).isEqualTo(new SplitPlan(2));
     assertThat(plan.left(view())).isEqualTo("pruning moved subjects from 1 shard");
+  }
+
+  @Test
+  void rerunAfterACompletedSplitRequiresATarget() {
+    map.setTargetShards(2).addShards(ShardPlacement.newBuilder().setShard(1).addReplicas("n1"));
+
+    assertThatThrownBy(() -> SplitPlan.of(view(), null))
+        .isInstanceOfSatisfying(
+            Failure.class, failure -> assertThat(failure.text()).contains("pass --to 4"));
+    assertThat(SplitPlan.of(view(), 2).shards()).isEqualTo(2);
   }
 
   @Test

@@ -20,6 +20,9 @@ import org.raftbroker.proto.cluster.ShardPlacement;
  * <p>Immutable. Updates preserve the fields that newer versions have added to the stored message.
  */
 public final class ClusterMap {
+  /** The highest replication factor. */
+  public static final int MAX_REPLICAS = 7;
+
   private final org.raftbroker.proto.cluster.ClusterMap proto;
 
   // Derived from the message.
@@ -198,6 +201,10 @@ public final class ClusterMap {
     changed.values().forEach(member -> next.addMembers(member.proto()));
     ClusterMap map = new ClusterMap(next.build());
     return map.commonLevel() == commonLevel() ? map : map.withLevels(levels.withTimer(0, 0));
+  }
+
+  public ClusterMap withReplicas(int replicas) {
+    return new ClusterMap(proto.toBuilder().setReplicas(replicas).build());
   }
 
   public ClusterMap withPaused(boolean paused) {

@@ -76,6 +76,24 @@ public record ClusterMember(org.raftbroker.proto.cluster.ClusterMember proto) {
     return proto.getHasArchive();
   }
 
+  /** Returns the member's availability zone; empty if it is unknown. */
+  public String zone() {
+    return proto.getZone();
+  }
+
+  /** Returns the memory that the member may use; 0 if it is unknown. */
+  public long memoryBytes() {
+    return proto.getMemoryBytes();
+  }
+
+  public ClusterMember withZone(String zone) {
+    return new ClusterMember(proto.toBuilder().setZone(zone).build());
+  }
+
+  public ClusterMember withMemoryBytes(long bytes) {
+    return new ClusterMember(proto.toBuilder().setMemoryBytes(bytes).build());
+  }
+
   public ClusterMember withProgram(String version, int level) {
     return new ClusterMember(
         proto.toBuilder().setVersion(version).setSupportedLevel(level).build());

@@ -56,8 +56,8 @@ public final class ClusterChange {
     ClusterMap moved = map.withPlacement(shard, placement);
     if (!map.paused() && Rebalance.misplaced(moved).size() > Rebalance.misplaced(map).size()) {
       throw rejected(
-          "the move would distribute replicas unevenly, and rebalancing would immediately"
-              + " undo it; pause rebalancing first");
+          "the move would distribute replicas unevenly across members or zones, and"
+              + " rebalancing would immediately undo it; pause rebalancing first");
     }
     return moved;
   }
@@ -73,10 +73,7 @@ public final class ClusterChange {
     if (shards == Math.max(count, map.targetShards())) {
       return map;
     }
-    BrokerException tooEarly = map.levels().rejection(FeatureLevel.SPLITS);
-    if (tooEarly != null) {
-      throw tooEarly;
-    }
+    requireLevel(map, FeatureLevel.SPLITS);
     int doubled = new Layout(first, count).doubled();
     if (shards != doubled) {
       throw new BrokerException(
@@ -91,7 +88,44 @@ public final class ClusterChange {
           "cannot split: doubling %s shards would exceed the limit of %s; use larger nodes, or another cluster"
               .formatted(count, Layout.MAX_SHARDS));
     }
+    // New shards start on their parents' members, and are rebalanced only afterwards.
+    ClusterMap split = map.withShards(new Layout(first, shards));
+    MemoryCapacity.require(map, split, Reason.SPLIT_REFUSED);
+    MemoryCapacity.require(map, split.withPlacements(Placement.of(split)), Reason.SPLIT_REFUSED);
     return map.withTargetShards(shards);
+  }
+
+  /** Sets the replication factor. Rebalancing then adds or removes replicas. Idempotent. */
+  public static ClusterMap setReplicas(ClusterMap map, int replicas) {
+    if (replicas < 1 || replicas > ClusterMap.MAX_REPLICAS) {
+      throw new BrokerException(
+          Reason.COUNT_INVALID,
+          "replicas is %s; it must be between 1 and %s"
+              .formatted(replicas, ClusterMap.MAX_REPLICAS));
+    }
+    requireLevel(map, FeatureLevel.ISOLATION);
+    int active = map.activeMembers().size();
+    if (replicas > Math.max(active, map.replicas())) {
+      throw rejected(
+          "%s replicas need as many active members, but the cluster has %s; add members first"
+              .formatted(replicas, active));
+    }
+    ClusterMap changed = map.withReplicas(replicas);
+    if (replicas > map.replicas()) {
+      if (map.targetShards() > map.placements().size()) {
+        throw rejected("a split is in progress; raise the replication factor when it has finished");
+      }
+      MemoryCapacity.require(
+          map, changed.withPlacements(Placement.of(changed)), Reason.MOVE_REFUSED);
+    }
+    return changed;
+  }
+
+  private static void requireLevel(ClusterMap map, int level) {
+    BrokerException tooEarly = map.levels().rejection(level);
+    if (tooEarly != null) {
+      throw tooEarly;
+    }
   }
 
   private static ClusterMap decommission(ClusterMap map, String id, State state, String what) {

@@ -38,11 +38,13 @@ public final class EmptyMember {
     }
     int shards = map.placements().size();
     String tooFew =
-        "the cluster has more active members (%s) than replicas (%s with %s)"
-            .formatted(
-                map.activeMembers().size(),
-                count(shards, "shard"),
-                count(map.replicas(), "replica") + (shards == 1 ? "" : " each"));
+        map.activeMembers().size() <= shards * map.replicas()
+            ? "other members of its zone hold all replicas that the zone may have"
+            : "the cluster has more active members (%s) than replicas (%s with %s)"
+                .formatted(
+                    map.activeMembers().size(),
+                    count(shards, "shard"),
+                    count(map.replicas(), "replica") + (shards == 1 ? "" : " each"));
     return 2 * shards <= Layout.MAX_SHARDS
         ? tooFew + "; \"brokerctl cluster split\" doubles the shards"
         : tooFew + ", and a split would exceed the limit of " + Layout.MAX_SHARDS + " shards";

@@ -11,15 +11,17 @@ import java.util.Map;
 import java.util.NavigableSet;
 import java.util.Objects;
 import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.metadata.ClusterMap;
 
 /**
  * Computes the replica placement of all shards. Deterministic: the same map gives the same result
  * on every node.
  *
- * <p>The replica counts of any two active members differ by at most one. Preferred leaders are
- * balanced in the same way, as far as the replica locations allow. Existing replicas move only as
- * much as this balance requires. Each instance computes one placement.
+ * <p>Replicas are spread across {@link Zones}. As far as that allows, the replica counts of any two
+ * active members differ by at most one. Preferred leaders are balanced in the same way, as far as
+ * the replica locations allow. Existing replicas move only as much as this balance requires. Each
+ * instance computes one placement.
  */
 public final class Placement {
   private final Map<String, NavigableSet<Integer>> shardsByMember = new HashMap<>();
@@ -28,6 +30,7 @@ public final class Placement {
   private final NavigableSet<Load> loads =
       new TreeSet<>(Comparator.comparingInt(Load::replicas).thenComparing(Load::member));
   private final int replicas;
+  private final Zones zones;
   private final List<List<String>> placements = new ArrayList<>();
   private final List<String> leaders = new ArrayList<>();
 
@@ -39,6 +42,7 @@ public final class Placement {
       shardsByMember.put(id, new TreeSet<>());
     }
     this.replicas = Math.min(map.replicas(), active.size());
+    this.zones = new Zones(map, replicas);
     for (List<String> before : map.placements()) {
       List<String> kept = new ArrayList<>(before);
       kept.removeIf(id -> !shardsByMember.containsKey(id));
@@ -91,15 +95,21 @@ public final class Placement {
     return ordered;
   }
 
+  /** Removes the replicas that exceed the zone limit, then those that exceed the replica count. */
   private void shrink(int shard) {
     List<String> placement = placements.get(shard);
-    while (placement.size() > replicas) {
-      String maximum =
-          Collections.max(
-              placement,
-              Comparator.<String>comparingInt(this::load).thenComparing(Comparator.naturalOrder()));
-      placement.remove(maximum);
-      discount(shard, maximum);
+    List<String> fullestFirst = new ArrayList<>(placement);
+    fullestFirst.sort(
+        Comparator.comparingInt(this::load).thenComparing(Comparator.naturalOrder()).reversed());
+    for (String id : fullestFirst) {
+      if (!zones.allows(placement, id) && placement.remove(id)) {
+        discount(shard, id);
+      }
+    }
+    for (String id : fullestFirst) {
+      if (placement.size() > replicas && placement.remove(id)) {
+        discount(shard, id);
+      }
     }
   }
 
@@ -109,7 +119,7 @@ public final class Placement {
       String minimum =
           loads.stream()
               .map(Load::member)
-              .filter(id -> !placement.contains(id))
+              .filter(id -> !placement.contains(id) && zones.allows(placement, id))
               .findFirst()
               .orElseThrow();
       placement.add(minimum);
@@ -118,31 +128,42 @@ public final class Placement {
   }
 
   private void balanceReplicas() {
-    while (true) {
-      Load minimum = loads.first();
-      int highest = loads.last().replicas;
-      if (highest - minimum.replicas <= 1) {
-        return;
-      }
-      String maximum = loads.tailSet(new Load(highest, "")).first().member;
-      // The most loaded member always has a shard that the least loaded member lacks, so a replica
-      // can move. Prefer a replica that is not the preferred leader.
-      int follower = indexOf(maximum, minimum.member, true);
-      int shard = follower >= 0 ? follower : indexOf(maximum, minimum.member, false);
-      placements.get(shard).set(placements.get(shard).indexOf(maximum), minimum.member);
-      discount(shard, maximum);
-      count(shard, minimum.member);
+    for (Shift move = nextMove(); move != null; move = nextMove()) {
+      Collections.replaceAll(placements.get(move.shard), move.from, move.to);
+      discount(move.shard, move.from);
+      count(move.shard, move.to);
     }
   }
 
-  private int indexOf(String on, String notOn, boolean onlyFollowers) {
-    for (int shard : shardsOf(on)) {
-      if (!placements.get(shard).contains(notOn)
-          && !(onlyFollowers && leaders.get(shard).equals(on))) {
-        return shard;
+  /** Returns a replica move that improves the balance, or null if the zones allow none. */
+  private @Nullable Shift nextMove() {
+    for (Load to : loads) {
+      for (int load = loads.last().replicas; load > to.replicas + 1; load--) {
+        for (Load from : loads.subSet(new Load(load, ""), new Load(load + 1, ""))) {
+          Shift move = findMove(from.member, to.member);
+          if (move != null) {
+            return move;
+          }
+        }
       }
     }
-    return -1;
+    return null;
+  }
+
+  /** Returns a possible move between two members, avoiding preferred leaders, or null. */
+  private @Nullable Shift findMove(String from, String to) {
+    return shardsOf(from).stream()
+        .filter(
+            shard -> {
+              List<String> others = new ArrayList<>(placements.get(shard));
+              others.remove(from);
+              return !others.contains(to) && zones.allows(others, to);
+            })
+        .min(
+            Comparator.comparing((Integer shard) -> leaders.get(shard).equals(from))
+                .thenComparing(Comparator.naturalOrder()))
+        .map(shard -> new Shift(shard, from, to))
+        .orElse(null);
   }
 
   private void chooseMissingLeaders() {
@@ -220,7 +241,7 @@ public final class Placement {
     return false;
   }
 
-  /** One transfer in a chain of leadership transfers. */
+  /** The transfer of a shard's replica or leadership between two members. */
   private record Shift(int shard, String from, String to) {}
 
   private Map<String, List<Integer>> shardsByLeader() {

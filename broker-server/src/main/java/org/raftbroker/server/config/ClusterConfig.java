@@ -8,6 +8,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.config.Address;
 import org.raftbroker.config.ConfigSection;
 import org.raftbroker.message.Layout;
@@ -41,7 +42,7 @@ public record ClusterConfig(String name, int shards, int replicas, List<Member> 
     return new ClusterConfig(
         name,
         yaml.count("shards", 1, 1, Layout.MAX_SHARDS),
-        yaml.count("replicas", 3, 1, 7),
+        yaml.count("replicas", 3, 1, ClusterMap.MAX_REPLICAS),
         members(yaml));
   }
 

@@ -16,6 +16,7 @@ import org.raftbroker.server.membership.Member;
  * cluster.members} does not list must set its gRPC, Raft and HTTP addresses in this section. If it
  * is listed, the addresses must match its entry in that list.
  *
+ * @param zone the availability zone, by which replicas are spread; empty by default
  * @param dataDir the directory for the Raft log and the store; created if it does not exist. A
  *     relative path is resolved against the working directory of the process
  * @param addresses the addresses set in this section, keyed by setting name
@@ -23,7 +24,7 @@ import org.raftbroker.server.membership.Member;
  *     default 5 s
  */
 public record NodeIdentity(
-    String id, Path dataDir, Map<String, Address> addresses, Duration warmUp) {
+    String id, String zone, Path dataDir, Map<String, Address> addresses, Duration warmUp) {
   private static final Duration DEFAULT_WARM_UP = Duration.ofSeconds(5);
 
   static NodeIdentity read(ConfigSection yaml) {
@@ -41,7 +42,11 @@ public record NodeIdentity(
     }
     Duration warmUp =
         yaml.duration("warmUp", DEFAULT_WARM_UP, Duration.ZERO, Duration.ofMinutes(1));
-    return new NodeIdentity(id, dataDir, addresses, warmUp);
+    String zone = yaml.text("zone", "");
+    if (!zone.matches("[A-Za-z0-9._-]{0,63}")) {
+      yaml.problem("zone", "must be at most 63 characters from A-Z, a-z, 0-9, '.', '_' and '-'");
+    }
+    return new NodeIdentity(id, zone, dataDir, addresses, warmUp);
   }
 
   /**

@@ -61,7 +61,8 @@ class NodeConfigTest {
     assertThat(config.postgres()).isEqualTo(PostgresConfig.DEFAULT);
     assertThat(config.shutdown()).isEqualTo(new ShutdownConfig(Duration.ofSeconds(20)));
     assertThat(config.node())
-        .isEqualTo(new NodeIdentity("n1", Path.of("./data/n1"), Map.of(), Duration.ofSeconds(5)));
+        .isEqualTo(
+            new NodeIdentity("n1", "", Path.of("./data/n1"), Map.of(), Duration.ofSeconds(5)));
     assertThat(config.self())
         .isEqualTo(
             new Member(

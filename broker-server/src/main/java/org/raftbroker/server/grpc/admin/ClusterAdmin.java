@@ -8,6 +8,7 @@ import org.raftbroker.cluster.metadata.ClusterMember;
 import org.raftbroker.cluster.placement.ClusterChange;
 import org.raftbroker.cluster.placement.EmptyMember;
 import org.raftbroker.cluster.placement.Rebalance;
+import org.raftbroker.cluster.placement.Zones;
 import org.raftbroker.cluster.upgrade.Upgrade;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
@@ -57,11 +58,12 @@ public record ClusterAdmin(CurrentMap current, MapEditor editor) {
       case PAUSE -> map.withPaused(request.getPause());
       case FINALIZE -> request.getFinalize() ? Upgrade.finalized(map) : map;
       case SPLIT -> ClusterChange.split(map, current.first().count(), request.getSplit());
+      case REPLICAS -> ClusterChange.setReplicas(map, request.getReplicas());
       case CHANGE_NOT_SET ->
           throw new BrokerException(
               Reason.MALFORMED_REQUEST,
               "the request does not specify a change; set one of drain, activate, remove,"
-                  + " move, pause, finalize, split");
+                  + " move, pause, finalize, split, replicas");
     };
   }
 
@@ -75,6 +77,7 @@ public record ClusterAdmin(CurrentMap current, MapEditor editor) {
             .setPaused(map.paused())
             .setClusterId(map.id())
             .setTargetShards(Math.max(map.placements().size(), map.targetShards()))
+            .setInitialShards(current.first().count())
             .setLevel(map.levels().level())
             .setTargetLevel(map.levels().target())
             .setFinalizeAtMillis(map.levels().finalizeAtMillis());
@@ -84,12 +87,16 @@ public record ClusterAdmin(CurrentMap current, MapEditor editor) {
               .setId(member.id())
               .setGrpcAddress(member.grpc())
               .setState(state(member.state()))
+              .setZone(member.zone())
               .setVersion(member.version())
               .setSupportedLevel(member.supportedLevel()));
     }
     for (int shard = 0; shard < map.placements().size(); shard++) {
       description.addShards(
-          ShardPlacement.newBuilder().setShard(shard).addAllReplicas(map.placement(shard)));
+          ShardPlacement.newBuilder()
+              .setShard(shard)
+              .addAllReplicas(map.placement(shard))
+              .addAllCriticalZones(Zones.critical(map, shard)));
     }
     if (!map.paused()) {
       description.addAllMisplaced(Rebalance.misplaced(map));

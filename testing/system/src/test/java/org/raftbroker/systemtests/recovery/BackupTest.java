@@ -163,7 +163,8 @@ class BackupTest {
       SUBJECTS.forEach(subject -> old.client(1).publish(subject, "of 1"));
       beforeSplits = Instant.now();
       for (int shards : List.of(2, 4)) {
-        assertThat(ctl(old, "cluster split")).contains("the cluster has " + shards + " shards");
+        assertThat(ctl(old, "cluster split --to " + shards))
+            .contains("the cluster has " + shards + " shards");
         SUBJECTS.forEach(subject -> old.client(1).publish(subject, "of " + shards));
       }
       Instant end = Instant.now();

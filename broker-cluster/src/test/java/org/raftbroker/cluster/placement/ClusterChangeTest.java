@@ -1,0 +1,65 @@
+package org.raftbroker.cluster.placement;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.util.List;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.raftbroker.cluster.metadata.ClusterMap;
+import org.raftbroker.cluster.metadata.ClusterMember;
+import org.raftbroker.cluster.metadata.Levels;
+
+class ClusterChangeTest {
+  @Test
+  void rejectsASplitThatExceedsAMembersMemory() {
+    assertThatThrownBy(() -> ClusterChange.split(cluster(3, 8, 768), 8, 16))
+        .hasMessageContaining("n1 would need 858 MiB for 16 replicas, but has 768 MiB");
+
+    assertThat(List.of(cluster(3, 8, 858), cluster(6, 8, 768), cluster(3, 8, 0)))
+        .allMatch(map -> ClusterChange.split(map, 8, 16).targetShards() == 16);
+  }
+
+  @Test
+  void splitAccountsForAPendingIncreaseOfTheReplicationFactor() {
+    ClusterMap raised = ClusterChange.setReplicas(cluster(5, 8, 768), 5);
+
+    assertThatThrownBy(() -> ClusterChange.split(raised, 8, 16))
+        .hasMessageContaining("16 replicas");
+  }
+
+  @Test
+  void rejectsAReplicationFactorThatTheClusterCannotProvide() {
+    ClusterMap map = cluster(5, 12, 768);
+
+    assertThatThrownBy(() -> ClusterChange.setReplicas(map, 0))
+        .hasMessageContaining("between 1 and 7");
+    assertThatThrownBy(() -> ClusterChange.setReplicas(map, 7))
+        .hasMessageContaining("the cluster has 5");
+    assertThatThrownBy(() -> ClusterChange.setReplicas(map, 5))
+        .hasMessageContaining("not enough memory");
+    assertThatThrownBy(() -> ClusterChange.setReplicas(map.withTargetShards(24), 4))
+        .hasMessageContaining("a split is in progress");
+    assertThatThrownBy(() -> ClusterChange.setReplicas(map.withLevels(new Levels(2, 2, 0, 0)), 4))
+        .hasMessageContaining("feature level");
+  }
+
+  @Test
+  void overloadedClusterCanLowerItsReplicationFactor() {
+    assertThat(Placement.of(ClusterChange.setReplicas(cluster(3, 64, 768), 1)))
+        .allMatch(placement -> placement.size() == 1);
+  }
+
+  private static ClusterMap cluster(int members, int shards, long memoryMib) {
+    ClusterMap map =
+        ClusterMap.of(
+            3,
+            shards,
+            IntStream.rangeClosed(1, members)
+                .mapToObj(
+                    n -> new ClusterMember("n" + n, "", "", "", "", ClusterMember.State.ACTIVE))
+                .map(member -> member.withMemoryBytes(memoryMib << 20))
+                .toList());
+    return map.withPlacements(Placement.of(map)).withLevels(new Levels(3, 3, 0, 0));
+  }
+}
