@@ -22,6 +22,9 @@ public final class Outcome {
   /** A command that assigns no IDs was applied. */
   public static final Outcome NO_IDS = new Outcome(new long[0], new int[0]);
 
+  /** A command had no effect; see {@link #isRejected}. */
+  public static final Outcome NOT_DONE = of(0);
+
   private static final int[] NONE = {};
 
   private enum Kind {
@@ -48,6 +51,11 @@ public final class Outcome {
     this.kind = kind;
     this.ids = ids;
     this.keyReused = keyReused;
+  }
+
+  /** Returns the outcome of a command whose result is a single ID or number. */
+  public static Outcome of(long id) {
+    return new Outcome(new long[] {id}, new int[0]);
   }
 
   /** Returns false only for {@link #OUT_OF_ORDER} and {@link #MOVED}. */

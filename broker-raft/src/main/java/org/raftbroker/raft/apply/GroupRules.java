@@ -12,7 +12,6 @@ import org.raftbroker.group.Pending;
 import org.raftbroker.group.Progress;
 import org.raftbroker.group.Step;
 import org.raftbroker.group.StepResult;
-import org.raftbroker.message.HashRange;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.StoredMessage;
@@ -27,62 +26,56 @@ import org.raftbroker.storage.GroupChanges.WorkerKey;
 import org.raftbroker.storage.SubjectState;
 
 /** Computes the effects of group commands for one entry. */
-record GroupRules(
-    GroupEdits edits, PendingWork work, Subjects subjects, HashRange range, long nowMillis) {
+final class GroupRules {
+  private final EntryEdits edits;
+  private final GroupEdits groups;
+  private final PublishRules publishes;
 
-  /** A view of the subjects that includes the current entry's changes. */
-  interface Subjects {
-    /**
-     * Returns a subject's state, or an initial state with number 0 for a new subject. Has no side
-     * effects.
-     */
-    SubjectState state(Subject subject);
-
-    /** Reserves a subject's next ID, and returns it. */
-    long reserveId(Subject subject);
-
-    Map<Subject, SubjectState> changed();
+  GroupRules(EntryEdits edits, PublishRules publishes) {
+    this.edits = edits;
+    this.groups = edits.groups;
+    this.publishes = publishes;
   }
 
   boolean replace(ReplaceGroup replace) {
-    Group before = edits.group(replace.name());
+    Group before = groups.group(replace.name());
     Group after = replace.group();
     if (Group.revisionOf(before) != replace.basedOnRevision()) {
       // Report success if this is a retry of a change that was already applied.
       return Group.revisionOf(before) == Group.revisionOf(after);
     }
     if (before != null && after != null && after.epoch() == before.epoch()) {
-      edits.replace(
-          after.name(), after.inShard(before.startMillis(), edits.counts(before).progress()));
+      groups.replace(
+          after.name(), after.inShard(before.startMillis(), groups.counts(before).progress()));
       return true;
     }
     Progress kept = Progress.NONE;
     if (before != null) {
-      edits.endedEpochs.add(before.epoch());
+      groups.endedEpochs.add(before.epoch());
       if (after != null && after.id() == before.id()) {
-        kept = edits.counts(before).progress();
+        kept = groups.counts(before).progress();
       } else {
-        edits.endedGroups.add(before.id());
+        groups.endedGroups.add(before.id());
       }
     }
     if (after == null) {
-      edits.replace(replace.name(), null);
+      groups.replace(replace.name(), null);
       return true;
     }
     // Cap the start time at the log time, so that a fast clock cannot make the group skip new
     // messages.
     Group begun =
         after.inShard(
-            Math.min(after.startMillis(), nowMillis),
+            Math.min(after.startMillis(), edits.nowMillis),
             new Progress(0, kept.settled(), kept.removed(), 0, kept.deadLetters(), ""));
-    edits.replace(begun.name(), begun);
-    work.search(begun, subjects.changed());
+    groups.replace(begun.name(), begun);
+    edits.work.search(begun, edits.subjects);
     return true;
   }
 
   void register(RegisterWorker register) {
     if (group(register.name(), register.epoch()) != null) {
-      edits.workers.put(
+      groups.workers.put(
           new WorkerKey(register.epoch(), register.session()),
           Optional.of(register.generation()).filter(given -> given != RegisterWorker.LEFT));
     }
@@ -98,46 +91,46 @@ record GroupRules(
   }
 
   private @Nullable Group group(String name, long epoch) {
-    Group group = edits.group(name);
+    Group group = groups.group(name);
     return group != null && group.epoch() == epoch ? group : null;
   }
 
   private StepResult apply(Group group, Step step) {
     Subject subject = step.subject();
-    if (!range.contains(subject)) {
+    if (!edits.range.contains(subject)) {
       // A split has moved the subject to another shard. The leader stops dispatching it, and the
       // worker switches to the new shard.
       return StepResult.REJECTED;
     }
-    Cursor cursor = edits.cursor(group, subject);
-    SubjectState state = subjects.state(subject);
+    Cursor cursor = groups.cursor(group, subject);
+    SubjectState state = edits.peek(subject);
     if (step.kind() == Step.Kind.SCHEDULE) {
       return schedule(group, step, cursor, state);
     }
-    boolean isIndexed = cursor.isStarted() || edits.pending(group, subject) != null;
+    boolean isIndexed = cursor.isStarted() || groups.pending(group, subject) != null;
     long backlog = isIndexed ? state.backlog(cursor) : 0;
     boolean wasStopped = cursor.isStopped();
     Cursor.Open open = cursor.unsettled(step.id());
     if (!isIndexed && step.kind() == Step.Kind.RESEND) {
-      work.start(group, subject, cursor, state);
+      edits.work.start(group, subject, cursor, state);
     }
     StepResult result = change(group, step, cursor, state);
     if (!result.isApplied() || cursor.isEmpty()) {
       return result;
     }
-    edits.put(group, subject, cursor);
-    long left = (step.kind() == Step.Kind.RESEND ? subjects.state(subject) : state).backlog(cursor);
-    GroupEdits.Counts counts = edits.counts(group);
+    groups.put(group, subject, cursor);
+    long left = (step.kind() == Step.Kind.RESEND ? edits.peek(subject) : state).backlog(cursor);
+    GroupEdits.Counts counts = groups.counts(group);
     counts.backlog += left - backlog;
     counts.stoppedSubjects += (cursor.isStopped() ? 1 : 0) - (wasStopped ? 1 : 0);
     if (left == 0) {
-      edits.unschedule(group, subject);
+      groups.unschedule(group, subject);
     } else if (cursor.isStopped()) {
-      edits.schedule(group, subject, Pending.NEVER);
+      groups.schedule(group, subject, Pending.NEVER);
     } else if (backlog == 0 || step.attempt() == 0 || (open != null && open.dueMillis() > 0)) {
       // Mark the subject as due. An ordinary settlement can skip this update, because the subject
       // must already have been due.
-      work.makeDue(group, subject);
+      edits.work.makeDue(group, subject);
     }
     return result;
   }
@@ -150,17 +143,17 @@ record GroupRules(
     boolean isCurrent =
         !cursor.isRemoved(cursor.firstId(), state.firstId())
             && (group.isOrdered() || step.toId() >= cursor.head(state.head().messageId()));
-    if (!isCurrent || cursor.isStopped() || edits.pending(group, step.subject()) == null) {
+    if (!isCurrent || cursor.isStopped() || groups.pending(group, step.subject()) == null) {
       return StepResult.REJECTED;
     }
-    edits.schedule(group, step.subject(), step.dueMillis());
+    groups.schedule(group, step.subject(), step.dueMillis());
     return StepResult.APPLIED;
   }
 
   private StepResult change(Group group, Step step, Cursor cursor, SubjectState state) {
     Subject subject = step.subject();
     if (step.kind() == Step.Kind.DROP || step.kind() == Step.Kind.RESEND) {
-      LogDeadLetter letter = edits.replaceDeadLetter(group, subject, step.id(), null);
+      LogDeadLetter letter = groups.replaceDeadLetter(group, subject, step.id(), null);
       if (letter == null) {
         return StepResult.REJECTED;
       }
@@ -177,28 +170,33 @@ record GroupRules(
     boolean countsSkip =
         step.kind() == Step.Kind.SKIP && (cursor.isStarted() || group.startMillis() == 0);
     long skipped =
-        countsSkip ? work.unsettledMessages(subject, state, cursor, step.id(), step.toId()) : 0;
+        countsSkip
+            ? edits.work.unsettledMessages(subject, state, cursor, step.id(), step.toId())
+            : 0;
     boolean isForgotten = state.number() == 0 && step.id() <= state.lastId();
     List<Long> forgiven = new ArrayList<>(0);
     if (isForgotten || !cursor.apply(group, step, forgiven::add)) {
       return StepResult.REJECTED;
     }
-    edits.deleteReasons(group, subject, forgiven);
+    groups.deleteReasons(group, subject, forgiven);
     if (step.isFailure()) {
-      edits.setReason(group, subject, step.id(), step.reason());
+      groups.setReason(group, subject, step.id(), step.reason());
     } else if (step.kind() == Step.Kind.ACK || step.kind() == Step.Kind.DEAD_LETTER) {
-      edits.counts(group).settled++;
+      groups.counts(group).settled++;
       if (mayBeResent) {
-        edits.dropResent(group, subject, step.id(), step.id());
+        groups.dropResent(group, subject, step.id(), step.id());
       }
     } else if (step.kind() == Step.Kind.SEEK && mayBeResent) {
-      edits.dropResent(group, subject, firstId, step.id() - 1);
+      groups.dropResent(group, subject, firstId, step.id() - 1);
     }
-    edits.counts(group).removed += skipped;
+    groups.counts(group).removed += skipped;
     LogDeadLetter letter = step.deadLetter();
     if (letter != null) {
-      edits.replaceDeadLetter(
-          group, subject, step.id(), letter.toBuilder().setDeadLetteredAtMillis(nowMillis).build());
+      groups.replaceDeadLetter(
+          group,
+          subject,
+          step.id(),
+          letter.toBuilder().setDeadLetteredAtMillis(edits.nowMillis).build());
     }
     return StepResult.APPLIED;
   }
@@ -210,18 +208,18 @@ record GroupRules(
    */
   private StepResult resend(Group group, Subject subject, LogDeadLetter letter, Cursor cursor) {
     boolean staysInPlace = cursor.isStoppedBy(letter.getId());
-    long id = staysInPlace ? letter.getId() : subjects.reserveId(subject);
+    long id = staysInPlace ? letter.getId() : publishes.reserve(subject, 1);
     Map<String, String> headers = new HashMap<>(letter.getHeadersMap());
     headers.putIfAbsent(Group.RESENT_FROM, Long.toString(letter.getId()));
     byte[] frame =
         MessageFrame.encode(
             new NewMessage(subject, letter.getBody(), 0, headers, null),
             id,
-            staysInPlace ? letter.getPublishedAtMillis() : nowMillis,
+            staysInPlace ? letter.getPublishedAtMillis() : edits.nowMillis,
             0,
             0,
             0);
-    edits.resent.add(
+    groups.resent.add(
         new Resent(
             new CursorKey(group.epoch(), subject),
             id,

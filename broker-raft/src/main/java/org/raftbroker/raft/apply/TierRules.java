@@ -10,7 +10,6 @@ import org.raftbroker.raft.command.Command.SkipLost;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.Changes.RemovedRange;
 import org.raftbroker.storage.EvictedRange;
-import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.SubjectState;
 
 /**
@@ -21,22 +20,15 @@ final class TierRules {
   /** Maximum number of ranges that one command skips. Must be identical on all replicas. */
   private static final int MAX_SKIPPED_RANGES = 1_024;
 
-  private final ShardView view;
-  private final Map<Subject, SubjectState> subjects;
-  private final long nowMillis;
+  private final EntryEdits edits;
+
   // The evicted ranges changed by this entry. The store view does not yet include these changes, so
   // only one command per entry may change a subject's ranges.
   private final Map<Subject, List<EvictedRange>> evicted = new LinkedHashMap<>();
   private final List<RemovedRange> removed = new ArrayList<>();
 
-  /**
-   * @param subjects the subject states changed by this entry; this class adds its own changes to
-   *     the map
-   */
-  TierRules(ShardView view, Map<Subject, SubjectState> subjects, long nowMillis) {
-    this.view = view;
-    this.subjects = subjects;
-    this.nowMillis = nowMillis;
+  TierRules(EntryEdits edits) {
+    this.edits = edits;
   }
 
   void evict(Evict evict, SubjectState state) {
@@ -55,17 +47,17 @@ final class TierRules {
       return;
     }
     List<EvictedRange> ranges = new ArrayList<>();
-    view.evictedRanges(subject, nextId - 1, 1).stream()
-        .filter(previous -> previous.toId() == nextId - 1 && previous.mayExistAt(nowMillis))
+    edits.view.evictedRanges(subject, nextId - 1, 1).stream()
+        .filter(previous -> previous.toId() == nextId - 1 && previous.mayExistAt(edits.nowMillis))
         .forEach(ranges::add);
     evict.ranges().stream()
-        .filter(range -> range.toId() >= nextId && range.mayExistAt(nowMillis))
+        .filter(range -> range.toId() >= nextId && range.mayExistAt(edits.nowMillis))
         .forEach(
             range ->
                 range.between(Math.max(nextId, range.fromId()), range.toId()).appendTo(ranges));
     evicted.put(subject, ranges);
     long expiresBy = ranges.stream().mapToLong(EvictedRange::expiresByMillis).max().orElse(0);
-    subjects.put(subject, state.evictedUpTo(evict.toId(), expiresBy));
+    edits.put(subject, state.evictedUpTo(evict.toId(), expiresBy));
   }
 
   /** Skips messages that the archive has lost, and returns their count. */
@@ -77,10 +69,10 @@ final class TierRules {
     }
     List<EvictedRange> parts = new ArrayList<>();
     long skipped = 0;
-    for (EvictedRange range : view.evictedRanges(subject, fromId, MAX_SKIPPED_RANGES)) {
+    for (EvictedRange range : edits.view.evictedRanges(subject, fromId, MAX_SKIPPED_RANGES)) {
       long from = Math.max(fromId, range.fromId());
       long to = Math.min(skip.toId(), range.toId());
-      if (from <= to && range.mustExistAt(nowMillis)) {
+      if (from <= to && range.mustExistAt(edits.nowMillis)) {
         parts.add(range.between(range.fromId(), from - 1));
         parts.add(range.between(from, to).skipped());
         parts.add(range.between(to + 1, range.toId()));
@@ -89,7 +81,7 @@ final class TierRules {
     }
     parts.removeIf(part -> part.toId() < part.fromId());
     evicted.put(subject, parts);
-    subjects.put(subject, state);
+    edits.put(subject, state);
     return skipped;
   }
 
@@ -100,16 +92,14 @@ final class TierRules {
   void remove(Subject subject, SubjectState state, long toId) {
     long fromId = state.archiveRemovedId() + 1;
     if (toId >= fromId) {
-      subjects.put(subject, state.archiveRemovedUpTo(toId));
+      edits.put(subject, state.archiveRemovedUpTo(toId));
       removed.add(new RemovedRange(subject, state.number(), fromId, toId, 0, 0));
     }
   }
 
-  /**
-   * @param removals for each changed subject, whether it has deleted messages that must still be
-   *     removed from the archive
-   */
-  Changes.Tier changes(Map<Subject, Boolean> removals) {
-    return new Changes.Tier(evicted, removals, removed);
+  Changes.Tier changes() {
+    return edits.isTiered
+        ? new Changes.Tier(evicted, edits.removals(SubjectState::isArchiveRemovalDue), removed)
+        : Changes.Tier.NONE;
   }
 }

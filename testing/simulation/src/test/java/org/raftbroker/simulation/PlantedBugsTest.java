@@ -96,8 +96,8 @@ final class PlantedBugsTest {
         "",
         "two workers hold the same"),
     FOREIGN_WORK_COUNTS(
-        "broker-raft/src/main/java/org/raftbroker/raft/apply/Pruning",
-        "edits.counts(group).backlog -= state.backlog(cursor);",
+        "broker-raft/src/main/java/org/raftbroker/raft/apply/SplitRules",
+        "groups.counts(group).backlog -= state.backlog(cursor);",
         "",
         "work is not finished"),
     A_LOST_ROW_COUNTS_AS_EXPIRED(

@@ -1,0 +1,143 @@
+package org.raftbroker.raft.apply;
+
+import org.raftbroker.message.FeatureLevel;
+import org.raftbroker.message.Subject;
+import org.raftbroker.raft.command.Command.AdoptSubjects;
+import org.raftbroker.raft.command.Command.AdoptedSubject;
+import org.raftbroker.raft.command.Command.Evict;
+import org.raftbroker.raft.command.Command.MarkArchived;
+import org.raftbroker.raft.command.Command.MarkRemoved;
+import org.raftbroker.raft.command.Command.OpenArchive;
+import org.raftbroker.raft.command.Command.SkipLost;
+import org.raftbroker.storage.BacklogRange;
+import org.raftbroker.storage.Catalog.ArchivedSubject;
+import org.raftbroker.storage.Changes.RemovedRange;
+import org.raftbroker.storage.Changes.ReservedRange;
+import org.raftbroker.storage.Outcome;
+import org.raftbroker.storage.SubjectState;
+
+/** Opens the archive, imports its subjects and records the archiver's progress for one entry. */
+final class ArchiveRules {
+  private final EntryEdits edits;
+  private final TierRules tier;
+  private boolean enablesArchive;
+
+  ArchiveRules(EntryEdits edits, TierRules tier) {
+    this.edits = edits;
+    this.tier = tier;
+  }
+
+  Outcome adopt(AdoptSubjects adopt) {
+    if (isEmbedded()) {
+      edits.backlog.adopt(adopt.incarnation());
+    } else if (isUntouched()) {
+      edits.backlog.adopt(adopt.incarnation());
+      adopt.subjects().forEach(this::adopt);
+    }
+    return Outcome.NO_IDS;
+  }
+
+  private void adopt(AdoptedSubject adopted) {
+    ArchivedSubject known = adopted.known();
+    Subject subject = known.subject();
+    SubjectState before = edits.subject(subject);
+    long reservedFrom = adopted.continued() ? before.head().reservedFrom() : 0;
+    long messages =
+        adopted.continued() ? before.kept().messages() : known.lastId() - known.firstId() + 1;
+    for (ReservedRange run : adopted.reserved()) {
+      edits.add(run);
+      reservedFrom = run.toId() == known.lastId() ? run.fromId() : reservedFrom;
+      messages -= Math.max(0, run.toId() - Math.max(run.fromId(), known.firstId()) + 1);
+    }
+    SubjectState after =
+        SubjectState.adopted(before.number(), known, reservedFrom, messages, edits.nowMillis);
+    edits.put(
+        subject,
+        edits.backlog.state().incarnation().isOfRecovery()
+            ? RecoveryRules.withGaps(after, before, adopted.reserved())
+            : after);
+    if (!adopted.continued()) {
+      edits.newSettings.put(subject, known.settings());
+      edits.limits.mark(subject, known.lastId(), known.bytes());
+      edits.removals.add(subject);
+      if (known.settings().maxAgeSeconds() > 0) {
+        edits.aging.put(subject, known.lastId());
+      }
+    }
+  }
+
+  Outcome open(OpenArchive open) {
+    if (isEmbedded()) {
+      // Enable archiving only at the end of the entry, so that all commands in the entry follow the
+      // same rules.
+      enablesArchive = edits.backlog.hasIncarnation();
+    } else if (isUntouched()) {
+      edits.backlog.open(open.incarnation());
+    }
+    return Outcome.NO_IDS;
+  }
+
+  /** Enables the archive if a command in this entry requested it. */
+  void finish() {
+    if (enablesArchive) {
+      edits.backlog.enable();
+    }
+  }
+
+  /**
+   * Returns whether the shard has been running without an archive. A shard that is created with an
+   * archive initializes the archive while still at feature level 1.
+   */
+  private boolean isEmbedded() {
+    return !edits.backlog.isOpen() && edits.view.level() >= FeatureLevel.ISOLATION;
+  }
+
+  /**
+   * Returns whether this log has not assigned any ID yet, meaning that all existing subjects were
+   * imported from the archive.
+   */
+  private boolean isUntouched() {
+    return !edits.backlog.isOpen() && (!edits.hasHadSubjects() || edits.backlog.hasIncarnation());
+  }
+
+  Outcome markArchived(MarkArchived mark) {
+    for (BacklogRange run : edits.backlog.archivedUpTo(mark.upToIndex())) {
+      if (!run.isForgotten()) {
+        edits.put(run.subject(), edits.subject(run.subject()).withArchived(run));
+      }
+    }
+    return Outcome.NO_IDS;
+  }
+
+  Outcome markRemoved(MarkRemoved mark) {
+    SubjectState state = edits.known(mark.subject());
+    if (state == null || !edits.backlog.isOpen() || !edits.range.contains(mark.subject())) {
+      return Outcome.NO_IDS;
+    }
+    long fromId = state.kept().removedId() + 1;
+    long toId = Math.min(mark.upToId(), state.firstId() - 1);
+    if (edits.isTiered) {
+      tier.remove(mark.subject(), state, toId);
+      edits.removals.add(mark.subject());
+    } else if (toId >= fromId) {
+      edits.put(mark.subject(), state.removedUpTo(toId));
+      edits.removed.add(new RemovedRange(mark.subject(), state.number(), fromId, toId, 0, 0));
+      edits.removals.add(mark.subject());
+    }
+    return Outcome.NO_IDS;
+  }
+
+  Outcome evict(Evict evict) {
+    SubjectState state = edits.known(evict.subject());
+    if (state != null && edits.isTiered && edits.range.contains(evict.subject())) {
+      tier.evict(evict, state);
+      edits.removals.add(evict.subject());
+    }
+    return Outcome.NO_IDS;
+  }
+
+  Outcome skipLost(SkipLost skip) {
+    SubjectState state = edits.known(skip.subject());
+    return state == null || !edits.isTiered ? Outcome.NOT_DONE : Outcome.of(tier.skip(skip, state));
+  }
+}
