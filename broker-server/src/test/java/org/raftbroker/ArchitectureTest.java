@@ -245,7 +245,7 @@ final class ArchitectureTest {
           .resideInAnyPackage(ours("raft.apply"), ours("raft.command"))
           .should()
           .dependOnClassesThat()
-          .haveNameMatching("org\\.raftbroker\\.storage\\.(ShardReader|StoreException)");
+          .haveNameMatching("org\\.raftbroker\\.storage\\.(\\w+Reader|StoreException)");
 
   @ArchTest
   static final ArchRule raft =

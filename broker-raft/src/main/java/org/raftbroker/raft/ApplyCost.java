@@ -20,7 +20,7 @@ import org.raftbroker.raft.command.Command.SubjectCommand;
  * microseconds. The first matching group of each subject is not counted, because the entry size
  * limits already bound its cost. Thread-safe; never blocks.
  *
- * @param fanOut returns the number of groups that match a subject (see {@code ShardReader.fanOut}),
+ * @param fanOut returns the number of groups that match a subject (see {@code GroupReader.fanOut}),
  *     or 0 on a node without a replica
  * @param shards the number of shards that may apply entries on this node at the same time
  * @param isFinalized whether all nodes are able to split a submission that the leader rejects

@@ -16,7 +16,7 @@ import org.raftbroker.storage.DamagedMessageException;
 import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.LostRange;
 import org.raftbroker.storage.MessageRange;
-import org.raftbroker.storage.ShardReader;
+import org.raftbroker.storage.TierReader;
 
 /**
  * Reads a replica's evicted messages from the archive, and validates each response against the
@@ -25,11 +25,11 @@ import org.raftbroker.storage.ShardReader;
  */
 final class ArchiveReads {
   private final LocalReplica replica;
-  private final ShardReader reader;
+  private final TierReader reader;
   private final ReplicatedShard.Context shared;
   private final AtomicReference<@Nullable LostRange> lastLoss = new AtomicReference<>();
 
-  ArchiveReads(LocalReplica replica, ShardReader reader, ReplicatedShard.Context shared) {
+  ArchiveReads(LocalReplica replica, TierReader reader, ReplicatedShard.Context shared) {
     this.replica = replica;
     this.reader = reader;
     this.shared = shared;

@@ -15,9 +15,10 @@ import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.message.Tenants;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.EvictedRange;
+import org.raftbroker.storage.KnownSubject;
 import org.raftbroker.storage.MessageRange;
+import org.raftbroker.storage.MessageReader;
 import org.raftbroker.storage.ShardReader;
-import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.SubjectState;
 import org.raftbroker.time.FairLimiter;
@@ -115,7 +116,7 @@ final class LocalReplica implements ShardQueries {
     } catch (BrokerException rejection) {
       return CompletableFuture.failedFuture(rejection);
     }
-    return inMemory == null || inMemory.equals(ShardReader.NOT_IN_MEMORY)
+    return inMemory == null || inMemory.equals(MessageReader.NOT_IN_MEMORY)
         ? fromDisk(subject, () -> findOnDisk(subject, id))
         : CompletableFuture.completedFuture(inMemory);
   }

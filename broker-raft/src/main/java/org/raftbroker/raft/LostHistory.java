@@ -11,7 +11,7 @@ import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.retention.Recovery;
 import org.raftbroker.retention.Retention;
 import org.raftbroker.storage.Changes.ReservedRange;
-import org.raftbroker.storage.ShardReader;
+import org.raftbroker.storage.SubjectReader;
 import org.raftbroker.storage.SubjectState;
 import org.raftbroker.storage.SubjectState.Gap;
 
@@ -29,7 +29,7 @@ public record LostHistory(long pointMillis, long untilMillis, Gap ids, long rese
   private static final Gap UNKNOWN = new Gap(1, 0);
 
   /** Returns the recovery point if the given publish time falls within the shard's lost history. */
-  public static OptionalLong rollbackOf(ShardReader reader, long publishedAtMillis) {
+  public static OptionalLong rollbackOf(SubjectReader reader, long publishedAtMillis) {
     return reader.retention().recoveries().stream()
         .filter(recovery -> recovery.hasLost(publishedAtMillis))
         .mapToLong(Recovery::pointMillis)
@@ -37,7 +37,7 @@ public record LostHistory(long pointMillis, long untilMillis, Gap ids, long rese
   }
 
   /** Returns the subject's lost history for each recovery of its shard, oldest first. */
-  static List<LostHistory> of(Subject subject, @Nullable SubjectState state, ShardReader reader) {
+  static List<LostHistory> of(Subject subject, @Nullable SubjectState state, SubjectReader reader) {
     Retention retention = reader.retention();
     List<Recovery> recoveries = retention.recoveries();
     if (recoveries.isEmpty()) {

@@ -27,11 +27,11 @@ import org.raftbroker.raft.command.Command.SingleCommand;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.Incarnation;
+import org.raftbroker.storage.KnownSubject;
 import org.raftbroker.storage.LostRange;
 import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.ShardReader;
-import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.time.Scheduler;
 

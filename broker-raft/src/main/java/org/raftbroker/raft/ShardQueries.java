@@ -9,9 +9,9 @@ import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.storage.ArchiveState;
+import org.raftbroker.storage.KnownSubject;
 import org.raftbroker.storage.MessageRange;
-import org.raftbroker.storage.ShardReader;
-import org.raftbroker.storage.ShardReader.KnownSubject;
+import org.raftbroker.storage.SubjectReader;
 
 /**
  * Queries against a local or remote replica of a shard. Thread-safe and non-blocking, except where
@@ -65,7 +65,7 @@ public interface ShardQueries {
    */
   CompletableFuture<@Nullable KnownSubject> describe(Subject subject);
 
-  /** Returns subjects as {@link ShardReader#subjects} does. */
+  /** Returns subjects as {@link SubjectReader#subjects} does. */
   CompletableFuture<List<KnownSubject>> subjects(String prefix, String afterName, int limit);
 
   /** Returns a subject's settings from the replica's applied state. */

@@ -5,7 +5,7 @@ import java.util.OptionalLong;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.Subject;
-import org.raftbroker.storage.ShardReader;
+import org.raftbroker.storage.SubjectReader;
 import org.raftbroker.storage.SubjectState;
 
 /**
@@ -24,7 +24,7 @@ public record SubjectBounds(long firstId, long head, List<LostHistory> lost) {
   }
 
   /** Reads a subject's bounds. May access the disk. */
-  public static SubjectBounds read(ShardReader reader, Subject subject) {
+  public static SubjectBounds read(SubjectReader reader, Subject subject) {
     SubjectState state = reader.subject(subject);
     List<LostHistory> lost = LostHistory.of(subject, state, reader);
     return state == null

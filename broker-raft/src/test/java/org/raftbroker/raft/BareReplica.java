@@ -7,8 +7,8 @@ import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.storage.ArchiveState;
+import org.raftbroker.storage.KnownSubject;
 import org.raftbroker.storage.MessageRange;
-import org.raftbroker.storage.ShardReader.KnownSubject;
 
 /** A replica without messages. It only reports how up to date it is. */
 record BareReplica(CompletableFuture<Void> readBarrier, CompletableFuture<RaftState> raftState)

@@ -22,8 +22,7 @@ public record ArchiveQuery(Subject subject, long fromId, long toId, List<Evicted
    * Plans a read that starts at an evicted ID. The query may start at a later ID if there are no
    * messages in between. May access the disk.
    */
-  public static ArchiveQuery from(
-      ShardReader reader, Subject subject, long fromId, long nowMillis) {
+  public static ArchiveQuery from(TierReader reader, Subject subject, long fromId, long nowMillis) {
     // Read the subject state before the evicted ranges, so that the ranges cover that state even if
     // a log entry is applied in between.
     SubjectState state = reader.subject(subject);
@@ -42,7 +41,7 @@ public record ArchiveQuery(Subject subject, long fromId, long toId, List<Evicted
   }
 
   private static ArchiveQuery from(
-      ShardReader reader, Subject subject, SubjectState state, long fromId, long nowMillis) {
+      TierReader reader, Subject subject, SubjectState state, long fromId, long nowMillis) {
     if (state.isUnchecked(fromId)) {
       long toId = state.uncheckedToId();
       return new ArchiveQuery(subject, fromId, toId, List.of(EvictedRange.unknown(fromId, toId)));

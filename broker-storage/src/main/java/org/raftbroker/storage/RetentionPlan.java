@@ -7,7 +7,6 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.retention.Retention;
 import org.raftbroker.retention.RetentionPolicy;
-import org.raftbroker.storage.ShardReader.KnownSubject;
 
 /**
  * The current effect of a retention policy on a subject, excluding message and byte limits. The

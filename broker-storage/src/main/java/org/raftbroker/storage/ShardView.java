@@ -7,21 +7,14 @@ import org.raftbroker.group.Group;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.proto.log.LogDeadLetter;
-import org.raftbroker.retention.Retention;
 
 /**
  * The shard state against which the next entry is applied. Read on the shard's apply thread,
  * between two writes. All results depend only on the entries applied so far, so every replica gets
  * the same results.
  */
-public interface ShardView extends GroupView {
-  /** Returns the highest leader timestamp of all applied entries, or 0 if there are none. */
-  long lastTimeMillis();
-
-  /** Returns the feature level, which decides the rules for the next entry. */
-  int level();
-
-  /** See {@link ShardReader#evictedRanges}. */
+public interface ShardView extends MetadataView, GroupView {
+  /** See {@link TierReader#evictedRanges}. */
   List<EvictedRange> evictedRanges(Subject subject, long fromId, int limit);
 
   /** Returns the highest subject number assigned so far. */
@@ -42,22 +35,13 @@ public interface ShardView extends GroupView {
   /** Returns the rows with keys that have expired at {@code nowMillis}, earliest first. */
   List<ExpiringKeys> expiredKeys(long nowMillis, int limit);
 
-  ArchiveState archive();
-
-  /** Returns the cluster map, if this shard keeps it. */
-  VersionedMap clusterMap();
-
   /** Returns the unarchived ranges of the entries up to {@code upToIndex}, in log order. */
   List<BacklogRange> backlog(long upToIndex);
 
-  /** See {@link ShardReader#backlog}. */
+  /** See {@link TierReader#backlog}. */
   List<BacklogRange> backlog(long afterIndex, long maxMessages, long maxBytes);
 
   SubjectSettings settings(Subject subject);
-
-  Retention retention();
-
-  SplitState split();
 
   /**
    * Returns subjects in name order, starting after {@code afterName}. Includes deleted subjects and
@@ -66,21 +50,21 @@ public interface ShardView extends GroupView {
   List<Subject> allSubjects(String afterName, int limit);
 
   /**
-   * Like {@link ShardReader#deadLetters}, but includes subjects that a split has moved to another
+   * Like {@link GroupReader#deadLetters}, but includes subjects that a split has moved to another
    * shard.
    */
   List<LogDeadLetter> allDeadLetters(Group group, String afterSubject, long afterId, int limit);
 
-  /** See {@link ShardReader#groups}. */
+  /** See {@link GroupReader#groups}. */
   List<Group> groups(String afterName, int limit);
 
   /** Returns the groups whose scan for pre-existing work is incomplete, in name order. */
   List<Group> searchingGroups();
 
-  /** See {@link ShardReader#subjects}. */
-  List<ShardReader.KnownSubject> subjects(String prefix, String afterName, int limit);
+  /** See {@link SubjectReader#subjects}. */
+  List<KnownSubject> subjects(String prefix, String afterName, int limit);
 
-  /** See {@link ShardReader#firstIdAtOrAfter}. */
+  /** See {@link MessageReader#firstIdAtOrAfter}. */
   long firstIdAtOrAfter(Subject subject, long timeMillis);
 
   /**

@@ -20,7 +20,7 @@ import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.proto.admin.Tenant;
 import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
-import org.raftbroker.storage.ShardReader.KnownSubject;
+import org.raftbroker.storage.KnownSubject;
 
 /**
  * Enforces tenant quotas on this node. Thread-safe; only {@link #count} blocks. Violations fail

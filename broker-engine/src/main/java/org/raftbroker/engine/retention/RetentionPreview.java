@@ -6,9 +6,9 @@ import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.proto.admin.SetRetentionResponse;
 import org.raftbroker.retention.Retention;
 import org.raftbroker.retention.RetentionPolicy;
+import org.raftbroker.storage.KnownSubject;
 import org.raftbroker.storage.RetentionPlan;
 import org.raftbroker.storage.ShardReader;
-import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.SubjectState;
 import org.raftbroker.time.Scheduler;
 

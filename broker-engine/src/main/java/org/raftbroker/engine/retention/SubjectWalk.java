@@ -5,8 +5,8 @@ import java.util.List;
 import java.util.Queue;
 import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.retention.RetentionPolicy;
-import org.raftbroker.storage.ShardReader;
-import org.raftbroker.storage.ShardReader.KnownSubject;
+import org.raftbroker.storage.KnownSubject;
+import org.raftbroker.storage.SubjectReader;
 
 /**
  * Pages through the subjects that match a set of patterns. May also return other subjects with the
@@ -16,11 +16,11 @@ final class SubjectWalk {
   /** The number of subjects per page, chosen so that a read takes a few milliseconds. */
   static final int PAGE = 1_000;
 
-  private final ShardReader reader;
+  private final SubjectReader reader;
   private final Queue<String> prefixes;
   private String afterName = "";
 
-  SubjectWalk(ShardReader reader, List<RetentionPolicy> policies) {
+  SubjectWalk(SubjectReader reader, List<RetentionPolicy> policies) {
     this.reader = reader;
     this.prefixes =
         new ArrayDeque<>(

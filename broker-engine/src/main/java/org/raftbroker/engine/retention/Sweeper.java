@@ -25,10 +25,10 @@ import org.raftbroker.retention.Retention;
 import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.GroupChanges.CursorKey;
+import org.raftbroker.storage.GroupReader;
+import org.raftbroker.storage.KnownSubject;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.RetentionPlan;
-import org.raftbroker.storage.ShardReader;
-import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.SubjectState;
 import org.raftbroker.time.BackgroundTask;
 import org.raftbroker.time.Scheduler;
@@ -64,7 +64,7 @@ final class Sweeper {
   private static final long MAX_WALK_PAUSE_SECONDS = 3_600;
 
   private final ReplicatedShard shard;
-  private final ShardReader reader;
+  private final GroupReader reader;
   private final InstantSource clock;
   private final Scheduler thread;
   private final Set<Subject> settled = ConcurrentHashMap.newKeySet();

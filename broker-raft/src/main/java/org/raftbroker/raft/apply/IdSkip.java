@@ -6,7 +6,7 @@ import java.util.PriorityQueue;
 import java.util.stream.Collectors;
 import org.raftbroker.retention.Recovery;
 import org.raftbroker.retention.Retention;
-import org.raftbroker.storage.ShardReader.KnownSubject;
+import org.raftbroker.storage.KnownSubject;
 import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.SubjectState;
 

@@ -16,7 +16,7 @@ import org.raftbroker.group.Pending;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.GroupChanges.CursorKey;
 import org.raftbroker.storage.GroupChanges.Wakeup;
-import org.raftbroker.storage.ShardReader.KnownSubject;
+import org.raftbroker.storage.KnownSubject;
 import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.SubjectState;
 

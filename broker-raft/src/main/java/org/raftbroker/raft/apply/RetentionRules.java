@@ -13,9 +13,9 @@ import org.raftbroker.raft.command.Command.ApplyRetention;
 import org.raftbroker.raft.command.Command.ReplaceRetention;
 import org.raftbroker.retention.Retention;
 import org.raftbroker.retention.RetentionPolicy;
+import org.raftbroker.storage.KnownSubject;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.RetentionPlan;
-import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.SubjectState;
 
 /** Replaces and applies retention policies for one entry. */

@@ -9,8 +9,8 @@ import org.raftbroker.retention.Retention;
 import org.raftbroker.storage.Catalog;
 import org.raftbroker.storage.Catalog.ArchivedSubject;
 import org.raftbroker.storage.Changes.ReservedRange;
-import org.raftbroker.storage.ShardReader;
-import org.raftbroker.storage.ShardReader.KnownSubject;
+import org.raftbroker.storage.KnownSubject;
+import org.raftbroker.storage.SubjectReader;
 import org.raftbroker.storage.SubjectState;
 
 /** Reads from a replica everything that the catalog should contain, in pages of bounded size. */
@@ -18,12 +18,12 @@ final class CatalogPages implements Iterator<Catalog.Page> {
   private static final int MAX_SUBJECTS = 1_000;
   private static final int MAX_RESERVED_RUNS = 5_000;
 
-  private final ShardReader reader;
+  private final SubjectReader reader;
   private final SubjectCursor subjects;
   // The ID from which to continue reading the current subject's reserved ranges.
   private long nextId = 1;
 
-  CatalogPages(ShardReader reader) {
+  CatalogPages(SubjectReader reader) {
     this.reader = reader;
     this.subjects = new SubjectCursor(reader);
   }

@@ -7,9 +7,9 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.command.Command.Evict;
 import org.raftbroker.storage.EvictedRange;
+import org.raftbroker.storage.KnownSubject;
 import org.raftbroker.storage.RetentionPlan;
 import org.raftbroker.storage.ShardReader;
-import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.SubjectState;
 
 /**

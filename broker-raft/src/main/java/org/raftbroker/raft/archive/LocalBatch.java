@@ -15,7 +15,7 @@ import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.Archive;
 import org.raftbroker.storage.ArchiveException;
-import org.raftbroker.storage.ShardReader;
+import org.raftbroker.storage.MessageReader;
 import org.raftbroker.storage.SubjectState;
 
 /**
@@ -27,14 +27,14 @@ final class LocalBatch {
   private static final int MAX_BYTES = 2 << 20;
   private static final int FIRST_READ_BYTES = 1 << 10;
 
-  private final ShardReader reader;
+  private final MessageReader reader;
   private final List<Run> runs = new ArrayList<>();
   private int bytes;
 
   /** All local messages in an ID range. IDs without a message are reserved or have expired. */
   record Run(Subject subject, long fromId, long toId, List<StoredMessage> messages) {}
 
-  LocalBatch(ShardReader reader) {
+  LocalBatch(MessageReader reader) {
     this.reader = reader;
   }
 

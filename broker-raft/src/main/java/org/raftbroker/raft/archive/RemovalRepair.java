@@ -7,8 +7,8 @@ import java.util.stream.LongStream;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.Archive;
 import org.raftbroker.storage.ArchiveException;
-import org.raftbroker.storage.ShardReader;
-import org.raftbroker.storage.ShardReader.KnownSubject;
+import org.raftbroker.storage.KnownSubject;
+import org.raftbroker.storage.SubjectReader;
 import org.raftbroker.storage.SubjectState;
 
 /**
@@ -20,7 +20,7 @@ final class RemovalRepair {
   private static final int SUBJECTS_PER_STEP = 1_000;
   private static final int CONCURRENT_RANGES = 16;
 
-  private final ShardReader reader;
+  private final SubjectReader reader;
   private final ArchiveContext context;
   private final SubjectCursor subjects;
   private final List<Range> ranges = new ArrayList<>();
@@ -32,7 +32,7 @@ final class RemovalRepair {
     }
   }
 
-  RemovalRepair(ShardReader reader, ArchiveContext context) {
+  RemovalRepair(SubjectReader reader, ArchiveContext context) {
     this.reader = reader;
     this.context = context;
     this.subjects = new SubjectCursor(reader);

@@ -3,18 +3,18 @@ package org.raftbroker.raft.archive;
 import java.util.ArrayDeque;
 import java.util.Queue;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.storage.ShardReader;
-import org.raftbroker.storage.ShardReader.KnownSubject;
+import org.raftbroker.storage.KnownSubject;
+import org.raftbroker.storage.SubjectReader;
 
 /** A position among a shard's subjects in name order. It reads one page at a time. */
 final class SubjectCursor {
   private static final int PAGE_SUBJECTS = 1_000;
 
-  private final ShardReader reader;
+  private final SubjectReader reader;
   private final Queue<KnownSubject> page = new ArrayDeque<>();
   private String lastName = "";
 
-  SubjectCursor(ShardReader reader) {
+  SubjectCursor(SubjectReader reader) {
     this.reader = reader;
   }
 

@@ -15,7 +15,7 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.command.Command.PurgeSubject;
 import org.raftbroker.storage.ShardReader;
-import org.raftbroker.storage.ShardReader.AgingSubject;
+import org.raftbroker.storage.SubjectReader.AgingSubject;
 import org.raftbroker.storage.SubjectState;
 
 /**

@@ -23,6 +23,7 @@ import org.raftbroker.raft.ApplyListener;
 import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.storage.StoreException;
+import org.raftbroker.storage.rocksdb.GuardedReader;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.storage.rocksdb.RocksStores;
 import org.slf4j.Logger;
@@ -86,7 +87,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
     this.home = data.store(number);
     this.problem = new ReplicaProblem(number);
     this.quarantine = data.quarantine(number);
-    this.reader = new GuardedReader(number, problem, this::damaged);
+    this.reader = new GuardedReader(number, problem::text, this::damaged);
     this.progress = new Progress(responses);
     this.log = new RatisLog(this, stampMillis, responses);
     this.term = data.term(number);

@@ -15,7 +15,7 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.raft.Peers;
 import org.raftbroker.raft.ReplicaDirectory;
 import org.raftbroker.raft.ReplicatedShard;
-import org.raftbroker.storage.ShardReader.KnownSubject;
+import org.raftbroker.storage.KnownSubject;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.SubjectState.Head;
 import org.raftbroker.time.BackgroundTask;

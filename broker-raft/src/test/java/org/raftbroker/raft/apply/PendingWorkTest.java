@@ -53,6 +53,7 @@ import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.storage.EvictedRange;
+import org.raftbroker.storage.GroupReader;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.SubjectState;
@@ -312,7 +313,7 @@ final class PendingWorkTest {
 
     assertThat(applied.changes().groups().reasons()).hasSize(2);
     assertThat(reader.failures(group, "", 0, 100))
-        .map(ShardReader.Failure::id)
+        .map(GroupReader.Failure::id)
         .containsExactly(99L, 100L);
   }
 

@@ -19,9 +19,10 @@ import org.raftbroker.raft.apply.Applied;
 import org.raftbroker.raft.apply.Applier;
 import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.command.Entry;
+import org.raftbroker.storage.GroupReader;
+import org.raftbroker.storage.KnownSubject;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.ShardReader;
-import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.storage.rocksdb.StoreRows;
 
@@ -119,7 +120,7 @@ record GoldenLog(Path file) {
                   + reader.cursor(group, known.subject()).firstId());
         }
       }
-      for (ShardReader.Failure failure : reader.failures(group, "", 0, ALL)) {
+      for (GroupReader.Failure failure : reader.failures(group, "", 0, ALL)) {
         lines.add(
             "  failed %s %s: %s"
                 .formatted(failure.subject().name(), failure.id(), failure.reason()));

@@ -21,8 +21,8 @@ import org.raftbroker.raft.RaftState;
 import org.raftbroker.raft.ShardQueries;
 import org.raftbroker.raft.SubjectBounds;
 import org.raftbroker.storage.ArchiveState;
+import org.raftbroker.storage.KnownSubject;
 import org.raftbroker.storage.MessageRange;
-import org.raftbroker.storage.ShardReader.KnownSubject;
 
 /**
  * A peer's replica of a shard. Futures complete on the event loop of the connection. If the peer

@@ -26,8 +26,8 @@ import org.raftbroker.raft.RaftState;
 import org.raftbroker.raft.SubjectBounds;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.Incarnation;
+import org.raftbroker.storage.KnownSubject;
 import org.raftbroker.storage.MessageRange;
-import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.SubjectState;
 
 /**

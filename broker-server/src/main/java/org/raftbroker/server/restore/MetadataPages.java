@@ -18,8 +18,8 @@ import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.proto.log.LogMetadataPage;
 import org.raftbroker.proto.log.LogMetadataPage.Row;
-import org.raftbroker.storage.ShardReader;
-import org.raftbroker.storage.ShardReader.KnownSubject;
+import org.raftbroker.storage.GroupReader;
+import org.raftbroker.storage.KnownSubject;
 import org.raftbroker.storage.SubjectState;
 
 /**
@@ -34,20 +34,20 @@ final class MetadataPages {
   private static final int AVERAGE_PAGE_ROWS = 1_024;
   private static final int MAX_PAGE_BYTES = 1 << 20;
 
-  private final ShardReader reader;
+  private final GroupReader reader;
   private final Consumer<LogMetadataPage> pages;
   private final Map<String, Group> groups = new TreeMap<>();
   private final LogMetadataPage.Builder page = LogMetadataPage.newBuilder();
   private int pageBytes;
 
-  private MetadataPages(ShardReader reader, Consumer<LogMetadataPage> pages) {
+  private MetadataPages(GroupReader reader, Consumer<LogMetadataPage> pages) {
     this.reader = reader;
     this.pages = pages;
     reader.groups("", Group.MAX_COUNT).forEach(group -> groups.put(group.name(), group));
   }
 
   /** Passes all pages to a consumer, the header first. Blocks. */
-  static void read(ShardReader reader, Consumer<LogMetadataPage> pages) {
+  static void read(GroupReader reader, Consumer<LogMetadataPage> pages) {
     new MetadataPages(reader, pages).readAll();
   }
 

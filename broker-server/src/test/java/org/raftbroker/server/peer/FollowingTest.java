@@ -34,8 +34,8 @@ import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.SubjectBounds;
 import org.raftbroker.server.grpc.TestNode;
 import org.raftbroker.server.membership.Member;
+import org.raftbroker.storage.KnownSubject;
 import org.raftbroker.storage.MessageRange;
-import org.raftbroker.storage.ShardReader.KnownSubject;
 
 /** Tests reads and subscriptions on a node without replicas (n3), served by n1 and n2. */
 @Timeout(120)

@@ -29,7 +29,7 @@ import org.raftbroker.storage.GroupChanges.DeadLetterKey;
 import org.raftbroker.storage.GroupChanges.ReasonKey;
 import org.raftbroker.storage.GroupChanges.Resent;
 import org.raftbroker.storage.GroupChanges.WorkerKey;
-import org.raftbroker.storage.ShardReader.Failure;
+import org.raftbroker.storage.GroupReader.Failure;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
@@ -96,7 +96,7 @@ final class GroupRows {
     return found;
   }
 
-  /** Implements {@code ShardReader.fanOut}. */
+  /** Implements {@code GroupReader.fanOut}. */
   int fanOut(Subject subject) {
     PatternIndex<String> index = namesBySubject;
     if (index.isEmpty()) {
@@ -107,7 +107,7 @@ final class GroupRows {
     return matches[0] + (compared - matches[0]) / COMPARISONS_PER_UPDATE;
   }
 
-  /** Implements {@code ShardReader.deadLetterBytes}. */
+  /** Implements {@code GroupReader.deadLetterBytes}. */
   long deadLetterBytes(String prefix, HashRange range) {
     return measured.computeIfAbsent(
         List.of(prefix, range), key -> measureDeadLetters(prefix, range));

@@ -16,7 +16,7 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.JournalPage;
 import org.raftbroker.storage.JournalPosition;
-import org.raftbroker.storage.ShardReader;
+import org.raftbroker.storage.JournalReader;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
@@ -97,7 +97,7 @@ final class Journal {
             .array());
   }
 
-  /** Implements {@link ShardReader#journal}, up to {@code end}. */
+  /** Implements {@link JournalReader#journal}, up to {@code end}. */
   @Nullable JournalPage read(
       JournalPosition from, JournalPosition end, Predicate<Subject> wanted, int maxRuns) {
     List<JournalPage.Range> runs = new ArrayList<>();

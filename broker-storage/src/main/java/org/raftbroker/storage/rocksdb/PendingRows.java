@@ -39,7 +39,7 @@ final class PendingRows {
     return decode(key, bySubject.get(key));
   }
 
-  /** Implements {@code ShardReader.pending}. */
+  /** Implements {@code GroupReader.pending}. */
   List<Pending> list(Pending from, int limit, HashRange range) {
     // Read the in-memory entries before the rows. An entry is dropped from memory only after its
     // row is written, so this order misses no entry.

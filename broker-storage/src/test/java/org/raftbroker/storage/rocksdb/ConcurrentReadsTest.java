@@ -16,6 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
+import org.raftbroker.storage.MessageReader;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.StoreException;
 
@@ -82,7 +83,7 @@ final class ConcurrentReadsTest {
         // ten.
         assertThat((head - 1) % PER_ENTRY).isZero();
         StoredMessage message = reader.messageInMemory(ORDERS, before);
-        if (message != null && !message.equals(ShardReader.NOT_IN_MEMORY)) {
+        if (message != null && !message.equals(MessageReader.NOT_IN_MEMORY)) {
           assertThat(message.id()).isEqualTo(before);
         }
         assertThat(reader.isReserved(ORDERS, before)).isFalse();

@@ -27,9 +27,9 @@ import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.KeyState;
+import org.raftbroker.storage.MessageReader;
 import org.raftbroker.storage.OriginState;
 import org.raftbroker.storage.Outcome;
-import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.SubjectState;
@@ -429,20 +429,20 @@ final class RocksShardStoreTest {
     assertThat(inMemory)
         .usingRecursiveComparison()
         .isEqualTo(store.reader().message(ORDERS, 1))
-        .isNotEqualTo(ShardReader.NOT_IN_MEMORY);
+        .isNotEqualTo(MessageReader.NOT_IN_MEMORY);
     assertThat(store.reader().messageInMemory(ORDERS, 101)).isNull();
-    assertThat(store.reader().messageInMemory(NEVER_USED, 1)).isSameAs(ShardReader.NOT_IN_MEMORY);
+    assertThat(store.reader().messageInMemory(NEVER_USED, 1)).isSameAs(MessageReader.NOT_IN_MEMORY);
 
     close();
     open();
     entry(store, 2_000).append(ORDERS, text("b")).write();
 
-    assertThat(store.reader().messageInMemory(ORDERS, 1)).isSameAs(ShardReader.NOT_IN_MEMORY);
+    assertThat(store.reader().messageInMemory(ORDERS, 1)).isSameAs(MessageReader.NOT_IN_MEMORY);
     assertThat(store.reader().messageInMemory(ORDERS, 101)).isNotNull();
     assertThat(store.reader().message(ORDERS, 1)).isNotNull();
     assertThat(store.reader().messageInMemory(ORDERS, 1))
         .as("a block that was read stays in memory")
-        .isNotSameAs(ShardReader.NOT_IN_MEMORY);
+        .isNotSameAs(MessageReader.NOT_IN_MEMORY);
   }
 
   @Test

@@ -19,7 +19,7 @@ import org.raftbroker.group.Pending;
 import org.raftbroker.group.Step;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.GroupStatus;
-import org.raftbroker.storage.ShardReader;
+import org.raftbroker.storage.GroupReader;
 import org.raftbroker.storage.SubjectState;
 
 /**
@@ -59,7 +59,7 @@ final class SubjectScheduler {
   }
 
   private final Group group;
-  private final ShardReader reader;
+  private final GroupReader reader;
   private final Steps steps;
   // One memory account tracks evictable queues. The other tracks the remaining queues and their
   // leases.
@@ -96,7 +96,7 @@ final class SubjectScheduler {
    * @param group the group to schedule; only its immutable settings are used
    */
   SubjectScheduler(
-      Group group, ShardReader reader, MemoryBudget memory, String tenant, Steps steps) {
+      Group group, GroupReader reader, MemoryBudget memory, String tenant, Steps steps) {
     this.group = group;
     this.reader = reader;
     this.steps = steps;

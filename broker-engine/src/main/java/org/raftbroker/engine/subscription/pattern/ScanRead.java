@@ -10,9 +10,9 @@ import org.raftbroker.proto.peer.MatchResponse;
 import org.raftbroker.proto.peer.ShardPosition;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.storage.JournalPosition;
+import org.raftbroker.storage.JournalReader;
+import org.raftbroker.storage.KnownSubject;
 import org.raftbroker.storage.MessageRange;
-import org.raftbroker.storage.ShardReader;
-import org.raftbroker.storage.ShardReader.KnownSubject;
 
 /**
  * Reads a pattern's matching messages from a time range that the journal no longer covers. Scans
@@ -37,7 +37,7 @@ final class ScanRead {
   }
 
   /** Returns the start position of a scan from the given time to the present. */
-  static ShardPosition since(long timeMillis, ShardReader reader) {
+  static ShardPosition since(long timeMillis, JournalReader reader) {
     JournalPosition end = reader.journalEnd();
     ShardPosition.Builder scan = ShardPosition.newBuilder().setTimeMillis(timeMillis);
     // Check whether the journal covers the whole current millisecond. It may not if it was just

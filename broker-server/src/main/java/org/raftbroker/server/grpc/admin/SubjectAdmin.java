@@ -33,7 +33,7 @@ import org.raftbroker.raft.Shards;
 import org.raftbroker.server.access.Caller;
 import org.raftbroker.server.grpc.call.ErrorStatus;
 import org.raftbroker.server.grpc.call.ServiceBinding;
-import org.raftbroker.storage.ShardReader.KnownSubject;
+import org.raftbroker.storage.KnownSubject;
 import org.raftbroker.storage.SubjectState;
 
 /**

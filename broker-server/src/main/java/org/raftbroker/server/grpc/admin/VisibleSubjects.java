@@ -6,7 +6,7 @@ import java.util.stream.Stream;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.raft.Shard;
-import org.raftbroker.storage.ShardReader.KnownSubject;
+import org.raftbroker.storage.KnownSubject;
 
 /** The subjects that one caller may list and describe. */
 record VisibleSubjects(List<SubjectPattern> patterns) {

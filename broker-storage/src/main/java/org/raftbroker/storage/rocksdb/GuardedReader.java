@@ -1,4 +1,4 @@
-package org.raftbroker.raft.ratis;
+package org.raftbroker.storage.rocksdb;
 
 import java.util.Collections;
 import java.util.List;
@@ -7,6 +7,7 @@ import java.util.OptionalInt;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
@@ -22,15 +23,12 @@ import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.JournalPage;
 import org.raftbroker.storage.JournalPosition;
+import org.raftbroker.storage.KnownSubject;
 import org.raftbroker.storage.ShardReader;
-import org.raftbroker.storage.ShardReader.AgingSubject;
-import org.raftbroker.storage.ShardReader.Failure;
-import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.SplitState;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.SubjectState;
 import org.raftbroker.storage.VersionedMap;
-import org.raftbroker.storage.rocksdb.RocksShardStore;
 
 /**
  * Reads a replica's current store; installing a snapshot replaces the store. A read that is
@@ -39,24 +37,31 @@ import org.raftbroker.storage.rocksdb.RocksShardStore;
  * results. A read of a subject that a split has moved fails, because the store's copy is stale or
  * deleted.
  */
-final class GuardedReader implements ShardReader {
+public final class GuardedReader implements ShardReader {
   private final int shard;
-  private final ReplicaProblem problem;
+  private final Supplier<@Nullable String> problem;
   private final Consumer<StoreException> damaged;
   private volatile @Nullable RocksShardStore store;
 
-  GuardedReader(int shard, ReplicaProblem problem, Consumer<StoreException> damaged) {
+  /**
+   * Creates a reader that has no store yet.
+   *
+   * @param problem returns why the replica is out of service, or null if it is in service
+   * @param damaged called on the reading thread when a read finds corruption
+   */
+  public GuardedReader(
+      int shard, Supplier<@Nullable String> problem, Consumer<StoreException> damaged) {
     this.shard = shard;
     this.problem = problem;
     this.damaged = damaged;
   }
 
   /** Switches reads to the given store. Null makes the replica unreadable. */
-  void use(@Nullable RocksShardStore store) {
+  public void use(@Nullable RocksShardStore store) {
     this.store = store;
   }
 
-  @Nullable RocksShardStore store() {
+  public @Nullable RocksShardStore store() {
     return store;
   }
 
@@ -258,7 +263,7 @@ final class GuardedReader implements ShardReader {
     return read(reader -> reader.journal(from, wanted, maxRuns));
   }
 
-  Extent extent() {
+  public Extent extent() {
     Extent extent =
         readIfServed(
             current ->
@@ -271,7 +276,7 @@ final class GuardedReader implements ShardReader {
   }
 
   /** The size of the current store. */
-  record Extent(long diskBytes, long subjects, ArchiveState archive, boolean isPruning) {
+  public record Extent(long diskBytes, long subjects, ArchiveState archive, boolean isPruning) {
     static final Extent NOTHING = new Extent(0, 0, ArchiveState.NONE, false);
   }
 
@@ -292,7 +297,7 @@ final class GuardedReader implements ShardReader {
     List<T> response =
         readIfServed(current -> Collections.singletonList(action.apply(current.reader())));
     if (response == null) {
-      String why = problem.text();
+      String why = problem.get();
       throw new StoreException(
           "shard " + shard + " is not served by this node" + (why == null ? " yet" : ": " + why));
     }
@@ -302,7 +307,7 @@ final class GuardedReader implements ShardReader {
   private <T> @Nullable T readIfServed(Function<RocksShardStore, T> action) {
     while (true) {
       RocksShardStore current = store;
-      if (current == null || problem.text() != null) {
+      if (current == null || problem.get() != null) {
         return null;
       }
       try {
