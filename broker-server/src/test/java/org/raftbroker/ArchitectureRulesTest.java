@@ -79,6 +79,10 @@ final class ArchitectureRulesTest {
     wrong("raft", "raft", "org.raftbroker.storage.rocksdb.RocksStores stores;");
     wrong("health", "raft.health", "org.raftbroker.raft.Shard shard;");
     wrong("rpc", "raft.rpc", "org.raftbroker.raft.Shard shard;");
+    wrong("replica", "raft.replica", "org.raftbroker.raft.ratis.RatisNode node;");
+    wrong("staging", "raft.staging", "org.raftbroker.raft.ratis.RatisNode node;");
+    wrong("replicaBackup", "raft.backup", "org.raftbroker.raft.ratis.RatisNode node;");
+    wrong("shardRetention", "raft.retention", "org.raftbroker.raft.ratis.RatisNode node;");
     wrong("ratis", "raft.ratis", "org.raftbroker.storage.postgres.PostgresCatalog catalog;");
     wrong("archive", "raft.archive", "org.raftbroker.storage.postgres.PostgresCatalog catalog;");
     wrong("onlyOnePackageKnowsRatis", "raft", "org.apache.ratis.server.RaftServer server;");

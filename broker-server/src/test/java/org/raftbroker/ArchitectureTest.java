@@ -247,9 +247,56 @@ final class ArchitectureTest {
           LOGGING);
 
   @ArchTest
+  static final ArchRule replica =
+      mayDependOn(
+          "raft.replica",
+          ours("raft"),
+          ours("raft.health"),
+          ours("storage"),
+          "org.raftbroker.proto.cluster",
+          PROTOBUF,
+          LOGGING);
+
+  @ArchTest
+  static final ArchRule staging =
+      mayDependOn(
+          "raft.staging",
+          ours("raft"),
+          ours("raft.apply"),
+          ours("raft.command"),
+          ours("raft.replica"),
+          ours("storage"),
+          ours("storage.rocksdb"),
+          "org.raftbroker.proto.cluster",
+          PROTOBUF,
+          LOGGING);
+
+  @ArchTest
+  static final ArchRule replicaBackup =
+      mayDependOn(
+          "raft.backup",
+          ours("raft"),
+          ours("raft.command"),
+          ours("raft.replica"),
+          ours("retention"),
+          ours("storage"),
+          ours("storage.rocksdb"),
+          PROTOBUF,
+          LOGGING);
+
+  @ArchTest
+  static final ArchRule shardRetention =
+      mayDependOn(
+          "raft.retention", ours("raft"), ours("raft.command"), ours("retention"), ours("storage"));
+
+  @ArchTest
   static final ArchRule ratis =
       mayDependOn(
           "raft.ratis",
+          ours("raft.backup"),
+          ours("raft.replica"),
+          ours("raft.retention"),
+          ours("raft.staging"),
           ours("raft.health"),
           "org.raftbroker.proto.cluster",
           ours("raft.placement"),
@@ -435,7 +482,8 @@ final class ArchitectureTest {
           GUAVA,
           ours("raft"),
           ours("raft.placement"),
-          ours("raft.ratis"),
+          ours("raft.replica"),
+          ours("raft.staging"),
           PROTOBUF,
           LOGGING);
 
@@ -588,7 +636,6 @@ final class ArchitectureTest {
           ours("raft"),
           ours("raft.archive"),
           ours("raft.health"),
-          ours("raft.ratis"),
           ours("server.membership"),
           ours("server.membership.jgroups"),
           ours("server.membership.kubernetes"),

@@ -27,7 +27,8 @@ import org.raftbroker.proto.cluster.InspectDiskRequest;
 import org.raftbroker.proto.cluster.RecoveryPlan;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.ReplicatedShards;
-import org.raftbroker.raft.ratis.Survivor;
+import org.raftbroker.raft.ratis.RatisLogFormat;
+import org.raftbroker.raft.staging.Survivor;
 import org.raftbroker.server.config.NodeConfig;
 import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.peer.PeerCredentials;
@@ -58,7 +59,10 @@ record ForceNewCluster(NodeConfig config) {
 
   private Survivor disk() {
     return new Survivor(
-        config.node().dataDir(), config.cluster().name(), config.cluster().shards());
+        config.node().dataDir(),
+        config.cluster().name(),
+        config.cluster().shards(),
+        new RatisLogFormat());
   }
 
   /** Returns this node's {@code ClusterRecovery}. {@code catalog} is null with embedded storage. */

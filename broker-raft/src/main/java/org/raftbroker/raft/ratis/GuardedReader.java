@@ -15,6 +15,7 @@ import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.proto.log.LogDeadLetter;
+import org.raftbroker.raft.replica.ReplicaProblem;
 import org.raftbroker.retention.Retention;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.BacklogRange;

@@ -120,7 +120,7 @@ final class Leadership {
       hasYielded = false;
       restMillis = Math.max(FIRST_REST_MILLIS, Math.min(2 * restMillis, MAX_REST_MILLIS));
     }
-    replica.health.heartbeatsSuspended = false;
+    replica.health.setHeartbeatsSuspended(false);
     stalledMillis = 0;
     boolean isHealthy =
         replica.serves()
@@ -133,21 +133,21 @@ final class Leadership {
     // has caught up.
     boolean keepsUp = replica.appliedIndex() >= committedBefore;
     committedBefore = replica.group.committedIndex();
-    replica.health.wantsToLead =
-        healthyMillis >= restMillis && keepsUp && isPreferred.getAsBoolean();
+    replica.health.setWantsToLead(
+        healthyMillis >= restMillis && keepsUp && isPreferred.getAsBoolean());
   }
 
   private void lead(ShardHealth health) {
     healthyMillis = 0;
-    replica.health.wantsToLead = false;
+    replica.health.setWantsToLead(false);
     if (!replica.health.isStalled()) {
       stalledMillis = 0;
-      replica.health.heartbeatsSuspended = false;
+      replica.health.setHeartbeatsSuspended(false);
     }
     // Do not update hasYielded while a transfer is in progress, because the transfer may succeed
     // even after its cause has cleared.
     if (nextNanos.isDone()) {
-      hasYielded = replica.health.heartbeatsSuspended;
+      hasYielded = replica.health.heartbeatsSuspended();
     }
     health.handOver().ifPresent(this::begin);
   }
@@ -156,7 +156,7 @@ final class Leadership {
     hasYielded |= wanted.cause() != Cause.NOT_PREFERRED;
     if (wanted.cause() == Cause.SLOW && replica.health.isStalled()) {
       stalledMillis += PERIOD_MILLIS;
-      replica.health.heartbeatsSuspended = stalledMillis > MUTE_AFTER_MILLIS;
+      replica.health.setHeartbeatsSuspended(stalledMillis > MUTE_AFTER_MILLIS);
     }
     if (nextNanos.isDone()
         && (wanted.cause() != cause || System.nanoTime() - nextNanos.join() >= 0)) {

@@ -5,6 +5,7 @@ import java.util.concurrent.TimeUnit;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.raft.RaftConfig;
 import org.raftbroker.raft.health.Disk;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
@@ -171,7 +172,7 @@ final class LogCompaction {
     long forBackups =
         Math.max(
             replica.logFiles.firstWithin(snapshotIndex, config.snapshotEveryBytes() / 4),
-            replica.logReaders.firstNeeded());
+            replica.logReaders().firstNeeded());
     return disk.isLow() ? forFollowers : Math.min(forFollowers, forBackups);
   }
 

@@ -30,6 +30,7 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.cluster.HealthReport;
 import org.raftbroker.raft.health.Health;
 import org.raftbroker.raft.ratis.SnapshotDirectory.VerifiedSnapshot;
+import org.raftbroker.raft.replica.ReplicaHealth;
 import org.raftbroker.raft.rpc.RpcConnection;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -87,7 +88,7 @@ final class LogSender extends LogAppenderBase {
     try {
       while (isRunning()) {
         try {
-          if (health().heartbeatsSuspended) {
+          if (health().heartbeatsSuspended()) {
             // Send no heartbeats, so that the followers elect another leader.
             Thread.sleep(RETRY_MILLIS);
             continue;

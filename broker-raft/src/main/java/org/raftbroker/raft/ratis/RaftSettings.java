@@ -13,6 +13,7 @@ import org.apache.ratis.server.RaftServerConfigKeys.Read;
 import org.apache.ratis.server.RaftServerConfigKeys.Snapshot;
 import org.apache.ratis.util.SizeInBytes;
 import org.apache.ratis.util.TimeDuration;
+import org.raftbroker.raft.RaftConfig;
 
 /**
  * Translates our configuration into Ratis properties. Several of Ratis' defaults would break the

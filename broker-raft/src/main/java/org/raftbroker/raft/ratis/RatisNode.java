@@ -36,12 +36,21 @@ import org.raftbroker.raft.CommitObserver;
 import org.raftbroker.raft.ForwardedSubmissions;
 import org.raftbroker.raft.GroupCommitConfig;
 import org.raftbroker.raft.Peers;
+import org.raftbroker.raft.RaftConfig;
 import org.raftbroker.raft.ReplicaDirectory;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.raft.SharedArchive;
+import org.raftbroker.raft.backup.BackupReader;
+import org.raftbroker.raft.command.Command.SplitShard;
+import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.placement.ClusterMap;
+import org.raftbroker.raft.replica.BootstrapRecord;
+import org.raftbroker.raft.replica.DataDirectory;
+import org.raftbroker.raft.replica.ReplicaHealth;
+import org.raftbroker.raft.replica.Scrubber;
+import org.raftbroker.raft.staging.ReplicaCloner;
 import org.raftbroker.storage.rocksdb.RocksStores;
 import org.raftbroker.time.Scheduler;
 import org.raftbroker.tls.NodeCredentials;
@@ -71,6 +80,7 @@ public final class RatisNode implements AutoCloseable {
   private final Map<RaftGroupId, RatisReplica> replicaByGroup = new ConcurrentHashMap<>();
   private final ReplicatedShards shards;
   private final ReplicaCloner splits;
+  private final FirstElection firstElection;
   private final ShardMaintenance maintenance;
 
   private final BackupReader backups;
@@ -138,7 +148,9 @@ public final class RatisNode implements AutoCloseable {
             5 * electionMillis,
             archive,
             directory);
-    this.splits = new ReplicaCloner(data, shared, new OwnShards());
+    this.firstElection = new FirstElection(settings.selfId, otherNodes);
+    this.splits =
+        new ReplicaCloner(data, stores, new RatisLogFormat(), settings.selfId, new OwnShards());
     this.shards =
         new ReplicatedShards(
             layout,
@@ -159,16 +171,21 @@ public final class RatisNode implements AutoCloseable {
                       splits,
                       self ->
                           new ReplicaHealth(
-                              settings.selfId, self, data.disk, shared.stallMillis()));
+                              settings.selfId,
+                              self,
+                              data.diskMonitor(),
+                              shared.stallMillis(),
+                              Leadership.PERIOD_MILLIS));
               replicas.add(replica);
               replicaByGroup.put(group.id, replica);
               return new ReplicatedShard(number, replica.log, replica.reader, replica, shared);
             });
 
     this.maintenance =
-        new ShardMaintenance(shared, settings.raft, data.disk, replicas, shards, this::mapToFollow);
+        new ShardMaintenance(
+            shared, settings.raft, data.diskMonitor(), replicas, shards, this::mapToFollow);
 
-    this.backups = new BackupReader(data, replicas, shards, clockMillis, scheduler);
+    this.backups = new BackupReader(data, stores, replicas, shards, clockMillis, scheduler);
     this.scrub =
         new Scrubber(
             settings.selfId,
@@ -198,13 +215,30 @@ public final class RatisNode implements AutoCloseable {
     }
 
     @Override
-    public RatisReplica replica(int shard) {
-      return replicas.get(shard);
+    public boolean isPresent(int shard) {
+      return replicas.get(shard).isPresent();
     }
 
     @Override
-    public void start(RatisReplica replica) {
-      replica.start(listener);
+    public boolean isLearner(int shard) {
+      return replicas.get(shard).isArriving();
+    }
+
+    @Override
+    public boolean leads(int shard) {
+      return replicas.get(shard).log.leads();
+    }
+
+    @Override
+    public void start(int child, Map<String, String> voters) {
+      peers.learnUnknown(voters);
+      shards.prepare(child + 1);
+      replicas.get(child).start(listener);
+    }
+
+    @Override
+    public void campaign(int child, SplitShard split, Entry entry) {
+      firstElection.start(replicas.get(child).group, split, entry);
     }
   }
 
@@ -272,7 +306,7 @@ public final class RatisNode implements AutoCloseable {
     this.listener = listener;
     List<RatisReplica> onDisk = List.copyOf(replicas);
     shards.watch(shard -> replicas.get(shard.number()).listen(listener));
-    data.disk.start(timer);
+    data.diskMonitor().start(timer);
     // Start replicas before the server listens, because Ratis fails a replica that receives entries
     // while it starts.
     onDisk.forEach(replica -> replica.start(listener));
@@ -401,12 +435,12 @@ public final class RatisNode implements AutoCloseable {
 
   /** Returns the free disk space in excess of the reserve, in bytes. */
   public long spareDiskBytes() {
-    return Math.max(0, data.disk.freeBytes() - data.budget().reserveBytes());
+    return Math.max(0, data.diskMonitor().freeBytes() - data.budget().reserveBytes());
   }
 
   /** Returns the current disk budget for local copies of archived messages, in bytes. */
   public long localCopyBytes() {
-    return data.budget().localCopyBytes(data.disk.freeBytes());
+    return data.budget().localCopyBytes(data.diskMonitor().freeBytes());
   }
 
   public ForwardedSubmissions forwardedSubmissions() {

@@ -12,6 +12,7 @@ import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 import org.apache.ratis.io.CorruptedFileException;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.server.DivisionInfo;
 import org.apache.ratis.server.RaftServer;
@@ -22,6 +23,20 @@ import org.raftbroker.message.HashRange;
 import org.raftbroker.raft.ApplyListener;
 import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.raft.backup.BackupReplica;
+import org.raftbroker.raft.backup.LogReaders;
+import org.raftbroker.raft.replica.BootstrapRecord;
+import org.raftbroker.raft.replica.DataDirectory;
+import org.raftbroker.raft.replica.DurableFiles;
+import org.raftbroker.raft.replica.Progress;
+import org.raftbroker.raft.replica.Quarantine;
+import org.raftbroker.raft.replica.ReplicaHealth;
+import org.raftbroker.raft.replica.ReplicaProblem;
+import org.raftbroker.raft.replica.Scrubber;
+import org.raftbroker.raft.replica.StoreDirectory;
+import org.raftbroker.raft.retention.ExpiryTask;
+import org.raftbroker.raft.staging.ReplicaCloner;
+import org.raftbroker.raft.staging.StagedReplica;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.storage.rocksdb.RocksStores;
@@ -33,7 +48,8 @@ import org.slf4j.LoggerFactory;
  * state machine and its store. Thread-safe, except that only one thread at a time may start, move
  * or delete the replica.
  */
-final class RatisReplica implements ReplicatedShard.Replica {
+final class RatisReplica
+    implements ReplicatedShard.Replica, ReplicaHealth.Replica, Scrubber.Replica, BackupReplica {
   private static final Logger logger = LoggerFactory.getLogger(RatisReplica.class);
 
   final int number;
@@ -54,7 +70,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
   final ReplicaHealth health;
   final ReplicaCloner splits;
   final ExpiryTask removal = new ExpiryTask();
-  final LogReaders logReaders = new LogReaders();
+  private final LogReaders logReaders = new LogReaders();
 
   // Set by the thread that starts the replica, before Ratis reads the log.
   volatile LogFiles logFiles;
@@ -89,7 +105,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
     this.reader = new GuardedReader(number, problem, this::damaged);
     this.progress = new Progress(responses);
     this.log = new RatisLog(this, stampMillis, responses);
-    this.term = data.term(number);
+    this.term = new TermRecord(data.termFile(number));
     this.logFiles = new LogFiles(logDirectory());
     this.health = health.apply(this);
   }
@@ -140,8 +156,8 @@ final class RatisReplica implements ReplicatedShard.Replica {
   /** Replaces any existing data with a {@link StagedReplica}. Safe to retry after a crash. */
   private void takeStaged() throws IOException {
     quarantine.lift();
-    SnapshotDirectory.deleteTree(logDirectory());
-    SnapshotDirectory.deleteTree(home.root());
+    DurableFiles.deleteTree(logDirectory());
+    DurableFiles.deleteTree(home.root());
     if (Files.exists(home.root().resolveSibling("."))) {
       DurableFiles.sync(home.root().resolveSibling("."));
     }
@@ -198,7 +214,8 @@ final class RatisReplica implements ReplicatedShard.Replica {
     reportServingState();
   }
 
-  void reportServingState() {
+  @Override
+  public void reportServingState() {
     ApplyListener observer = listener;
     if (observer != null) {
       observer.onReplicaChanged(number);
@@ -268,21 +285,18 @@ final class RatisReplica implements ReplicatedShard.Replica {
     return data.raft().resolve(group.id.getUuid().toString());
   }
 
-  /** Takes the replica out of service, because its store was found corrupt. Thread-safe. */
-  void damaged(StoreException damage) {
+  @Override
+  public void damaged(StoreException damage) {
     outOfService("shard " + number + " is corrupt", damage);
   }
 
-  /**
-   * Returns the SST files to pass to {@link #verify}. The store may replace these files at any
-   * time.
-   */
-  List<Path> tables() throws IOException {
+  @Override
+  public List<Path> tables() throws IOException {
     return isIntact() ? stores.tables(home.current()) : List.of();
   }
 
-  /** Verifies an SST file, and takes the replica out of service if it is corrupt. */
-  void verify(Path table) {
+  @Override
+  public void verify(Path table) {
     try {
       stores.verify(table);
     } catch (StoreException e) {
@@ -297,7 +311,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
   void outOfService(String what, Throwable cause) {
     problem.report(what, cause);
     reportServingState();
-    if (!ReplicaProblem.isDamage(cause)) {
+    if (!RatisFailures.isDamage(cause)) {
       return;
     }
     try {
@@ -329,7 +343,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
   void setAsideFiles(@Nullable Path kept) throws IOException {
     removeGroup();
     Path where = kept == null ? quarantine.trash() : kept;
-    SnapshotDirectory.deleteTree(where);
+    DurableFiles.deleteTree(where);
     Files.createDirectories(where);
     for (Path directory : List.of(logDirectory(), home.root())) {
       if (Files.exists(directory)) {
@@ -341,7 +355,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
       DurableFiles.sync(data.raft());
     }
     if (kept == null) {
-      SnapshotDirectory.deleteTree(where);
+      DurableFiles.deleteTree(where);
     }
   }
 
@@ -395,7 +409,8 @@ final class RatisReplica implements ReplicatedShard.Replica {
   /**
    * Returns whether the replica is running with intact data. It may still lag behind the leader.
    */
-  boolean isIntact() {
+  @Override
+  public boolean isIntact() {
     return reader.store() != null && problem.text() == null && arrival == null;
   }
 
@@ -473,13 +488,14 @@ final class RatisReplica implements ReplicatedShard.Replica {
   }
 
   /** Returns the index of the last entry in the store, or -1 if there is none. */
-  long appliedIndex() {
+  @Override
+  public long appliedIndex() {
     ShardStateMachine machine = stateMachine;
     return machine == null ? -1 : machine.getLastAppliedTermIndex().getIndex();
   }
 
-  /** Returns whether the apply thread has work. */
-  boolean isApplying() {
+  @Override
+  public boolean isApplying() {
     ShardStateMachine machine = stateMachine;
     return machine != null && (machine.isApplying || appliedIndex() < group.committedIndex());
   }
@@ -511,6 +527,53 @@ final class RatisReplica implements ReplicatedShard.Replica {
       case LISTENER -> ReplicaStatus.Role.LEARNER;
       case UNRECOGNIZED -> ReplicaStatus.Role.STARTING;
     };
+  }
+
+  @Override
+  public int number() {
+    return number;
+  }
+
+  @Override
+  public boolean isLeader() {
+    return group.isLeader();
+  }
+
+  @Override
+  public List<String> voterIds() {
+    return group.voters();
+  }
+
+  @Override
+  public @Nullable RocksShardStore store() {
+    return reader.store();
+  }
+
+  @Override
+  public HashRange range() {
+    return reader.split().range();
+  }
+
+  @Override
+  public LogReaders logReaders() {
+    return logReaders;
+  }
+
+  @Override
+  public @Nullable Log runningLog() {
+    RaftServer.Division division = group.running();
+    return division == null ? null : index -> read(division, index);
+  }
+
+  private static @Nullable LogRecord read(RaftServer.Division division, long index)
+      throws IOException {
+    LogEntryProto entry = division.getRaftLog().get(index);
+    if (entry == null) {
+      return null;
+    }
+    return new LogRecord(
+        entry.hasStateMachineLogEntry() ? RatisLogFormat.encoded(entry) : null,
+        entry.getSerializedSize());
   }
 
   @Nullable ShardStateMachine stateMachine() {

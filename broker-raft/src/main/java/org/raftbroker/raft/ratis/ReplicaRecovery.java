@@ -5,8 +5,8 @@ import java.util.List;
 import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.raft.ratis.Quarantine.Mark;
-import org.raftbroker.raft.ratis.Quarantine.Step;
+import org.raftbroker.raft.replica.Quarantine.Mark;
+import org.raftbroker.raft.replica.Quarantine.Step;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

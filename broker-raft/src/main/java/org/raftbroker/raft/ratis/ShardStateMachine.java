@@ -37,6 +37,7 @@ import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.ratis.SnapshotDirectory.VerifiedSnapshot;
+import org.raftbroker.raft.replica.DurableFiles;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.storage.rocksdb.RocksStores;
@@ -277,7 +278,7 @@ final class ShardStateMachine extends BaseStateMachine {
     Entry entry = entry(logEntry, transaction);
     SplitShard split = entry.split(store.view().split().range());
     if (split != null) {
-      replica.splits.makeChild(replica, store, entry, split);
+      replica.splits.makeChild(replica.number, store, entry, split);
     }
     Applied applied = Applier.apply(store.view(), entry);
     store.write(applied.changes());
@@ -397,7 +398,7 @@ final class ShardStateMachine extends BaseStateMachine {
     Path unfinished = snapshots.makeRoom();
     store.checkpoint(unfinished);
     if (!store.reader().split().isConfirmed()) {
-      SnapshotDirectory.deleteTree(unfinished); // the shard was split meanwhile
+      DurableFiles.deleteTree(unfinished); // the shard was split meanwhile
       return;
     }
     RocksStores.LastEntry last = replica.stores.lastEntry(unfinished);

@@ -19,6 +19,7 @@ import org.apache.ratis.statemachine.StateMachineStorage;
 import org.apache.ratis.statemachine.impl.FileListSnapshotInfo;
 import org.apache.ratis.util.function.CheckedConsumer;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.raft.replica.DurableFiles;
 
 /**
  * A replica's snapshots: checkpoints of its store, each a directory {@code
@@ -89,19 +90,19 @@ final class SnapshotDirectory implements StateMachineStorage {
     Path place = storage.getStorageDir().getStateMachineDir().toPath();
     directory = place;
     Files.createDirectories(place);
-    deleteTree(place.resolve(UNFINISHED));
+    DurableFiles.deleteTree(place.resolve(UNFINISHED));
     deleteInterrupted(storage);
     reload();
   }
 
   /** Deletes the leftovers of an interrupted snapshot transfer or installation. */
   static void deleteInterrupted(RaftStorage storage) throws IOException {
-    deleteTree(storage.getStorageDir().getTmpDir().toPath());
+    DurableFiles.deleteTree(storage.getStorageDir().getTmpDir().toPath());
     String replaced = storage.getStorageDir().getStateMachineDir().getName() + ".tmp";
     try (Stream<Path> children = Files.list(storage.getStorageDir().getRoot().toPath())) {
       for (Path child : children.toList()) {
         if (child.getFileName().toString().startsWith(replaced)) {
-          deleteTree(child);
+          DurableFiles.deleteTree(child);
         }
       }
     }
@@ -188,14 +189,14 @@ final class SnapshotDirectory implements StateMachineStorage {
   Path makeRoom() throws IOException {
     deleteOld();
     Path unfinished = place().resolve(UNFINISHED);
-    deleteTree(unfinished);
+    DurableFiles.deleteTree(unfinished);
     return unfinished;
   }
 
   /** Deletes all snapshots but the latest. */
   void deleteOld() throws IOException {
     for (Path old : all().stream().skip(1).toList()) {
-      deleteTree(old);
+      DurableFiles.deleteTree(old);
     }
   }
 
@@ -244,19 +245,6 @@ final class SnapshotDirectory implements StateMachineStorage {
       throw new IllegalStateException("the snapshot directory is not initialized");
     }
     return place;
-  }
-
-  static void deleteTree(Path root) throws IOException {
-    if (!Files.exists(root)) {
-      return;
-    }
-    try (Stream<Path> all = Files.walk(root)) {
-      for (Path path : all.sorted(Comparator.reverseOrder()).toList()) {
-        Files.deleteIfExists(path);
-      }
-    } catch (UncheckedIOException e) {
-      throw e.getCause();
-    }
   }
 
   private record Named(Path path, TermIndex at, long renewals) {

@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.util.Properties;
 import java.util.zip.CRC32C;
 import org.apache.ratis.io.CorruptedFileException;
+import org.raftbroker.raft.replica.DurableFiles;
 
 /**
  * The highest term in which a replica has voted or led. A replica that forgot its term could vote

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import org.junit.jupiter.api.Test;
 import org.raftbroker.raft.GroupCommitConfig;
-import org.raftbroker.raft.ratis.RaftConfig;
+import org.raftbroker.raft.RaftConfig;
 
 final class DiskBudgetTest {
   private static final long MIB = 1 << 20;

@@ -21,7 +21,9 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.raftbroker.message.Subject;
+import org.raftbroker.raft.RaftConfig;
 import org.raftbroker.raft.ReplicaStatus;
+import org.raftbroker.raft.replica.DurableFiles;
 import org.raftbroker.storage.StoreException;
 
 /** Tests replicas whose files are corrupted while the other replicas keep running. */
@@ -290,7 +292,7 @@ class DamageTest {
 
   private static void delete(Path tree) {
     try {
-      SnapshotDirectory.deleteTree(tree);
+      DurableFiles.deleteTree(tree);
     } catch (IOException e) {
       throw new IllegalStateException(e);
     }

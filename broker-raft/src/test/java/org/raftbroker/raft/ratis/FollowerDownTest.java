@@ -11,6 +11,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.message.Subject;
+import org.raftbroker.raft.RaftConfig;
 
 /** Runs in isolation, because it measures CPU usage within the test JVM. */
 @Tag("slow")

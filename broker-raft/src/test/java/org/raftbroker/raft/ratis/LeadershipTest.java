@@ -16,6 +16,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.raftbroker.message.Subject;
+import org.raftbroker.raft.RaftConfig;
 import org.raftbroker.raft.ReplicatedShard;
 
 /**

@@ -20,6 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
+import org.raftbroker.raft.RaftConfig;
 import org.raftbroker.raft.ReplicatedShard;
 
 /**

@@ -16,6 +16,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.message.Subject;
+import org.raftbroker.raft.RaftConfig;
 import org.raftbroker.raft.ReplicatedShard;
 
 @Tag("integration")

@@ -16,8 +16,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
+import org.raftbroker.raft.RaftConfig;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.command.Command.SplitShard;
+import org.raftbroker.raft.replica.DurableFiles;
 
 /**
  * Tests splits with real Raft groups, to cover what the simulator lacks: files, votes and
@@ -125,7 +127,7 @@ class ReplicaClonerTest {
       cluster.split(HashRange.ALL);
       publish(cluster, "n3");
       cluster.stop("n3");
-      SnapshotDirectory.deleteTree(directory.resolve("n3"));
+      DurableFiles.deleteTree(directory.resolve("n3"));
 
       // The parent's log still contains the split entry, which lists n3 as a voter.
       cluster.place(List.of(ThreeReplicas.IDS, List.of("n1", "n2")));

@@ -25,7 +25,10 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Subject;
+import org.raftbroker.raft.RaftConfig;
 import org.raftbroker.raft.ReplicaStatus.Role;
+import org.raftbroker.raft.replica.DurableFiles;
+import org.raftbroker.raft.replica.Quarantine;
 
 /** Tests replicas that join, leave or lose their disks while the other replicas keep running. */
 @Execution(ExecutionMode.CONCURRENT)
@@ -90,7 +93,7 @@ class ReplicaMovesTest {
       String lost =
           ThreeReplicas.IDS.stream().filter(id -> !id.equals(leader)).findFirst().orElseThrow();
       cluster.stop(lost);
-      SnapshotDirectory.deleteTree(directory.resolve(lost));
+      DurableFiles.deleteTree(directory.resolve(lost));
       // Stop all but the leader. The replica that lost its disk must not count towards a quorum.
       for (String other : ThreeReplicas.IDS) {
         if (!other.equals(lost) && !other.equals(leader)) {

@@ -10,6 +10,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.message.Subject;
+import org.raftbroker.raft.RaftConfig;
 
 /** Runs in isolation, because it measures the heap usage of the test JVM. */
 @Tag("slow")

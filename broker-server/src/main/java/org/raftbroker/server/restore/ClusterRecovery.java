@@ -28,10 +28,10 @@ import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.placement.ClusterMap;
 import org.raftbroker.raft.placement.ClusterMapCodec;
 import org.raftbroker.raft.placement.Placement;
-import org.raftbroker.raft.ratis.DataDirectory;
-import org.raftbroker.raft.ratis.StagedReplica;
-import org.raftbroker.raft.ratis.StagedShards;
-import org.raftbroker.raft.ratis.Survivor;
+import org.raftbroker.raft.replica.DataDirectory;
+import org.raftbroker.raft.staging.StagedReplica;
+import org.raftbroker.raft.staging.StagedShards;
+import org.raftbroker.raft.staging.Survivor;
 import org.raftbroker.retention.Recovery;
 import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.VersionedMap;
@@ -192,7 +192,7 @@ public final class ClusterRecovery {
   /** Stages this node's replicas, which may take hours, and returns the recovered layout. */
   Layout stage(RecoveryPlan plan, DataDirectory data, RocksStores stores) throws IOException {
     Layout planned = new Layout(disk.firstShards(), plan.getShardsCount());
-    try (StagedShards shards = new StagedShards(data, stores, planned)) {
+    try (StagedShards shards = new StagedShards(data, stores, disk.format(), planned)) {
       for (int shard = 0; shard < planned.count(); shard++) {
         ShardRecovery source = plan.getShards(shard);
         progress = "restoring shard " + shard + " from " + RecoveryPlans.source(source);

@@ -22,7 +22,7 @@ import org.raftbroker.raft.apply.RecoveryRules;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.placement.ClusterMap;
 import org.raftbroker.raft.placement.ClusterMapCodec;
-import org.raftbroker.raft.ratis.StagedReplica;
+import org.raftbroker.raft.staging.StagedReplica;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.Catalog.ArchivedShard;
 import org.raftbroker.storage.Catalog.ArchivedSubject;

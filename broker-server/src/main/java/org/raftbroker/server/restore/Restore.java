@@ -10,7 +10,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.backup.BackupException;
 import org.raftbroker.proto.cluster.RecoveryPlan;
-import org.raftbroker.raft.ratis.DataDirectory;
+import org.raftbroker.raft.replica.DataDirectory;
 import org.raftbroker.storage.rocksdb.RocksStores;
 
 /**

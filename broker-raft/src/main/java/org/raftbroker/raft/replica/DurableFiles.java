@@ -1,21 +1,24 @@
-package org.raftbroker.raft.ratis;
+package org.raftbroker.raft.replica;
 
 import java.io.IOException;
 import java.io.Reader;
+import java.io.UncheckedIOException;
 import java.io.Writer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import java.util.Comparator;
 import java.util.Properties;
+import java.util.stream.Stream;
 
 /** Utilities for making file system changes durable and for reading properties files. */
-final class DurableFiles {
+public final class DurableFiles {
   private DurableFiles() {}
 
   /** Reads a properties file. Returns empty properties if the file does not exist. */
-  static Properties read(Path file) throws IOException {
+  public static Properties read(Path file) throws IOException {
     Properties properties = new Properties();
     if (Files.exists(file)) {
       try (Reader in = Files.newBufferedReader(file)) {
@@ -26,7 +29,7 @@ final class DurableFiles {
   }
 
   /** Writes a properties file, atomically replacing any existing file. */
-  static void write(Path file, Properties properties, String comment) throws IOException {
+  public static void write(Path file, Properties properties, String comment) throws IOException {
     Path directory = file.toAbsolutePath().getParent();
     if (directory == null) {
       throw new IOException(file + " has no parent directory");
@@ -45,9 +48,23 @@ final class DurableFiles {
    * Fsyncs a file or directory. Fsyncing a directory makes file creations, renames and deletions in
    * it durable.
    */
-  static void sync(Path path) throws IOException {
+  public static void sync(Path path) throws IOException {
     try (FileChannel channel = FileChannel.open(path, StandardOpenOption.READ)) {
       channel.force(true);
+    }
+  }
+
+  /** Deletes a file tree, if it exists. The deletion is not fsynced. */
+  public static void deleteTree(Path root) throws IOException {
+    if (!Files.exists(root)) {
+      return;
+    }
+    try (Stream<Path> all = Files.walk(root)) {
+      for (Path path : all.sorted(Comparator.reverseOrder()).toList()) {
+        Files.deleteIfExists(path);
+      }
+    } catch (UncheckedIOException e) {
+      throw e.getCause();
     }
   }
 }

@@ -1,4 +1,4 @@
-package org.raftbroker.raft.ratis;
+package org.raftbroker.raft.retention;
 
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -25,7 +25,7 @@ import org.raftbroker.storage.SubjectState;
  *
  * <p>Confined to one thread.
  */
-final class MaxAgeTask {
+public final class MaxAgeTask {
   private static final int PAGE_SUBJECTS = 1_000;
   private static final int CONCURRENT_SEARCHES = 16;
   private static final long SEARCH_TIMEOUT_MILLIS = 60_000;
@@ -63,14 +63,14 @@ final class MaxAgeTask {
    */
   private record Search(Subject subject, int maxAgeSeconds, CompletableFuture<Long> firstId) {}
 
-  MaxAgeTask(ReplicatedShard shard, LongSupplier clockMillis) {
+  public MaxAgeTask(ReplicatedShard shard, LongSupplier clockMillis) {
     this.shard = shard;
     this.reader = shard.reader();
     this.clockMillis = clockMillis;
   }
 
   /** Does a bounded amount of work, and returns whether more can be done immediately. */
-  boolean step() throws InterruptedException, ExecutionException, TimeoutException {
+  public boolean step() throws InterruptedException, ExecutionException, TimeoutException {
     if (!shard.leads() || reader.retention().isPaused()) {
       page.clear();
       searches.clear();

@@ -1,4 +1,4 @@
-package org.raftbroker.raft.ratis;
+package org.raftbroker.raft.staging;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -18,6 +18,7 @@ import org.raftbroker.raft.apply.Applier;
 import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.command.Entry;
+import org.raftbroker.raft.replica.DataDirectory;
 import org.raftbroker.storage.rocksdb.RocksStores;
 
 /**
@@ -28,6 +29,7 @@ import org.raftbroker.storage.rocksdb.RocksStores;
 public final class StagedShards implements AutoCloseable {
   private final DataDirectory data;
   private final RocksStores stores;
+  private final LogFormat format;
   private final Layout atCheckpoints;
   private final Map<Integer, StagedReplica> here = new TreeMap<>();
 
@@ -38,9 +40,11 @@ public final class StagedShards implements AutoCloseable {
   // into the shard's replica up to the split.
   private final Map<Integer, Integer> ancestors = new TreeMap<>();
 
-  public StagedShards(DataDirectory data, RocksStores stores, Layout atCheckpoints) {
+  public StagedShards(
+      DataDirectory data, RocksStores stores, LogFormat format, Layout atCheckpoints) {
     this.data = data;
     this.stores = stores;
+    this.format = format;
     this.atCheckpoints = atCheckpoints;
     IntStream.range(0, atCheckpoints.count())
         .forEach(shard -> ranges.put(shard, atCheckpoints.range(shard)));
@@ -53,7 +57,7 @@ public final class StagedShards implements AutoCloseable {
    * @return the index of the replica's last applied entry
    */
   public long add(int shard, Path checkpoint) throws IOException {
-    StagedReplica replica = StagedReplica.of(data, stores, shard, checkpoint);
+    StagedReplica replica = StagedReplica.of(data, stores, format, shard, checkpoint);
     here.put(shard, replica);
     return replica.store.appliedIndex();
   }
@@ -102,7 +106,7 @@ public final class StagedShards implements AutoCloseable {
 
   /** Stages a replica with an empty store. */
   public StagedReplica addEmpty(int shard) throws IOException {
-    StagedReplica replica = StagedReplica.empty(data, stores, shard);
+    StagedReplica replica = StagedReplica.empty(data, stores, format, shard);
     here.put(shard, replica);
     return replica;
   }
@@ -134,7 +138,8 @@ public final class StagedShards implements AutoCloseable {
       ranges.put(range.child().number(), range.child());
       if (replica != null) {
         here.put(
-            range.child().number(), StagedReplica.splitFrom(data, stores, replica.store, entry));
+            range.child().number(),
+            StagedReplica.splitFrom(data, stores, format, replica.store, entry));
       }
     }
     if (replica != null) {
@@ -142,7 +147,7 @@ public final class StagedShards implements AutoCloseable {
     }
   }
 
-  static long timeMillis(EncodedEntry entry) throws IOException {
+  private static long timeMillis(EncodedEntry entry) throws IOException {
     return CommandCodec.leaderTimeMillis(entry.content().asReadOnlyByteBuffer());
   }
 

@@ -1,4 +1,4 @@
-package org.raftbroker.raft.ratis;
+package org.raftbroker.raft.backup;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -18,8 +18,6 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
-import org.apache.ratis.proto.RaftProtos.LogEntryProto;
-import org.apache.ratis.server.RaftServer;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
@@ -30,8 +28,11 @@ import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.raft.command.CommandCodec;
+import org.raftbroker.raft.replica.DataDirectory;
+import org.raftbroker.raft.replica.DurableFiles;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
+import org.raftbroker.storage.rocksdb.RocksStores;
 import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -42,7 +43,7 @@ import org.slf4j.LoggerFactory;
  * the disk reserve is used. Checkpoints and the log are read on separate threads, so that a large
  * copy does not delay log reads.
  */
-final class BackupReader implements BackupSource, AutoCloseable {
+public final class BackupReader implements BackupSource, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(BackupReader.class);
 
   private static final Duration UNREAD_LIMIT = Duration.ofMinutes(10);
@@ -63,7 +64,8 @@ final class BackupReader implements BackupSource, AutoCloseable {
   private static final int PAGE_ENTRIES = 10_000;
 
   private final DataDirectory data;
-  private final List<RatisReplica> replicas;
+  private final RocksStores stores;
+  private final List<? extends BackupReplica> replicas;
   private final ReplicatedShards shards;
   private final LongSupplier clockMillis;
   private final Scheduler fileThread;
@@ -73,19 +75,21 @@ final class BackupReader implements BackupSource, AutoCloseable {
   // fileThread.
   private final Map<String, Lease> leases = new LinkedHashMap<>();
 
-  private record Lease(RatisReplica replica, List<File> files, long readNanos) {}
+  private record Lease(BackupReplica replica, List<File> files, long readNanos) {}
 
   private interface Step<T> {
     T run() throws IOException;
   }
 
-  BackupReader(
+  public BackupReader(
       DataDirectory data,
-      List<RatisReplica> replicas,
+      RocksStores stores,
+      List<? extends BackupReplica> replicas,
       ReplicatedShards shards,
       LongSupplier clockMillis,
       Scheduler scheduler) {
     this.data = data;
+    this.stores = stores;
     this.replicas = replicas;
     this.shards = shards;
     this.clockMillis = clockMillis;
@@ -93,8 +97,9 @@ final class BackupReader implements BackupSource, AutoCloseable {
     this.logThread = scheduler.fork("backup-log", 1);
   }
 
-  void start() throws IOException {
-    SnapshotDirectory.deleteTree(data.checkpoints());
+  /** Deletes the checkpoints of the previous process, and starts the periodic cleanup. */
+  public void start() throws IOException {
+    DurableFiles.deleteTree(data.checkpoints());
     fileThread.repeat("checkpoint-cleanup", CHECK_PERIOD, CHECK_PERIOD, this::deleteUnwanted);
   }
 
@@ -104,7 +109,7 @@ final class BackupReader implements BackupSource, AutoCloseable {
   }
 
   /** Returns the hash range that a replica must have in a backup with the given shard count. */
-  private HashRange expected(RatisReplica replica, int count) {
+  private HashRange expected(BackupReplica replica, int count) {
     Layout layout = shards.layout();
     if (count == 0 && layout.count() > layout.first()) {
       throw new BrokerException(
@@ -112,21 +117,21 @@ final class BackupReader implements BackupSource, AutoCloseable {
           "this cluster has split its shards; back it up with brokerctl 1.1 or later");
     }
     return Layout.of(layout.first())
-        .atLeast(Math.max(count, replica.number + 1))
-        .range(replica.number);
+        .atLeast(Math.max(count, replica.number() + 1))
+        .range(replica.number());
   }
 
-  private CompletableFuture<RatisReplica> caughtUp(int shard) {
+  private CompletableFuture<BackupReplica> caughtUp(int shard) {
     ReplicatedShard known = Shards.get(shards.all(), shard);
-    RatisReplica replica = replicas.get(shard);
+    BackupReplica replica = replicas.get(shard);
     if (!replica.isIntact()) {
       throw unavailable("this node has no complete replica of shard " + shard);
     }
     return known.local().readBarrier().thenApply(done -> replica);
   }
 
-  private Checkpoint take(RatisReplica replica, int count) throws IOException {
-    RocksShardStore store = replica.reader.store();
+  private Checkpoint take(BackupReplica replica, int count) throws IOException {
+    RocksShardStore store = replica.store();
     if (store == null || replica.isNearlyFull()) {
       throw unavailable("this node's replica is stopped, or its disk is nearly full");
     }
@@ -144,7 +149,7 @@ final class BackupReader implements BackupSource, AutoCloseable {
     }
     List<String> others =
         leases.entrySet().stream()
-            .filter(each -> each.getValue().replica.number == replica.number)
+            .filter(each -> each.getValue().replica.number() == replica.number())
             .map(Map.Entry::getKey)
             .toList();
     if (others.size() >= MAX_CHECKPOINTS_OF_SHARD) {
@@ -158,7 +163,7 @@ final class BackupReader implements BackupSource, AutoCloseable {
             replica,
             List.of(),
             System.nanoTime())); // registered first, so that a failed checkpoint is also deleted
-    replica.logReaders.need(store.appliedIndex() + 1);
+    replica.logReaders().need(store.appliedIndex() + 1);
     store.checkpoint(directory);
     try {
       requireWithin(store, expected(replica, count));
@@ -169,12 +174,12 @@ final class BackupReader implements BackupSource, AutoCloseable {
     long nowMillis = clockMillis.getAsLong();
     long aheadMillis = Math.max(0, store.reader().lastTimeMillis() - nowMillis);
     long timeMillis = aheadMillis <= MAX_SKEW.toMillis() ? nowMillis + aheadMillis : nowMillis;
-    List<File> files = files(directory, replica.number);
+    List<File> files = files(directory, replica.number());
     leases.put(id, new Lease(replica, files, System.nanoTime()));
     return new Checkpoint(
         id,
         data.clusterId(),
-        replica.stores.lastEntry(directory).index(),
+        stores.lastEntry(directory).index(),
         timeMillis,
         files,
         shards.layout().first());
@@ -247,7 +252,7 @@ final class BackupReader implements BackupSource, AutoCloseable {
   }
 
   private boolean remove(String id) throws IOException {
-    SnapshotDirectory.deleteTree(data.checkpoints().resolve(id));
+    DurableFiles.deleteTree(data.checkpoints().resolve(id));
     return leases.remove(id) != null;
   }
 
@@ -256,7 +261,7 @@ final class BackupReader implements BackupSource, AutoCloseable {
       boolean isUnread = System.nanoTime() - each.getValue().readNanos > UNREAD_LIMIT.toNanos();
       if ((isUnread || each.getValue().replica.isNearlyFull()) && remove(each.getKey())) {
         log.atWarn()
-            .addKeyValue("shard", each.getValue().replica.number)
+            .addKeyValue("shard", each.getValue().replica.number())
             .addKeyValue("why", isUnread ? "it is no longer being read" : "the disk is nearly full")
             .log("deleted the checkpoint of an unfinished backup");
       }
@@ -273,10 +278,10 @@ final class BackupReader implements BackupSource, AutoCloseable {
   }
 
   private LogPage page(
-      String clusterId, RatisReplica replica, int count, long afterIndex, long askedMillis)
+      String clusterId, BackupReplica replica, int count, long afterIndex, long askedMillis)
       throws IOException {
-    RaftServer.Division division = replica.group.running();
-    if (division == null) {
+    BackupReplica.Log raftLog = replica.runningLog();
+    if (raftLog == null) {
       throw unavailable("this node's replica has stopped");
     }
     long endIndex = replica.appliedIndex();
@@ -284,36 +289,31 @@ final class BackupReader implements BackupSource, AutoCloseable {
       throw dropped("the checkpoint belongs to another cluster");
     }
     HashRange range = expected(replica, count);
-    boolean mayBeSplit = replica.reader.split().range().modulus() > range.modulus();
+    boolean mayBeSplit = replica.range().modulus() > range.modulus();
     List<EncodedEntry> entries = new ArrayList<>();
     long index = afterIndex;
     for (long bytes = 0;
         index < endIndex && bytes < PAGE_BYTES && entries.size() < PAGE_ENTRIES; ) {
-      LogEntryProto entry = division.getRaftLog().get(++index);
-      if (entry == null) {
-        throw dropped("shard %s no longer has entry %s".formatted(replica.number, index));
+      BackupReplica.LogRecord record = raftLog.read(++index);
+      if (record == null) {
+        throw dropped("shard %s no longer has entry %s".formatted(replica.number(), index));
       }
-      if (entry.hasStateMachineLogEntry()) {
-        entries.add(encoded(entry));
-        bytes += entry.getSerializedSize();
-        if (mayBeSplit && splits(entries.get(entries.size() - 1), range)) {
+      EncodedEntry entry = record.entry();
+      if (entry != null) {
+        entries.add(entry);
+        bytes += record.bytes();
+        if (mayBeSplit && splits(entry, range)) {
           return new LogPage(entries, index, 0, range.child().number());
         }
       }
     }
-    replica.logReaders.need(index + 1);
+    replica.logReaders().need(index + 1);
     return new LogPage(entries, index, index == endIndex ? askedMillis : 0, 0);
   }
 
   private static boolean splits(EncodedEntry entry, HashRange range) {
     ByteBuffer content = entry.content().asReadOnlyByteBuffer();
     return CommandCodec.decodeEntry(entry.term(), entry.index(), content).split(range) != null;
-  }
-
-  static EncodedEntry encoded(LogEntryProto entry) {
-    byte[] masked = entry.getStateMachineLogEntry().getLogData().toByteArray();
-    return new EncodedEntry(
-        entry.getTerm(), entry.getIndex(), UnsafeByteOperations.unsafeWrap(EntryMask.show(masked)));
   }
 
   private static <T> CompletableFuture<T> on(Scheduler thread, Step<T> step) {

@@ -1,4 +1,4 @@
-package org.raftbroker.raft.ratis;
+package org.raftbroker.raft.replica;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -11,9 +11,9 @@ import org.jspecify.annotations.Nullable;
  * progressed. While the marker exists, the replica must not participate with its existing data,
  * because a voter that has lost acknowledged entries could cause the others to lose them too.
  */
-record Quarantine(Path file) {
+public record Quarantine(Path file) {
   /** The steps of a rebuild. Each step is completed before it is recorded. */
-  enum Step {
+  public enum Step {
     /** The files are untouched, and the other replicas still count this replica as a voter. */
     FOUND,
     /** The other replicas have removed this replica from the voters. */
@@ -25,10 +25,10 @@ record Quarantine(Path file) {
   /**
    * The marker's content. {@code isNew} distinguishes a newly added replica from a corrupt replica.
    */
-  record Mark(Step step, String why, boolean isNew) {}
+  public record Mark(Step step, String why, boolean isNew) {}
 
   /** Returns the marker, or null if the replica is not quarantined. */
-  @Nullable Mark mark() throws IOException {
+  public @Nullable Mark mark() throws IOException {
     if (!Files.exists(file)) {
       return null;
     }
@@ -43,7 +43,8 @@ record Quarantine(Path file) {
     }
   }
 
-  void set(Mark mark) throws IOException {
+  /** Durably creates or replaces the marker. */
+  public void set(Mark mark) throws IOException {
     Properties properties = new Properties();
     properties.setProperty("step", mark.step.name());
     properties.setProperty("why", mark.why);
@@ -51,17 +52,18 @@ record Quarantine(Path file) {
     DurableFiles.write(file, properties, "How far this replica has come in joining its group.");
   }
 
-  void lift() throws IOException {
+  /** Removes the marker, if it exists. */
+  public void lift() throws IOException {
     Files.deleteIfExists(file);
   }
 
   /** Returns the directory for files that are awaiting deletion. */
-  Path trash() {
+  public Path trash() {
     return file.resolveSibling(file.getFileName() + ".rubbish");
   }
 
   /** Returns the directory in which corrupt files are preserved. */
-  Path keptFiles() {
+  public Path keptFiles() {
     return file.resolveSibling(file.getFileName() + ".files-" + System.currentTimeMillis());
   }
 }

@@ -1,4 +1,4 @@
-package org.raftbroker.raft.ratis;
+package org.raftbroker.raft.replica;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -25,7 +25,7 @@ import org.raftbroker.message.Layout;
  * <p>The record also stores the cluster's ID, feature level and shards, so that a node knows them
  * before it opens a store or a connection. Thread-safe.
  */
-final class BootstrapRecord {
+public final class BootstrapRecord {
   private static final String STATE = "state";
   private static final String CLUSTER_ID = "clusterId";
   private static final String LEVEL = "level";
@@ -60,7 +60,8 @@ final class BootstrapRecord {
     this.state = state;
   }
 
-  static BootstrapRecord read(Path file) throws IOException {
+  /** Reads the record. A missing file yields an undecided record. */
+  public static BootstrapRecord read(Path file) throws IOException {
     if (!Files.exists(file)) {
       return new BootstrapRecord(file, State.UNDECIDED);
     }
@@ -102,12 +103,13 @@ final class BootstrapRecord {
     return text.isEmpty() ? List.of() : Arrays.asList(text.split(","));
   }
 
-  boolean isUndecided() {
+  /** Returns whether this disk has yet to bootstrap or join a cluster. */
+  public boolean isUndecided() {
     return state == State.UNDECIDED;
   }
 
   /** Returns the cluster's ID; empty while it is unknown. */
-  String clusterId() {
+  public String clusterId() {
     return clusterId;
   }
 
@@ -115,7 +117,7 @@ final class BootstrapRecord {
    * Returns the disk names of the cluster's initial members, or an empty map if this disk joined
    * later.
    */
-  SortedMap<String, String> firstDisks() {
+  public SortedMap<String, String> firstDisks() {
     return firstDisks;
   }
 
@@ -123,16 +125,17 @@ final class BootstrapRecord {
    * Returns a shard's initial voters, or an empty list if the shard was not bootstrapped on this
    * disk.
    */
-  synchronized List<String> firstVoters(int shard) {
+  public synchronized List<String> firstVoters(int shard) {
     return firstVoters.getOrDefault(shard, List.of());
   }
 
-  synchronized SortedMap<String, String> raftAddressById() {
+  /** Returns the Raft addresses of the child shards' initial voters. */
+  public synchronized SortedMap<String, String> raftAddressById() {
     return new TreeMap<>(raftAddressById);
   }
 
   /** Returns a layout that includes every shard that has ever had a replica on this disk. */
-  synchronized Layout layout(int firstShards) {
+  public synchronized Layout layout(int firstShards) {
     return Layout.of(firstShards).atLeast(firstVoters.isEmpty() ? 0 : firstVoters.lastKey() + 1);
   }
 
@@ -140,7 +143,7 @@ final class BootstrapRecord {
    * Returns whether a replica of the child shard has ever been created on, or assigned to, this
    * disk.
    */
-  synchronized boolean hasChildReplica(int child) {
+  public synchronized boolean hasChildReplica(int child) {
     return firstVoters.containsKey(child);
   }
 
@@ -153,7 +156,7 @@ final class BootstrapRecord {
    * @param voters the initial voters and their Raft addresses if the replica is cloned, or an empty
    *     map if it must be copied from other nodes
    */
-  synchronized boolean claim(int child, Map<String, String> voters) throws IOException {
+  public synchronized boolean claim(int child, Map<String, String> voters) throws IOException {
     if (hasChildReplica(child)) {
       return false;
     }
@@ -173,7 +176,7 @@ final class BootstrapRecord {
   }
 
   /** Returns the shards whose bootstrap on this disk may not have completed. */
-  List<Integer> pending() {
+  public List<Integer> pending() {
     return List.copyOf(pending);
   }
 
@@ -182,7 +185,7 @@ final class BootstrapRecord {
    *
    * @param firstVotersByShard the initial voters of each shard that has a replica on this disk
    */
-  synchronized void bootstrap(
+  public synchronized void bootstrap(
       SortedMap<String, String> disks,
       SortedMap<Integer, List<String>> firstVotersByShard,
       String restored)
@@ -201,7 +204,7 @@ final class BootstrapRecord {
    * Returns the recovery plan from which the cluster was bootstrapped, or an empty string if there
    * is none or this disk joined later.
    */
-  String restorePoint() {
+  public String restorePoint() {
     return restorePoint;
   }
 
@@ -211,7 +214,7 @@ final class BootstrapRecord {
    * @param staged the shards that restart with this node as their only voter
    * @param shards the number of shards in the cluster
    */
-  synchronized void recover(
+  public synchronized void recover(
       String newId, String plan, String selfId, Set<Integer> staged, int shards)
       throws IOException {
     restorePoint = plan;
@@ -225,12 +228,12 @@ final class BootstrapRecord {
   }
 
   /** Records that this empty disk is joining an existing cluster. */
-  synchronized void join() throws IOException {
+  public synchronized void join() throws IOException {
     write(State.JOINED, clusterId, level);
   }
 
   /** Records the cluster ID, and the feature level that a binary must support to use this disk. */
-  synchronized void belongsTo(String id, int neededLevel) throws IOException {
+  public synchronized void belongsTo(String id, int neededLevel) throws IOException {
     if (!id.equals(clusterId) || neededLevel > level) {
       write(state, id, Math.max(level, neededLevel));
     }
@@ -240,7 +243,7 @@ final class BootstrapRecord {
    * Records that a shard's log has been created on this disk. From then on, a missing log indicates
    * data loss.
    */
-  synchronized void started(int shard) throws IOException {
+  public synchronized void started(int shard) throws IOException {
     if (pending.remove(shard)) {
       write(state, clusterId, level);
     }

@@ -1,4 +1,4 @@
-package org.raftbroker.raft.ratis;
+package org.raftbroker.raft.retention;
 
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -14,7 +14,7 @@ import org.raftbroker.storage.StoreException;
  * time. Each entry removes more data than was published while the previous entry was in flight, so
  * removal keeps up with any publish rate. One thread calls {@link #removeSome}, which blocks.
  */
-final class ExpiryTask {
+public final class ExpiryTask {
   /**
    * The number of rows removed per entry on an idle shard. Removing this many rows takes a few
    * milliseconds.
@@ -40,7 +40,7 @@ final class ExpiryTask {
   private int rows = MIN_ROWS;
 
   /** Counts the rows that an entry has added and removed. Runs on the apply thread. */
-  void onApplied(Changes changes) {
+  public void onApplied(Changes changes) {
     long removed = (long) changes.expiredMessages().size() + changes.expiredKeys().size();
     for (Changes.RemovedRange run : changes.kept().removed()) {
       removed += 1 + Math.max(run.messages(), run.bytes() / BYTES_PER_ROW);
@@ -53,7 +53,7 @@ final class ExpiryTask {
    * Removes a batch of expired or deleted rows, and continues the groups' scans for pending work.
    * Returns whether more work probably remains.
    */
-  boolean removeSome(ReplicatedShard shard, long nowMillis)
+  public boolean removeSome(ReplicatedShard shard, long nowMillis)
       throws InterruptedException, ExecutionException, TimeoutException {
     if (!shard.leads() || !hasRemovable(shard, nowMillis)) {
       return false;

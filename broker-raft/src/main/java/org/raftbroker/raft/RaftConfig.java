@@ -1,4 +1,4 @@
-package org.raftbroker.raft.ratis;
+package org.raftbroker.raft;
 
 import static org.raftbroker.config.ConfigSection.GIB;
 import static org.raftbroker.config.ConfigSection.MIB;
@@ -10,7 +10,7 @@ import org.raftbroker.config.ConfigSection;
  * Election, log and snapshot settings. YAML section {@code raft}; sizes and counts are per shard.
  *
  * @param electionTimeout the minimum time without contact from the leader before a follower starts
- *     an election; 200 ms to 1 m, default 700 ms. Must exceed JVM and machine pauses. {@link
+ *     an election; 200 ms to 1 m, default 700 ms. Must exceed JVM and machine pauses. {@code
  *     RaftSettings} explains how long an election takes to start
  * @param segmentBytes maximum size of a log segment; fixed at 2 MiB. The newest two segments of
  *     each log are cached in memory; with larger segments, entries would live long enough to
@@ -46,7 +46,7 @@ public record RaftConfig(
   /**
    * Returns this configuration with the snapshot intervals capped at the given bytes and entries.
    */
-  RaftConfig within(long bytes, int entries) {
+  public RaftConfig within(long bytes, int entries) {
     return new RaftConfig(
         electionTimeout,
         segmentBytes,

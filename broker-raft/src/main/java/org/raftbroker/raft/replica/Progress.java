@@ -1,4 +1,4 @@
-package org.raftbroker.raft.ratis;
+package org.raftbroker.raft.replica;
 
 import java.util.List;
 import java.util.SortedMap;
@@ -9,7 +9,7 @@ import java.util.concurrent.Executor;
 /**
  * Tracks a replica's applied index, and lets callers wait for an entry to be applied. Thread-safe.
  */
-final class Progress {
+public final class Progress {
   private final Executor responses;
 
   // Written by the apply thread. Decreases when the replica is rebuilt from scratch.
@@ -19,13 +19,16 @@ final class Progress {
   private final SortedMap<Long, CompletableFuture<Void>> waiting = new TreeMap<>();
 
   /**
+   * Creates a tracker for a replica that has applied no entries.
+   *
    * @param responses the executor that completes the futures of waiting callers
    */
-  Progress(Executor responses) {
+  public Progress(Executor responses) {
     this.responses = responses;
   }
 
-  void reached(long index) {
+  /** Records the applied index. Called on the apply thread. */
+  public void reached(long index) {
     appliedIndex = index;
     List<CompletableFuture<Void>> done;
     synchronized (this) {
@@ -39,7 +42,8 @@ final class Progress {
     responses.execute(() -> done.forEach(one -> one.complete(null)));
   }
 
-  CompletableFuture<Void> await(long index) {
+  /** Returns a future that completes once the given entry has been applied. */
+  public CompletableFuture<Void> await(long index) {
     synchronized (this) {
       return appliedIndex >= index
           ? CompletableFuture.completedFuture(null)

@@ -1,4 +1,4 @@
-package org.raftbroker.raft.ratis;
+package org.raftbroker.raft.replica;
 
 import java.util.HashMap;
 import java.util.List;
@@ -18,10 +18,10 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Tracks a replica's health and the health reports exchanged between the leader and its followers.
- * Never accesses the disk or takes a Ratis lock, because it must keep working when the disk hangs.
- * {@link Leadership} calls {@link #check}; the other methods are thread-safe.
+ * Never accesses the disk or takes a Raft lock, because it must keep working when the disk hangs.
+ * One thread calls {@link #check}; the other methods are thread-safe.
  */
-final class ReplicaHealth {
+public final class ReplicaHealth {
   private static final Logger log = LoggerFactory.getLogger(ReplicaHealth.class);
 
   /**
@@ -36,14 +36,14 @@ final class ReplicaHealth {
   private static final long SLOW_PER_STALL = 16;
 
   private final String selfId;
-  private final RatisReplica replica;
+  private final Replica replica;
   private final Disk disk;
   private final long stallLimitMillis;
   private final Map<String, Report> reportByFollower = new ConcurrentHashMap<>();
 
   // Accessed only by check().
-  private final StallTimer writing = new StallTimer(Leadership.PERIOD_MILLIS);
-  private final StallTimer applying = new StallTimer(Leadership.PERIOD_MILLIS);
+  private final StallTimer writing;
+  private final StallTimer applying;
 
   private volatile long stallMillis;
   private volatile HealthRequest fromLeader = HealthRequest.getDefaultInstance();
@@ -51,22 +51,40 @@ final class ReplicaHealth {
   private volatile boolean yieldsLeadership;
   private volatile ShardHealth shard;
 
-  /** Set by {@link Leadership}: whether this replica is requesting leadership. */
-  volatile boolean wantsToLead;
+  private volatile boolean wantsToLead;
+  private volatile boolean heartbeatsSuspended;
 
-  /**
-   * Set by {@link Leadership}: whether this leader has suspended heartbeats and replication, to
-   * force the election of another leader.
-   */
-  volatile boolean heartbeatsSuspended;
+  /** The monitored replica. No method may block. */
+  public interface Replica {
+    int number();
+
+    /** Returns whether the replica is running with intact data. */
+    boolean isIntact();
+
+    /** Returns whether the apply thread has work. */
+    boolean isApplying();
+
+    long appliedIndex();
+
+    /** Returns whether the replica was elected, even if it accepts no entries yet. */
+    boolean isLeader();
+
+    List<String> voterIds();
+
+    /** Announces that the replica may have started or stopped serving reads. */
+    void reportServingState();
+  }
 
   private record Report(Health health, long receivedNanos) {}
 
-  ReplicaHealth(String selfId, RatisReplica replica, Disk disk, long stallLimitMillis) {
+  public ReplicaHealth(
+      String selfId, Replica replica, Disk disk, long stallLimitMillis, long checkPeriodMillis) {
     this.selfId = selfId;
     this.replica = replica;
     this.disk = disk;
     this.stallLimitMillis = stallLimitMillis;
+    this.writing = new StallTimer(checkPeriodMillis);
+    this.applying = new StallTimer(checkPeriodMillis);
     this.shard = new ShardHealth(selfId, own(true), 0, Map.of(), 1);
   }
 
@@ -74,11 +92,11 @@ final class ReplicaHealth {
    * Samples the replica's progress and returns the shard's health. Must be called once per check
    * interval.
    */
-  ShardHealth check() {
+  public ShardHealth check() {
     applying.observe(replica.isIntact() && replica.isApplying(), replica.appliedIndex());
     disk.report(writing);
     stallMillis = replica.isIntact() ? Math.max(writing.millis(), applying.millis()) : 0;
-    boolean isLeader = replica.group.isLeader();
+    boolean isLeader = replica.isLeader();
     if (isLeader || !replica.isIntact()) {
       fromLeader = HealthRequest.getDefaultInstance();
     }
@@ -112,17 +130,17 @@ final class ReplicaHealth {
   private void record(@Nullable String found) {
     if (found != null && !found.equals(impairment)) {
       log.atWarn()
-          .addKeyValue("shard", replica.number)
+          .addKeyValue("shard", replica.number())
           .addKeyValue("problem", found)
           .log("replica cannot keep up");
     } else if (found == null && impairment != null) {
-      log.atInfo().addKeyValue("shard", replica.number).log("replica is keeping up again");
+      log.atInfo().addKeyValue("shard", replica.number()).log("replica is keeping up again");
     }
     impairment = found;
   }
 
   private synchronized ShardHealth update() {
-    List<String> voters = replica.group.voters();
+    List<String> voters = replica.voterIds();
     Map<String, Health> followers = new HashMap<>();
     reportByFollower.forEach(
         (id, report) -> {
@@ -152,27 +170,28 @@ final class ReplicaHealth {
     return disk.fastestMillis() >= stallLimitMillis / SLOW_PER_STALL ? disk.fastestMillis() : 0;
   }
 
-  boolean isStalled() {
+  /** Returns whether writing or applying entries has exceeded the stall limit. */
+  public boolean isStalled() {
     return stallMillis >= stallLimitMillis;
   }
 
   /** Builds the leader's health request for a follower. */
-  HealthRequest request(String followerId) {
+  public HealthRequest request(String followerId) {
     return HealthRequest.newBuilder()
-        .setShard(replica.number)
+        .setShard(replica.number())
         .setLeader(own(true).toProto())
         .setHeldBack(holdsBack(followerId))
         .build();
   }
 
   /** Responds to the leader's health request. */
-  HealthReport response(HealthRequest request, boolean reachesLeader) {
+  public HealthReport response(HealthRequest request, boolean reachesLeader) {
     fromLeader = request;
     return own(reachesLeader).toProto();
   }
 
   /** Records a follower's health report. */
-  void heard(String followerId, Health health) {
+  public void heard(String followerId, Health health) {
     reportByFollower.put(followerId, new Report(health, System.nanoTime()));
     update();
   }
@@ -181,7 +200,7 @@ final class ReplicaHealth {
    * Returns whether all voters have recently reported enough free disk space. Valid only on the
    * leader.
    */
-  boolean areAllVotersHealthy() {
+  public boolean areAllVotersHealthy() {
     ShardHealth known = shard;
     return known.followers().size() + 1 == known.voters()
         && !known.leader().isLow()
@@ -189,24 +208,25 @@ final class ReplicaHealth {
   }
 
   /** See {@link ShardHealth#holdsBack}. */
-  boolean holdsBack(String followerId) {
+  public boolean holdsBack(String followerId) {
     return shard.holdsBack(followerId);
   }
 
-  /** Implements {@link RatisReplica#diskFull}. */
-  @Nullable BrokerException diskFull() {
+  /** Returns the error for publishes if the shard's disks are full, or null otherwise. */
+  public @Nullable BrokerException diskFull() {
     ShardHealth known = shard;
     // Recompute the health if the disk state has changed, because a small disk can fill up between
     // periodic checks.
     return (known.leader().isLow() == disk.isLow() ? known : update()).diskFull().orElse(null);
   }
 
-  boolean isNearlyFull() {
+  /** Returns whether half of the local disk's reserve has been consumed. */
+  public boolean isNearlyFull() {
     return own(true).isNearlyFull();
   }
 
   /** Returns why the replica cannot keep up, or null if it can. */
-  @Nullable String impairment() {
+  public @Nullable String impairment() {
     return impairment;
   }
 
@@ -214,7 +234,24 @@ final class ReplicaHealth {
    * Returns whether this follower is making no progress, so that its node should read from other
    * replicas.
    */
-  boolean yieldsLeadership() {
+  public boolean yieldsLeadership() {
     return yieldsLeadership;
+  }
+
+  /** Sets whether this replica requests leadership in its health reports. */
+  public void setWantsToLead(boolean wantsToLead) {
+    this.wantsToLead = wantsToLead;
+  }
+
+  /**
+   * Suspends or resumes this leader's heartbeats and replication. Suspending them forces the
+   * election of another leader.
+   */
+  public void setHeartbeatsSuspended(boolean heartbeatsSuspended) {
+    this.heartbeatsSuspended = heartbeatsSuspended;
+  }
+
+  public boolean heartbeatsSuspended() {
+    return heartbeatsSuspended;
   }
 }

@@ -1,4 +1,4 @@
-package org.raftbroker.raft.ratis;
+package org.raftbroker.raft.replica;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -28,7 +28,7 @@ import org.slf4j.LoggerFactory;
  * in rarely read messages while other replicas can still repair it. Also compares the running
  * checksum of each subject with those of the other replicas. Runs on a dedicated thread.
  */
-final class Scrubber implements AutoCloseable {
+public final class Scrubber implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(Scrubber.class);
 
   private static final Duration PERIOD = Duration.ofDays(1);
@@ -50,15 +50,31 @@ final class Scrubber implements AutoCloseable {
   private static final long RESPONSE_SECONDS = 5;
 
   private final String selfId;
-  private final List<RatisReplica> replicas;
+  private final List<? extends Replica> replicas;
   private final List<ReplicatedShard> shards;
   private final ReplicaDirectory directory;
   private final Peers peers;
   private final Scheduler thread;
 
-  Scrubber(
+  /** A replica to scrub. */
+  public interface Replica {
+    int number();
+
+    boolean serves();
+
+    /** Returns the store's SST files, which the store may replace at any time. */
+    List<Path> tables() throws IOException;
+
+    /** Verifies an SST file. If it is corrupt, takes the replica out of service and throws. */
+    void verify(Path table);
+
+    /** Takes the replica out of service, because its store is corrupt. */
+    void damaged(StoreException damage);
+  }
+
+  public Scrubber(
       String selfId,
-      List<RatisReplica> replicas,
+      List<? extends Replica> replicas,
       List<ReplicatedShard> shards,
       ReplicaDirectory directory,
       Peers peers,
@@ -71,7 +87,8 @@ final class Scrubber implements AutoCloseable {
     this.peers = peers;
   }
 
-  void start(int shard) {
+  /** Schedules a shard's periodic scrub. */
+  public void start(int shard) {
     later(thread.tasks().register("scrub", shard).withTimeout(TIMEOUT), shard, FIRST_DELAY);
   }
 
@@ -80,12 +97,12 @@ final class Scrubber implements AutoCloseable {
   }
 
   /** Verifies one shard's files, and compares its checksums with the other replicas. */
-  void check(int shard) throws IOException, InterruptedException {
+  public void check(int shard) throws IOException, InterruptedException {
     readTables(replicas.get(shard));
     compareSubjects(replicas.get(shard), shards.get(shard));
   }
 
-  private static void readTables(RatisReplica replica) throws IOException, InterruptedException {
+  private static void readTables(Replica replica) throws IOException, InterruptedException {
     for (Path table : replica.tables()) {
       if (!replica.serves()) {
         return;
@@ -105,8 +122,7 @@ final class Scrubber implements AutoCloseable {
     }
   }
 
-  private void compareSubjects(RatisReplica replica, ReplicatedShard shard)
-      throws InterruptedException {
+  private void compareSubjects(Replica replica, ReplicatedShard shard) throws InterruptedException {
     List<String> others = directory.others(shard.number(), selfId);
     String last = "";
     while (replica.serves()) {
@@ -151,7 +167,7 @@ final class Scrubber implements AutoCloseable {
    * impossible to tell which is correct.
    */
   private static void compare(
-      RatisReplica replica, KnownSubject known, List<Map<Subject, Head>> headsElsewhere) {
+      Replica replica, KnownSubject known, List<Map<Subject, Head>> headsElsewhere) {
     Head own = known.state().head();
     Map<Integer, Integer> votes = new HashMap<>();
     votes.put(own.checksum(), 1);
@@ -172,7 +188,7 @@ final class Scrubber implements AutoCloseable {
       replica.damaged(new StoreException(what, new IOException("outvoted"), true));
     } else {
       log.atError()
-          .addKeyValue("shard", replica.number)
+          .addKeyValue("shard", replica.number())
           .addKeyValue("problem", what)
           .log("replicas differ; compare them with brokerctl verify");
     }

@@ -1,4 +1,4 @@
-package org.raftbroker.raft.ratis;
+package org.raftbroker.raft.staging;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -17,12 +17,15 @@ import org.raftbroker.raft.command.Command.RaiseLevel;
 import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.raft.health.DiskConfig;
+import org.raftbroker.raft.ratis.RatisLogFormat;
+import org.raftbroker.raft.replica.DataDirectory;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.storage.rocksdb.RocksStores;
 import org.raftbroker.storage.rocksdb.StoreConfig;
 
 class StagedShardsTest {
   private static final long FINALIZED_MILLIS = 2_000;
+  private static final LogFormat FORMAT = new RatisLogFormat();
 
   @TempDir Path directory;
 
@@ -39,14 +42,14 @@ class StagedShardsTest {
       EncodedEntry before = raising(1, FeatureLevel.supported(), FINALIZED_MILLIS - 1);
       EncodedEntry finalizing = raising(2, FeatureLevel.supported() + 1, FINALIZED_MILLIS);
 
-      try (StagedShards shards = new StagedShards(data, stores, Layout.of(1))) {
+      try (StagedShards shards = new StagedShards(data, stores, FORMAT, Layout.of(1))) {
         shards.add(0, checkpoint);
         shards.apply(0, before, FINALIZED_MILLIS - 1);
         shards.apply(0, finalizing, FINALIZED_MILLIS - 1);
         Objects.requireNonNull(shards.replicas().get(0)).writeSnapshot();
-        assertThat(SnapshotDirectory.latestIndex(data.staged(0).resolve("sm"))).isEqualTo(1);
+        assertThat(FORMAT.snapshotIndex(data.staged(0))).isEqualTo(1);
       }
-      try (StagedShards shards = new StagedShards(data, stores, Layout.of(1))) {
+      try (StagedShards shards = new StagedShards(data, stores, FORMAT, Layout.of(1))) {
         shards.add(0, checkpoint);
         shards.apply(0, before, FINALIZED_MILLIS);
         assertThatThrownBy(() -> shards.apply(0, finalizing, FINALIZED_MILLIS))

@@ -1,4 +1,4 @@
-package org.raftbroker.raft.ratis;
+package org.raftbroker.raft.backup;
 
 import java.util.concurrent.TimeUnit;
 
@@ -7,7 +7,7 @@ import java.util.concurrent.TimeUnit;
  * entries. A backup that is a few seconds behind would otherwise lose its position at each
  * snapshot. Thread-safe.
  */
-final class LogReaders {
+public final class LogReaders {
   private static final long PERIOD_NANOS = TimeUnit.SECONDS.toNanos(15);
 
   // The lowest indexes read in the current and previous periods. All guarded by "this".
@@ -24,7 +24,7 @@ final class LogReaders {
    * Returns the first entry that a reader may still need, or {@code Long.MAX_VALUE} if there is
    * none.
    */
-  synchronized long firstNeeded() {
+  public synchronized long firstNeeded() {
     advance();
     return Math.min(current, previous);
   }

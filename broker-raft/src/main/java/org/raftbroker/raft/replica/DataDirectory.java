@@ -1,4 +1,4 @@
-package org.raftbroker.raft.ratis;
+package org.raftbroker.raft.replica;
 
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -68,7 +68,7 @@ public final class DataDirectory implements AutoCloseable {
   private final FileChannel lockFile;
   private final String name;
   private final BootstrapRecord bootstrap;
-  final Disk disk;
+  private final Disk disk;
 
   private DataDirectory(
       Path root, FileChannel lockFile, String name, BootstrapRecord bootstrap, Disk disk) {
@@ -214,6 +214,11 @@ public final class DataDirectory implements AutoCloseable {
     return name;
   }
 
+  /** Returns the monitor of the disk's free space and latency. */
+  public Disk diskMonitor() {
+    return disk;
+  }
+
   /** Returns the space budget of the directory's disk. */
   public DiskBudget budget() {
     return disk.budget();
@@ -233,39 +238,45 @@ public final class DataDirectory implements AutoCloseable {
     return root.resolve("cluster-time");
   }
 
-  BootstrapRecord bootstrap() {
+  public BootstrapRecord bootstrap() {
     return bootstrap;
   }
 
-  Path raft() {
+  /** Returns the parent directory of all Raft logs. */
+  public Path raft() {
     return root.resolve("raft");
   }
 
-  StoreDirectory store(int shard) {
+  public StoreDirectory store(int shard) {
     return new StoreDirectory(root.resolve("store").resolve(Integer.toString(shard)));
   }
 
-  TermRecord term(int shard) {
-    return new TermRecord(root.resolve("term").resolve(Integer.toString(shard)));
+  /** Returns the file that records the highest term of a shard's replica. */
+  public Path termFile(int shard) {
+    return root.resolve("term").resolve(Integer.toString(shard));
   }
 
-  Path checkpoints() {
+  /** Returns the parent directory of all backup checkpoints. */
+  public Path checkpoints() {
     return root.resolve("checkpoints");
   }
 
-  Path staging() {
+  /** Returns the working directory for restores and splits. */
+  public Path staging() {
     return root.resolve("staging");
   }
 
-  Path staged(int shard) {
+  /** Returns the directory in which a shard's staged replica awaits its first start. */
+  public Path staged(int shard) {
     return staging().resolve(Integer.toString(shard));
   }
 
-  Quarantine quarantine(int shard) {
+  public Quarantine quarantine(int shard) {
     return quarantine(root, shard);
   }
 
-  static Quarantine quarantine(Path root, int shard) {
+  /** Returns a shard's quarantine marker without locking the data directory. */
+  public static Quarantine quarantine(Path root, int shard) {
     return new Quarantine(root.resolve("quarantine").resolve(Integer.toString(shard)));
   }
 

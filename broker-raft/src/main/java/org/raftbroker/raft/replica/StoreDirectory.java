@@ -1,4 +1,4 @@
-package org.raftbroker.raft.ratis;
+package org.raftbroker.raft.replica;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -10,27 +10,27 @@ import java.util.stream.Stream;
  * The directory of a replica's stores, which are numbered 1, 2, 3, …; the highest is current. A
  * snapshot is installed as the next store while readers are still using the previous store.
  */
-record StoreDirectory(Path root) {
+public record StoreDirectory(Path root) {
   /** Returns the path of the current store, which may not exist yet. */
-  Path current() throws IOException {
+  public Path current() throws IOException {
     List<Integer> numbers = numbers();
     return root.resolve(Integer.toString(numbers.isEmpty() ? 1 : numbers.get(numbers.size() - 1)));
   }
 
   /** Returns the path of the next store, which becomes the current one as soon as it exists. */
-  Path next() throws IOException {
+  public Path next() throws IOException {
     List<Integer> numbers = numbers();
     return root.resolve(
         Integer.toString(numbers.isEmpty() ? 1 : numbers.get(numbers.size() - 1) + 1));
   }
 
   /** Deletes every store except the current one; none of them may be open. */
-  void dropOld() throws IOException {
+  public void dropOld() throws IOException {
     Path current = current();
     for (int number : numbers()) {
       Path directory = root.resolve(Integer.toString(number));
       if (!directory.equals(current)) {
-        SnapshotDirectory.deleteTree(directory);
+        DurableFiles.deleteTree(directory);
       }
     }
   }

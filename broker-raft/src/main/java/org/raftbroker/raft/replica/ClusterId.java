@@ -1,4 +1,4 @@
-package org.raftbroker.raft.ratis;
+package org.raftbroker.raft.replica;
 
 import java.nio.charset.StandardCharsets;
 import java.util.SortedMap;

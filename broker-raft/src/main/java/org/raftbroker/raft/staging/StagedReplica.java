@@ -1,4 +1,4 @@
-package org.raftbroker.raft.ratis;
+package org.raftbroker.raft.staging;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -13,6 +13,8 @@ import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.command.Submission;
+import org.raftbroker.raft.replica.DataDirectory;
+import org.raftbroker.raft.replica.DurableFiles;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
@@ -24,6 +26,7 @@ import org.raftbroker.storage.rocksdb.RocksStores;
  * starts. The same input produces the same content on every node. Not thread-safe; blocks.
  */
 public final class StagedReplica implements AutoCloseable {
+  private final LogFormat format;
   private final Path result;
   private final Path work;
   final RocksShardStore store;
@@ -32,12 +35,14 @@ public final class StagedReplica implements AutoCloseable {
     void to(Path directory) throws IOException;
   }
 
-  private StagedReplica(DataDirectory data, RocksStores stores, int shard, Copy copy)
+  private StagedReplica(
+      DataDirectory data, RocksStores stores, LogFormat format, int shard, Copy copy)
       throws IOException {
+    this.format = format;
     this.result = data.staged(shard);
     this.work = result.resolveSibling(shard + ".work");
-    SnapshotDirectory.deleteTree(result);
-    SnapshotDirectory.deleteTree(work);
+    DurableFiles.deleteTree(result);
+    DurableFiles.deleteTree(work);
     Files.createDirectories(work);
     DurableFiles.sync(data.staging().resolve(".."));
     copy.to(work.resolve("store"));
@@ -48,13 +53,15 @@ public final class StagedReplica implements AutoCloseable {
    * Stages a replica by copying a checkpoint or a closed store. The source must be on the same disk
    * as the data directory.
    */
-  static StagedReplica of(DataDirectory data, RocksStores stores, int shard, Path checkpoint)
+  static StagedReplica of(
+      DataDirectory data, RocksStores stores, LogFormat format, int shard, Path checkpoint)
       throws IOException {
-    return new StagedReplica(data, stores, shard, copy -> stores.restore(checkpoint, copy));
+    return new StagedReplica(data, stores, format, shard, copy -> stores.restore(checkpoint, copy));
   }
 
-  static StagedReplica empty(DataDirectory data, RocksStores stores, int shard) throws IOException {
-    return new StagedReplica(data, stores, shard, directory -> {});
+  static StagedReplica empty(DataDirectory data, RocksStores stores, LogFormat format, int shard)
+      throws IOException {
+    return new StagedReplica(data, stores, format, shard, directory -> {});
   }
 
   /**
@@ -62,11 +69,11 @@ public final class StagedReplica implements AutoCloseable {
    * to the parent's store.
    */
   static StagedReplica splitFrom(
-      DataDirectory data, RocksStores stores, RocksShardStore parent, Entry entry)
+      DataDirectory data, RocksStores stores, LogFormat format, RocksShardStore parent, Entry entry)
       throws IOException {
     SplitShard split = Objects.requireNonNull(entry.split(parent.view().split().range()));
     StagedReplica child =
-        new StagedReplica(data, stores, split.range().child().number(), parent::checkpoint);
+        new StagedReplica(data, stores, format, split.range().child().number(), parent::checkpoint);
     try {
       child.store.write(Applier.applyInChild(child.store.view(), entry));
       return child;
@@ -111,12 +118,7 @@ public final class StagedReplica implements AutoCloseable {
   /** Completes the replica by writing its current state as a snapshot. */
   public void writeSnapshot() throws IOException {
     Path group = work.resolve("group");
-    Path snapshots = Files.createDirectories(group.resolve("sm"));
-    store.checkpoint(
-        snapshots.resolve(SnapshotDirectory.name(store.appliedTerm(), store.appliedIndex())));
-    DurableFiles.sync(snapshots);
-    TermRecord.writeForRatis(group, store.appliedTerm());
-    DurableFiles.sync(group);
+    format.writeSnapshot(group, store);
     Files.move(group, result, StandardCopyOption.ATOMIC_MOVE);
     DurableFiles.sync(result.resolve(".."));
   }
@@ -124,6 +126,6 @@ public final class StagedReplica implements AutoCloseable {
   @Override
   public void close() throws IOException {
     store.close();
-    SnapshotDirectory.deleteTree(work);
+    DurableFiles.deleteTree(work);
   }
 }

@@ -1,17 +1,19 @@
-package org.raftbroker.raft.ratis;
+package org.raftbroker.raft.staging;
 
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.List;
 import java.util.Properties;
 import java.util.Set;
-import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.raftbroker.proto.cluster.DiskReport;
 import org.raftbroker.proto.cluster.RecoveryPlan;
 import org.raftbroker.proto.cluster.ShardRecovery;
+import org.raftbroker.raft.replica.BootstrapRecord;
+import org.raftbroker.raft.replica.DataDirectory;
+import org.raftbroker.raft.replica.DurableFiles;
+import org.raftbroker.raft.replica.Quarantine;
 import org.raftbroker.storage.rocksdb.RocksStores;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -23,7 +25,7 @@ import org.slf4j.LoggerFactory;
  *
  * @param root the data directory; a running node may be using it
  */
-public record Survivor(Path root, String cluster, int firstShards) {
+public record Survivor(Path root, String cluster, int firstShards, LogFormat format) {
   private static final Logger log = LoggerFactory.getLogger(Survivor.class);
 
   /**
@@ -33,12 +35,6 @@ public record Survivor(Path root, String cluster, int firstShards) {
   public static final Duration REQUEST_LIFE = Duration.ofMinutes(10);
 
   private static final String PLAN = "plan";
-
-  /**
-   * The number of log segments, counted from the end, that can contain an unapplied membership
-   * change.
-   */
-  private static final int SCANNED_SEGMENTS = 2;
 
   /**
    * Describes the complete replicas on the disk.
@@ -53,49 +49,10 @@ public record Survivor(Path root, String cluster, int firstShards) {
             .setShards(bootstrap.layout(firstShards).count());
     for (int shard = 0; shard < report.getShards(); shard++) {
       if (Files.exists(logOf(shard)) && DataDirectory.quarantine(root, shard).mark() == null) {
-        report.addReplicas(inspect(shard, bootstrap.firstVoters(shard)));
+        report.addReplicas(format.inspect(logOf(shard), shard, bootstrap.firstVoters(shard)));
       }
     }
     return report;
-  }
-
-  private DiskReport.Replica.Builder inspect(int shard, List<String> firstVoters)
-      throws IOException {
-    var replica =
-        DiskReport.Replica.newBuilder().setShard(shard).setIndex(-1).addAllVoters(firstVoters);
-    SnapshotDirectory.latestEntry(logOf(shard).resolve("sm"))
-        .ifPresent(last -> replica.setTerm(last.getTerm()).setIndex(last.getIndex()));
-    Path appliedVoters = logOf(shard).resolve("current").resolve("raft-meta.conf");
-    if (Files.exists(appliedVoters)) {
-      setVoters(replica, LogEntryProto.parseFrom(Files.readAllBytes(appliedVoters)));
-    }
-    List<LogFiles.Segment> segments = new LogFiles(logOf(shard)).segments();
-    for (LogFiles.Segment segment :
-        segments.subList(Math.max(0, segments.size() - SCANNED_SEGMENTS), segments.size())) {
-      for (LogEntryProto entry : LogScan.entries(Files.readAllBytes(segment.file()))) {
-        if (entry.hasStateMachineLogEntry()) {
-          replica.setTimeMillis(StagedShards.timeMillis(BackupReader.encoded(entry)));
-        }
-        if (entry.getIndex() > replica.getIndex()) {
-          setVoters(replica.setTerm(entry.getTerm()).setIndex(entry.getIndex()), entry);
-        }
-      }
-    }
-    return replica;
-  }
-
-  private static void setVoters(DiskReport.Replica.Builder replica, LogEntryProto entry) {
-    if (entry.hasConfigurationEntry()) {
-      replica.clearVoters().clearFormerVoters();
-      entry
-          .getConfigurationEntry()
-          .getPeersList()
-          .forEach(peer -> replica.addVoters(peer.getId().toStringUtf8()));
-      entry
-          .getConfigurationEntry()
-          .getOldPeersList()
-          .forEach(peer -> replica.addFormerVoters(peer.getId().toStringUtf8()));
-    }
   }
 
   /**
@@ -157,29 +114,13 @@ public record Survivor(Path root, String cluster, int firstShards) {
   public void stage(DataDirectory data, RocksStores stores, int shard, StagedShards staged)
       throws IOException {
     Path store = data.store(shard).current();
-    Path snapshots = logOf(shard).resolve("sm");
+    Path directory = logOf(shard);
     boolean isStoreNewer =
-        stores.exists(store)
-            && stores.lastEntry(store).index() >= SnapshotDirectory.latestIndex(snapshots);
-    Path base = isStoreNewer ? store : SnapshotDirectory.latestIn(snapshots);
+        stores.exists(store) && stores.lastEntry(store).index() >= format.snapshotIndex(directory);
+    Path base = isStoreNewer ? store : format.latestSnapshot(directory);
     long next = staged.add(shard, base) + 1;
     // Include entries that this node did not know to be committed: they may have been acknowledged.
-    for (LogFiles.Segment segment : new LogFiles(logOf(shard)).segments()) {
-      boolean isApplied = 0 <= segment.last() && segment.last() < next;
-      byte[] content = isApplied ? new byte[0] : Files.readAllBytes(segment.file());
-      if (segment.first() > next || LogScan.of(content).ending() == LogScan.Ending.DAMAGED) {
-        throw new IOException(
-            ("the log of shard %s is corrupt near entry %s; recover from another surviving node, or"
-                    + " restore a backup")
-                .formatted(shard, next));
-      }
-      for (LogEntryProto entry : LogScan.entries(content)) {
-        if (entry.getIndex() == next && entry.hasStateMachineLogEntry()) {
-          staged.apply(shard, BackupReader.encoded(entry), Long.MAX_VALUE);
-        }
-        next = Math.max(next, entry.getIndex() + 1);
-      }
-    }
+    format.replay(directory, shard, next, entry -> staged.apply(shard, entry, Long.MAX_VALUE));
   }
 
   private BootstrapRecord bootstrap() throws IOException {
@@ -187,7 +128,7 @@ public record Survivor(Path root, String cluster, int firstShards) {
   }
 
   private Path logOf(int shard) {
-    return root.resolve("raft").resolve(RaftGroupHandle.id(cluster, shard).getUuid().toString());
+    return root.resolve("raft").resolve(format.directoryName(cluster, shard));
   }
 
   private Path requestFile() {
