@@ -40,6 +40,7 @@ import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
 import org.apache.ratis.util.ProtoUtils;
 import org.raftbroker.proto.cluster.HealthReport;
 import org.raftbroker.proto.cluster.HealthRequest;
+import org.raftbroker.raft.replica.CatchUpThrottle;
 import org.raftbroker.raft.rpc.RpcServer;
 
 /**
@@ -52,6 +53,7 @@ final class RaftRequestHandler implements RpcServer.Responses {
 
   private final RaftServer server;
   private final CatchUpThrottle pace;
+  private final Predicate<RaftGroupId> isLearner;
   private final Predicate<RaftGroupId> started;
   private final Function<RaftGroupId, TermRecord> terms;
   private final Function<HealthRequest, HealthReport> health;
@@ -73,11 +75,13 @@ final class RaftRequestHandler implements RpcServer.Responses {
   RaftRequestHandler(
       RaftServer server,
       CatchUpThrottle pace,
+      Predicate<RaftGroupId> isLearner,
       Predicate<RaftGroupId> started,
       Function<RaftGroupId, TermRecord> terms,
       Function<HealthRequest, HealthReport> health) {
     this.server = server;
     this.pace = pace;
+    this.isLearner = isLearner;
     this.started = started;
     this.terms = terms;
     this.health = health;
@@ -141,8 +145,8 @@ final class RaftRequestHandler implements RpcServer.Responses {
     AppendEntriesRequestProto request = AppendEntriesRequestProto.parseFrom(in);
     requireSender(from, request.getServerRequest());
     RaftGroupId group = startedGroup(request.getServerRequest());
-    if (request.getEntriesCount() > 0) {
-      pace.awaitEntries(group, bytes.length);
+    if (request.getEntriesCount() > 0 && isLearner.test(group)) {
+      pace.acquire(bytes.length);
     }
     RaftServer.Division division = server.getDivision(group);
     synchronized (lock(division)) {
@@ -192,7 +196,7 @@ final class RaftRequestHandler implements RpcServer.Responses {
 
   private MessageLite install(String from, InstallSnapshotRequestProto request) throws IOException {
     requireSender(from, request.getServerRequest());
-    pace.awaitSnapshot(request.getSerializedSize());
+    pace.acquire(request.getSerializedSize());
     RaftServer.Division division = server.getDivision(startedGroup(request.getServerRequest()));
     synchronized (lock(division)) {
       if (request.getSnapshotChunk().getRequestIndex() == 0) {

@@ -47,6 +47,7 @@ import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.placement.ClusterMap;
 import org.raftbroker.raft.replica.BootstrapRecord;
+import org.raftbroker.raft.replica.CatchUpThrottle;
 import org.raftbroker.raft.replica.DataDirectory;
 import org.raftbroker.raft.replica.ReplicaHealth;
 import org.raftbroker.raft.replica.Scrubber;
@@ -267,9 +268,7 @@ public final class RatisNode implements AutoCloseable {
 
   private RaftServer newServer(Settings settings, PeerCalls calls, RaftProperties properties)
       throws IOException {
-    CatchUpThrottle pace =
-        new CatchUpThrottle(
-            settings.raft.catchUpBytesPerSecond(), group -> has(group, RatisReplica::isArriving));
+    CatchUpThrottle pace = new CatchUpThrottle(settings.raft.catchUpBytesPerSecond());
     RaftTransport.Settings transport =
         new RaftTransport.Settings(
             new InetSocketAddress(settings.bindHost, settings.bindPort),
@@ -278,6 +277,7 @@ public final class RatisNode implements AutoCloseable {
                 new RaftRequestHandler(
                     raft,
                     pace,
+                    group -> has(group, RatisReplica::isArriving),
                     group -> !closing && has(group, replica -> replica.group.isStarted()),
                     group -> replica(group).term,
                     this::health));

@@ -1,16 +1,13 @@
 package org.raftbroker.raft.ratis;
 
-import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
-import java.util.stream.Stream;
 import org.apache.ratis.io.CorruptedFileException;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.protocol.RaftPeer;
@@ -30,13 +27,13 @@ import org.raftbroker.raft.replica.DataDirectory;
 import org.raftbroker.raft.replica.DurableFiles;
 import org.raftbroker.raft.replica.Progress;
 import org.raftbroker.raft.replica.Quarantine;
+import org.raftbroker.raft.replica.ReplicaFiles;
 import org.raftbroker.raft.replica.ReplicaHealth;
 import org.raftbroker.raft.replica.ReplicaProblem;
 import org.raftbroker.raft.replica.Scrubber;
 import org.raftbroker.raft.replica.StoreDirectory;
 import org.raftbroker.raft.retention.ExpiryTask;
 import org.raftbroker.raft.staging.ReplicaCloner;
-import org.raftbroker.raft.staging.StagedReplica;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.storage.rocksdb.RocksStores;
@@ -58,6 +55,7 @@ final class RatisReplica
   private final DataDirectory data;
   final RocksStores stores;
   final StoreDirectory home;
+  private final ReplicaFiles files;
   private volatile @Nullable ApplyListener listener;
   final ReplicaProblem problem;
   final Quarantine quarantine;
@@ -100,6 +98,7 @@ final class RatisReplica
     this.data = data;
     this.stores = stores;
     this.home = data.store(number);
+    this.files = new ReplicaFiles(data, number, logDirectory());
     this.problem = new ReplicaProblem(number);
     this.quarantine = data.quarantine(number);
     this.reader = new GuardedReader(number, problem, this::damaged);
@@ -133,7 +132,7 @@ final class RatisReplica
     listen(observer);
     try {
       if (isBootstrapping() && Files.exists(data.staged(number))) {
-        takeStaged();
+        files.takeStaged();
       }
       Quarantine.Mark mark = quarantine.mark();
       if (mark != null) {
@@ -153,22 +152,8 @@ final class RatisReplica
     }
   }
 
-  /** Replaces any existing data with a {@link StagedReplica}. Safe to retry after a crash. */
-  private void takeStaged() throws IOException {
-    quarantine.lift();
-    DurableFiles.deleteTree(logDirectory());
-    DurableFiles.deleteTree(home.root());
-    if (Files.exists(home.root().resolveSibling("."))) {
-      DurableFiles.sync(home.root().resolveSibling("."));
-    }
-    Files.createDirectories(data.raft());
-    Files.move(data.staged(number), logDirectory(), StandardCopyOption.ATOMIC_MOVE);
-    DurableFiles.sync(data.raft());
-    DurableFiles.sync(data.staging());
-  }
-
   boolean isOnDisk() {
-    return Files.exists(logDirectory()) || Files.exists(home.root());
+    return files.exist();
   }
 
   /** Returns whether this is one of the shard's initial replicas, and has not started yet. */
@@ -267,18 +252,7 @@ final class RatisReplica
    * received.
    */
   long receivedBytes() {
-    return sizeOf(logDirectory().toFile());
-  }
-
-  /**
-   * Returns the total size of a file tree. Unlike {@link Files#walk}, tolerates files that Ratis
-   * moves or deletes concurrently.
-   */
-  private static long sizeOf(File file) {
-    File[] children = file.listFiles();
-    return children == null
-        ? file.length()
-        : Stream.of(children).mapToLong(RatisReplica::sizeOf).sum();
+    return files.logBytes();
   }
 
   private Path logDirectory() {
@@ -342,21 +316,7 @@ final class RatisReplica
    */
   void setAsideFiles(@Nullable Path kept) throws IOException {
     removeGroup();
-    Path where = kept == null ? quarantine.trash() : kept;
-    DurableFiles.deleteTree(where);
-    Files.createDirectories(where);
-    for (Path directory : List.of(logDirectory(), home.root())) {
-      if (Files.exists(directory)) {
-        Files.move(
-            directory, where.resolve(directory.getFileName()), StandardCopyOption.ATOMIC_MOVE);
-      }
-    }
-    if (Files.exists(data.raft())) {
-      DurableFiles.sync(data.raft());
-    }
-    if (kept == null) {
-      DurableFiles.deleteTree(where);
-    }
+    files.setAside(kept);
   }
 
   /**

@@ -111,7 +111,7 @@ public final class ReplicaCloner {
       DurableFiles.deleteTree(data.staged(child));
       return false;
     }
-    // Starting a replica during shutdown would deadlock Ratis. In that case, the child replica
+    // Starting a replica during shutdown would deadlock. In that case, the child replica
     // starts when the node restarts.
     if (!isClosed) {
       node.start(child, split.voters());

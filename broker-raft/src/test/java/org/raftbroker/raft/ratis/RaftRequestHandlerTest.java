@@ -21,6 +21,7 @@ import org.apache.ratis.util.ProtoUtils;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.raftbroker.raft.replica.CatchUpThrottle;
 
 /**
  * Tests two leaders that send entries concurrently. The server only counts its in-flight requests.
@@ -36,7 +37,8 @@ final class RaftRequestHandlerTest {
   private final RaftRequestHandler responses =
       new RaftRequestHandler(
           server(),
-          new CatchUpThrottle(1 << 20, group -> false),
+          new CatchUpThrottle(1 << 20),
+          group -> false,
           group -> started,
           group -> {
             throw new AssertionError("nobody votes");

@@ -1,10 +1,8 @@
-package org.raftbroker.raft.ratis;
+package org.raftbroker.raft.replica;
 
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.LongSupplier;
-import java.util.function.Predicate;
-import org.apache.ratis.protocol.RaftGroupId;
 
 /**
  * Throttles the snapshots and log entries that this node receives for learners. The rate limit is
@@ -12,33 +10,28 @@ import org.apache.ratis.protocol.RaftGroupId;
  * request in flight at a time. Entries for up-to-date replicas are never delayed. Thread-safe;
  * blocks.
  */
-final class CatchUpThrottle {
+public final class CatchUpThrottle {
   private final long bytesPerSecond;
-  private final Predicate<RaftGroupId> isArriving;
+
   private final LongSupplier nanoClock;
 
   // The earliest time at which the rate limit admits more bytes. Guarded by "this".
   private long paidUntilNanos;
 
-  CatchUpThrottle(long bytesPerSecond, Predicate<RaftGroupId> isArriving) {
-    this(bytesPerSecond, isArriving, System::nanoTime);
+  public CatchUpThrottle(long bytesPerSecond) {
+    this(bytesPerSecond, System::nanoTime);
   }
 
-  CatchUpThrottle(long bytesPerSecond, Predicate<RaftGroupId> isArriving, LongSupplier nanoClock) {
+  CatchUpThrottle(long bytesPerSecond, LongSupplier nanoClock) {
     this.bytesPerSecond = bytesPerSecond;
-    this.isArriving = isArriving;
+
     this.nanoClock = nanoClock;
     this.paidUntilNanos = nanoClock.getAsLong();
   }
 
-  void awaitSnapshot(long bytes) {
+  /** Blocks until the rate limit admits the given bytes. */
+  public void acquire(long bytes) {
     LockSupport.parkNanos(nanosToWait(bytes));
-  }
-
-  void awaitEntries(RaftGroupId group, long bytes) {
-    if (isArriving.test(group)) {
-      LockSupport.parkNanos(nanosToWait(bytes));
-    }
   }
 
   /**

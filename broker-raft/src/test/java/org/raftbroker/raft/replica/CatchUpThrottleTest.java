@@ -1,4 +1,4 @@
-package org.raftbroker.raft.ratis;
+package org.raftbroker.raft.replica;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -10,8 +10,7 @@ class CatchUpThrottleTest {
   private static final long BYTES_PER_SECOND = 10_000;
 
   private final AtomicLong nanos = new AtomicLong(Long.MAX_VALUE - 5); // tests overflow
-  private final CatchUpThrottle pace =
-      new CatchUpThrottle(BYTES_PER_SECOND, group -> true, nanos::get);
+  private final CatchUpThrottle pace = new CatchUpThrottle(BYTES_PER_SECOND, nanos::get);
 
   @Test
   void delaysRequestInProportionToPreviouslyAdmittedBytes() {
