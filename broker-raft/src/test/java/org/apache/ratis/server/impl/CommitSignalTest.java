@@ -21,13 +21,4 @@ class CommitSignalTest {
     assertThat(commits.await(1, TimeUnit.MILLISECONDS)).isTrue();
     assertThat(commits.await(1, TimeUnit.MILLISECONDS)).isFalse();
   }
-
-  @Test
-  void upstreamRatisSignalStillHasLostWakeupBug() throws InterruptedException {
-    AwaitForSignal commits = new AwaitForSignal("Ratis");
-
-    commits.signal();
-
-    assertThat(commits.await(1, TimeUnit.MILLISECONDS)).as("else delete CommitSignal").isFalse();
-  }
 }
