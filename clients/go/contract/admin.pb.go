@@ -1168,7 +1168,9 @@ type ClusterDescription struct {
 	// finalization is scheduled.
 	FinalizeAtMillis int64 `protobuf:"varint,10,opt,name=finalize_at_millis,json=finalizeAtMillis,proto3" json:"finalize_at_millis,omitempty"`
 	// The desired shard count. Equal to the current shard count except while shards are being split.
-	TargetShards  int32 `protobuf:"varint,11,opt,name=target_shards,json=targetShards,proto3" json:"target_shards,omitempty"`
+	TargetShards int32 `protobuf:"varint,11,opt,name=target_shards,json=targetShards,proto3" json:"target_shards,omitempty"`
+	// The shard count before the first split.
+	InitialShards int32 `protobuf:"varint,12,opt,name=initial_shards,json=initialShards,proto3" json:"initial_shards,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1280,6 +1282,13 @@ func (x *ClusterDescription) GetTargetShards() int32 {
 	return 0
 }
 
+func (x *ClusterDescription) GetInitialShards() int32 {
+	if x != nil {
+		return x.InitialShards
+	}
+	return 0
+}
+
 type ClusterMember struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Id          string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -1289,8 +1298,10 @@ type ClusterMember struct {
 	Version string `protobuf:"bytes,4,opt,name=version,proto3" json:"version,omitempty"`
 	// The highest feature level that the member's version supports. 0 if the member has never started.
 	SupportedLevel int32 `protobuf:"varint,5,opt,name=supported_level,json=supportedLevel,proto3" json:"supported_level,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The member's availability zone. Empty if it is not configured.
+	Zone          string `protobuf:"bytes,6,opt,name=zone,proto3" json:"zone,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ClusterMember) Reset() {
@@ -1358,11 +1369,20 @@ func (x *ClusterMember) GetSupportedLevel() int32 {
 	return 0
 }
 
+func (x *ClusterMember) GetZone() string {
+	if x != nil {
+		return x.Zone
+	}
+	return ""
+}
+
 type ShardPlacement struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Shard int32                  `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
 	// The members that should hold a replica. The first is the preferred leader.
-	Replicas      []string `protobuf:"bytes,2,rep,name=replicas,proto3" json:"replicas,omitempty"`
+	Replicas []string `protobuf:"bytes,2,rep,name=replicas,proto3" json:"replicas,omitempty"`
+	// The zones that hold so many of these replicas that the shard would lose its quorum if one such zone failed.
+	CriticalZones []string `protobuf:"bytes,3,rep,name=critical_zones,json=criticalZones,proto3" json:"critical_zones,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1411,6 +1431,13 @@ func (x *ShardPlacement) GetReplicas() []string {
 	return nil
 }
 
+func (x *ShardPlacement) GetCriticalZones() []string {
+	if x != nil {
+		return x.CriticalZones
+	}
+	return nil
+}
+
 type ChangeClusterRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to Change:
@@ -1422,6 +1449,7 @@ type ChangeClusterRequest struct {
 	//	*ChangeClusterRequest_Pause
 	//	*ChangeClusterRequest_Finalize
 	//	*ChangeClusterRequest_Split
+	//	*ChangeClusterRequest_Replicas
 	Change        isChangeClusterRequest_Change `protobuf_oneof:"change"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1527,6 +1555,15 @@ func (x *ChangeClusterRequest) GetSplit() int32 {
 	return 0
 }
 
+func (x *ChangeClusterRequest) GetReplicas() int32 {
+	if x != nil {
+		if x, ok := x.Change.(*ChangeClusterRequest_Replicas); ok {
+			return x.Replicas
+		}
+	}
+	return 0
+}
+
 type isChangeClusterRequest_Change interface {
 	isChangeClusterRequest_Change()
 }
@@ -1569,6 +1606,11 @@ type ChangeClusterRequest_Split struct {
 	Split int32 `protobuf:"varint,7,opt,name=split,proto3,oneof"`
 }
 
+type ChangeClusterRequest_Replicas struct {
+	// The new replication factor, from 1 to 7. Requires feature level 3.
+	Replicas int32 `protobuf:"varint,8,opt,name=replicas,proto3,oneof"`
+}
+
 func (*ChangeClusterRequest_Drain) isChangeClusterRequest_Change() {}
 
 func (*ChangeClusterRequest_Activate) isChangeClusterRequest_Change() {}
@@ -1582,6 +1624,8 @@ func (*ChangeClusterRequest_Pause) isChangeClusterRequest_Change() {}
 func (*ChangeClusterRequest_Finalize) isChangeClusterRequest_Change() {}
 
 func (*ChangeClusterRequest_Split) isChangeClusterRequest_Change() {}
+
+func (*ChangeClusterRequest_Replicas) isChangeClusterRequest_Change() {}
 
 type MoveReplica struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6643,7 +6687,7 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\x11started_at_millis\x18\x06 \x01(\x03R\x0fstartedAtMillis\x12.\n" +
 	"\x13behind_since_millis\x18\a \x01(\x03R\x11behindSinceMillis\x12\x18\n" +
 	"\astalled\x18\b \x01(\bR\astalled\"\x18\n" +
-	"\x16DescribeClusterRequest\"\x98\x03\n" +
+	"\x16DescribeClusterRequest\"\xbf\x03\n" +
 	"\x12ClusterDescription\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x03R\aversion\x12\x1a\n" +
 	"\breplicas\x18\x02 \x01(\x05R\breplicas\x12\x16\n" +
@@ -6657,22 +6701,25 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\ftarget_level\x18\t \x01(\x05R\vtargetLevel\x12,\n" +
 	"\x12finalize_at_millis\x18\n" +
 	" \x01(\x03R\x10finalizeAtMillis\x12#\n" +
-	"\rtarget_shards\x18\v \x01(\x05R\ftargetShards\"\x85\x02\n" +
+	"\rtarget_shards\x18\v \x01(\x05R\ftargetShards\x12%\n" +
+	"\x0einitial_shards\x18\f \x01(\x05R\rinitialShards\"\x99\x02\n" +
 	"\rClusterMember\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12!\n" +
 	"\fgrpc_address\x18\x02 \x01(\tR\vgrpcAddress\x127\n" +
 	"\x05state\x18\x03 \x01(\x0e2!.broker.admin.ClusterMember.StateR\x05state\x12\x18\n" +
 	"\aversion\x18\x04 \x01(\tR\aversion\x12'\n" +
-	"\x0fsupported_level\x18\x05 \x01(\x05R\x0esupportedLevel\"E\n" +
+	"\x0fsupported_level\x18\x05 \x01(\x05R\x0esupportedLevel\x12\x12\n" +
+	"\x04zone\x18\x06 \x01(\tR\x04zone\"E\n" +
 	"\x05State\x12\x15\n" +
 	"\x11STATE_UNSPECIFIED\x10\x00\x12\n" +
 	"\n" +
 	"\x06ACTIVE\x10\x01\x12\f\n" +
 	"\bDRAINING\x10\x02\x12\v\n" +
-	"\aLEAVING\x10\x03\"B\n" +
+	"\aLEAVING\x10\x03\"i\n" +
 	"\x0eShardPlacement\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\x05R\x05shard\x12\x1a\n" +
-	"\breplicas\x18\x02 \x03(\tR\breplicas\"\xef\x01\n" +
+	"\breplicas\x18\x02 \x03(\tR\breplicas\x12%\n" +
+	"\x0ecritical_zones\x18\x03 \x03(\tR\rcriticalZones\"\x8d\x02\n" +
 	"\x14ChangeClusterRequest\x12\x16\n" +
 	"\x05drain\x18\x01 \x01(\tH\x00R\x05drain\x12\x1c\n" +
 	"\bactivate\x18\x02 \x01(\tH\x00R\bactivate\x12\x18\n" +
@@ -6680,7 +6727,8 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\x04move\x18\x04 \x01(\v2\x19.broker.admin.MoveReplicaH\x00R\x04move\x12\x16\n" +
 	"\x05pause\x18\x05 \x01(\bH\x00R\x05pause\x12\x1c\n" +
 	"\bfinalize\x18\x06 \x01(\bH\x00R\bfinalize\x12\x16\n" +
-	"\x05split\x18\a \x01(\x05H\x00R\x05splitB\b\n" +
+	"\x05split\x18\a \x01(\x05H\x00R\x05split\x12\x1c\n" +
+	"\breplicas\x18\b \x01(\x05H\x00R\breplicasB\b\n" +
 	"\x06change\"k\n" +
 	"\vMoveReplica\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\x05R\x05shard\x12$\n" +
@@ -7355,6 +7403,7 @@ func file_raftbroker_admin_proto_init() {
 		(*ChangeClusterRequest_Pause)(nil),
 		(*ChangeClusterRequest_Finalize)(nil),
 		(*ChangeClusterRequest_Split)(nil),
+		(*ChangeClusterRequest_Replicas)(nil),
 	}
 	file_raftbroker_admin_proto_msgTypes[18].OneofWrappers = []any{}
 	file_raftbroker_admin_proto_msgTypes[29].OneofWrappers = []any{}

@@ -1,6 +1,5 @@
 package org.raftbroker.storage;
 
-
 /**
  * Reads this replica's applied state. Thread-safe; each call sees a consistent state that is at
  * least as new as the last entry whose {@code onApplied} began before the call. May access the

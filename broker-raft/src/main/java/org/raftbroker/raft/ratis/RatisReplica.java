@@ -1,17 +1,15 @@
 package org.raftbroker.raft.ratis;
 
-import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
-import java.util.stream.Stream;
 import org.apache.ratis.io.CorruptedFileException;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.server.DivisionInfo;
 import org.apache.ratis.server.RaftServer;
@@ -22,6 +20,20 @@ import org.raftbroker.message.HashRange;
 import org.raftbroker.raft.ApplyListener;
 import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.raft.backup.BackupReplica;
+import org.raftbroker.raft.backup.LogReaders;
+import org.raftbroker.raft.replica.BootstrapRecord;
+import org.raftbroker.raft.replica.DataDirectory;
+import org.raftbroker.raft.replica.DurableFiles;
+import org.raftbroker.raft.replica.Progress;
+import org.raftbroker.raft.replica.Quarantine;
+import org.raftbroker.raft.replica.ReplicaFiles;
+import org.raftbroker.raft.replica.ReplicaHealth;
+import org.raftbroker.raft.replica.ReplicaProblem;
+import org.raftbroker.raft.replica.Scrubber;
+import org.raftbroker.raft.replica.StoreDirectory;
+import org.raftbroker.raft.retention.ExpiryTask;
+import org.raftbroker.raft.staging.ReplicaCloner;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.rocksdb.GuardedReader;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
@@ -34,7 +46,8 @@ import org.slf4j.LoggerFactory;
  * state machine and its store. Thread-safe, except that only one thread at a time may start, move
  * or delete the replica.
  */
-final class RatisReplica implements ReplicatedShard.Replica {
+final class RatisReplica
+    implements ReplicatedShard.Replica, ReplicaHealth.Replica, Scrubber.Replica, BackupReplica {
   private static final Logger logger = LoggerFactory.getLogger(RatisReplica.class);
 
   final int number;
@@ -43,6 +56,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
   private final DataDirectory data;
   final RocksStores stores;
   final StoreDirectory home;
+  private final ReplicaFiles files;
   private volatile @Nullable ApplyListener listener;
   final ReplicaProblem problem;
   final Quarantine quarantine;
@@ -55,7 +69,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
   final ReplicaHealth health;
   final ReplicaCloner splits;
   final ExpiryTask removal = new ExpiryTask();
-  final LogReaders logReaders = new LogReaders();
+  private final LogReaders logReaders = new LogReaders();
 
   // Set by the thread that starts the replica, before Ratis reads the log.
   volatile LogFiles logFiles;
@@ -85,12 +99,13 @@ final class RatisReplica implements ReplicatedShard.Replica {
     this.data = data;
     this.stores = stores;
     this.home = data.store(number);
+    this.files = new ReplicaFiles(data, number, logDirectory());
     this.problem = new ReplicaProblem(number);
     this.quarantine = data.quarantine(number);
     this.reader = new GuardedReader(number, problem::text, this::damaged);
     this.progress = new Progress(responses);
     this.log = new RatisLog(this, stampMillis, responses);
-    this.term = data.term(number);
+    this.term = new TermRecord(data.termFile(number));
     this.logFiles = new LogFiles(logDirectory());
     this.health = health.apply(this);
   }
@@ -118,7 +133,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
     listen(observer);
     try {
       if (isBootstrapping() && Files.exists(data.staged(number))) {
-        takeStaged();
+        files.takeStaged();
       }
       Quarantine.Mark mark = quarantine.mark();
       if (mark != null) {
@@ -138,22 +153,8 @@ final class RatisReplica implements ReplicatedShard.Replica {
     }
   }
 
-  /** Replaces any existing data with a {@link StagedReplica}. Safe to retry after a crash. */
-  private void takeStaged() throws IOException {
-    quarantine.lift();
-    SnapshotDirectory.deleteTree(logDirectory());
-    SnapshotDirectory.deleteTree(home.root());
-    if (Files.exists(home.root().resolveSibling("."))) {
-      DurableFiles.sync(home.root().resolveSibling("."));
-    }
-    Files.createDirectories(data.raft());
-    Files.move(data.staged(number), logDirectory(), StandardCopyOption.ATOMIC_MOVE);
-    DurableFiles.sync(data.raft());
-    DurableFiles.sync(data.staging());
-  }
-
   boolean isOnDisk() {
-    return Files.exists(logDirectory()) || Files.exists(home.root());
+    return files.exist();
   }
 
   /** Returns whether this is one of the shard's initial replicas, and has not started yet. */
@@ -199,7 +200,8 @@ final class RatisReplica implements ReplicatedShard.Replica {
     reportServingState();
   }
 
-  void reportServingState() {
+  @Override
+  public void reportServingState() {
     ApplyListener observer = listener;
     if (observer != null) {
       observer.onReplicaChanged(number);
@@ -251,39 +253,25 @@ final class RatisReplica implements ReplicatedShard.Replica {
    * received.
    */
   long receivedBytes() {
-    return sizeOf(logDirectory().toFile());
-  }
-
-  /**
-   * Returns the total size of a file tree. Unlike {@link Files#walk}, tolerates files that Ratis
-   * moves or deletes concurrently.
-   */
-  private static long sizeOf(File file) {
-    File[] children = file.listFiles();
-    return children == null
-        ? file.length()
-        : Stream.of(children).mapToLong(RatisReplica::sizeOf).sum();
+    return files.logBytes();
   }
 
   private Path logDirectory() {
     return data.raft().resolve(group.id.getUuid().toString());
   }
 
-  /** Takes the replica out of service, because its store was found corrupt. Thread-safe. */
-  void damaged(StoreException damage) {
+  @Override
+  public void damaged(StoreException damage) {
     outOfService("shard " + number + " is corrupt", damage);
   }
 
-  /**
-   * Returns the SST files to pass to {@link #verify}. The store may replace these files at any
-   * time.
-   */
-  List<Path> tables() throws IOException {
+  @Override
+  public List<Path> tables() throws IOException {
     return isIntact() ? stores.tables(home.current()) : List.of();
   }
 
-  /** Verifies an SST file, and takes the replica out of service if it is corrupt. */
-  void verify(Path table) {
+  @Override
+  public void verify(Path table) {
     try {
       stores.verify(table);
     } catch (StoreException e) {
@@ -298,7 +286,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
   void outOfService(String what, Throwable cause) {
     problem.report(what, cause);
     reportServingState();
-    if (!ReplicaProblem.isDamage(cause)) {
+    if (!RatisFailures.isDamage(cause)) {
       return;
     }
     try {
@@ -329,21 +317,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
    */
   void setAsideFiles(@Nullable Path kept) throws IOException {
     removeGroup();
-    Path where = kept == null ? quarantine.trash() : kept;
-    SnapshotDirectory.deleteTree(where);
-    Files.createDirectories(where);
-    for (Path directory : List.of(logDirectory(), home.root())) {
-      if (Files.exists(directory)) {
-        Files.move(
-            directory, where.resolve(directory.getFileName()), StandardCopyOption.ATOMIC_MOVE);
-      }
-    }
-    if (Files.exists(data.raft())) {
-      DurableFiles.sync(data.raft());
-    }
-    if (kept == null) {
-      SnapshotDirectory.deleteTree(where);
-    }
+    files.setAside(kept);
   }
 
   /**
@@ -396,7 +370,8 @@ final class RatisReplica implements ReplicatedShard.Replica {
   /**
    * Returns whether the replica is running with intact data. It may still lag behind the leader.
    */
-  boolean isIntact() {
+  @Override
+  public boolean isIntact() {
     return reader.store() != null && problem.text() == null && arrival == null;
   }
 
@@ -474,13 +449,14 @@ final class RatisReplica implements ReplicatedShard.Replica {
   }
 
   /** Returns the index of the last entry in the store, or -1 if there is none. */
-  long appliedIndex() {
+  @Override
+  public long appliedIndex() {
     ShardStateMachine machine = stateMachine;
     return machine == null ? -1 : machine.getLastAppliedTermIndex().getIndex();
   }
 
-  /** Returns whether the apply thread has work. */
-  boolean isApplying() {
+  @Override
+  public boolean isApplying() {
     ShardStateMachine machine = stateMachine;
     return machine != null && (machine.isApplying || appliedIndex() < group.committedIndex());
   }
@@ -512,6 +488,53 @@ final class RatisReplica implements ReplicatedShard.Replica {
       case LISTENER -> ReplicaStatus.Role.LEARNER;
       case UNRECOGNIZED -> ReplicaStatus.Role.STARTING;
     };
+  }
+
+  @Override
+  public int number() {
+    return number;
+  }
+
+  @Override
+  public boolean isLeader() {
+    return group.isLeader();
+  }
+
+  @Override
+  public List<String> voterIds() {
+    return group.voters();
+  }
+
+  @Override
+  public @Nullable RocksShardStore store() {
+    return reader.store();
+  }
+
+  @Override
+  public HashRange range() {
+    return reader.split().range();
+  }
+
+  @Override
+  public LogReaders logReaders() {
+    return logReaders;
+  }
+
+  @Override
+  public @Nullable Log runningLog() {
+    RaftServer.Division division = group.running();
+    return division == null ? null : index -> read(division, index);
+  }
+
+  private static @Nullable LogRecord read(RaftServer.Division division, long index)
+      throws IOException {
+    LogEntryProto entry = division.getRaftLog().get(index);
+    if (entry == null) {
+      return null;
+    }
+    return new LogRecord(
+        entry.hasStateMachineLogEntry() ? RatisLogFormat.encoded(entry) : null,
+        entry.getSerializedSize());
   }
 
   @Nullable ShardStateMachine stateMachine() {
