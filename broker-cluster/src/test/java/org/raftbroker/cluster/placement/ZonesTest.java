@@ -3,6 +3,7 @@ package org.raftbroker.cluster.placement;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
+import java.util.Objects;
 import java.util.Random;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
@@ -71,7 +72,10 @@ class ZonesTest {
   }
 
   private static long usableMembers(ClusterMap map, int perZone) {
-    List<String> zones = map.activeMembers().stream().map(id -> map.member(id).zone()).toList();
+    List<String> zones =
+        map.activeMembers().stream()
+            .map(id -> Objects.requireNonNull(map.member(id)).zone())
+            .toList();
     return zones.stream()
         .distinct()
         .mapToLong(zone -> zones.stream().filter(zone::equals).limit(perZone).count())

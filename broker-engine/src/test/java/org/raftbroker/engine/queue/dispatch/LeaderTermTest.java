@@ -9,6 +9,7 @@ import com.google.protobuf.ByteString;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -29,7 +30,7 @@ final class LeaderTermTest {
 
   LeaderTermTest(@TempDir Path directory) {
     leader = new TestShard(directory);
-    term = LeaderTerm.begin(leader.shard, leader, leader.timer);
+    term = Objects.requireNonNull(LeaderTerm.begin(leader.shard, leader, leader.timer));
     term.onEnd(reason -> events.add("ended"));
   }
 
