@@ -370,8 +370,8 @@ def grow(installation):
 
 def start_databases():
     """Starts Cassandra and PostgreSQL beside the control plane, and gives them the Services that the page names."""
-    java = f"java -cp '{ROOT}/testing/servers/target/classes:{ROOT}/testing/servers/target/lib/*' org.raftbroker.localservers"
-    shell(f"{java}.LocalPostgres --dir $STATE/postgres --port 5432 && {java}.LocalCassandra --dir $STATE/cassandra --detach")
+    java = f"java -cp '{ROOT}/testing/servers/target/classes:{ROOT}/testing/servers/target/lib/*' org.raftbroker.localservers.Launcher"
+    shell(f"{java} start-postgres $STATE/postgres 5432 && {java} start-cassandra $STATE/cassandra 9042 7000")
     shell("kubectl create namespace databases && sysctl --write net.ipv4.conf.hub.route_localnet=1")
     for name, port in (("cassandra", 9042), ("postgres", 5432)):
         # They accept connections only from and to 127.0.0.1.
