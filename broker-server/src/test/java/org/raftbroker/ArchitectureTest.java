@@ -127,7 +127,25 @@ final class ArchitectureTest {
 
   @ArchTest
   static final ArchRule bootstrap =
-      mayDependOn("cluster.bootstrap", PROTOBUF, "org.raftbroker.proto.cluster");
+      mayDependOn(
+          "cluster.bootstrap", ours("cluster.metadata"), PROTOBUF, "org.raftbroker.proto.cluster");
+
+  @ArchTest static final ArchRule clock = mayDependOn("cluster.clock");
+
+  @ArchTest
+  static final ArchRule leadership =
+      mayDependOn("cluster.leadership", PROTOBUF, "org.raftbroker.proto.cluster");
+
+  @ArchTest
+  static final ArchRule reconciliation = mayDependOn("cluster.replica", ours("cluster.leadership"));
+
+  @ArchTest
+  static final ArchRule split =
+      mayDependOn(
+          "cluster.split",
+          ours("cluster.metadata"),
+          ours("cluster.leadership"),
+          ours("cluster.replica"));
 
   // --- broker-raft
 
@@ -140,8 +158,7 @@ final class ArchitectureTest {
           "raft.command", ours("storage"), ours("group"), ours("retention"), PROTOBUF, LOG_FORMAT);
 
   @ArchTest
-  static final ArchRule health =
-      mayDependOn("raft.health", PROTOBUF, LOGGING, "org.raftbroker.proto.cluster");
+  static final ArchRule health = mayDependOn("raft.health", ours("cluster.leadership"), LOGGING);
 
   @ArchTest static final ArchRule rpc = mayDependOn("raft.rpc", LOGGING, "javax.net.ssl..");
 
@@ -262,6 +279,7 @@ final class ArchitectureTest {
   static final ArchRule replica =
       mayDependOn(
           "raft.replica",
+          ours("cluster.leadership"),
           ours("raft"),
           ours("raft.health"),
           ours("storage"),
@@ -302,9 +320,25 @@ final class ArchitectureTest {
           "raft.retention", ours("raft"), ours("raft.command"), ours("retention"), ours("storage"));
 
   @ArchTest
+  static final ArchRule control =
+      mayDependOn(
+          "raft.control",
+          ours("cluster.."),
+          ours("raft"),
+          ours("raft.backup"),
+          ours("raft.health"),
+          ours("raft.replica"),
+          ours("raft.retention"),
+          ours("raft.staging"),
+          ours("storage"),
+          ours("storage.rocksdb"),
+          LOGGING);
+
+  @ArchTest
   static final ArchRule ratis =
       mayDependOn(
           "raft.ratis",
+          ours("raft.control"),
           ours("raft.backup"),
           ours("raft.replica"),
           ours("raft.retention"),

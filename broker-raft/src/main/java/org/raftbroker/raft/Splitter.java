@@ -16,12 +16,6 @@ import org.raftbroker.storage.SplitState;
  * non-blocking.
  */
 public record Splitter(ReplicatedShard shard, Shards shards) {
-  /** Returns whether this shard must be split next in order to reach {@code targetShards}. */
-  public boolean isNext(int targetShards) {
-    Layout layout = shards.layout();
-    return layout.count() < targetShards
-        && layout.parentOf(layout.count()).number() == shard.number();
-  }
 
   /**
    * Proposes the split if this shard is next and the child of the previous split is running.

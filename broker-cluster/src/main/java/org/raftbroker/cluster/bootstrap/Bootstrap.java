@@ -11,6 +11,10 @@ import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.cluster.metadata.ClusterMap;
+import org.raftbroker.cluster.metadata.ClusterMember;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
 import org.raftbroker.proto.cluster.BootstrapResponse;
 
 /**
@@ -146,5 +150,26 @@ public final class Bootstrap {
     return own.equals(other)
         ? Optional.empty()
         : Optional.of("%s is %s there and %s here".formatted(name, other, own));
+  }
+
+  /**
+   * Returns the map with a node's current addresses, disk and version.
+   *
+   * @param diskClusterId the cluster ID on the node's disk; empty if the node is joining
+   * @throws BrokerException if the disk belongs to another cluster, or the cluster has no ID yet
+   */
+  public static ClusterMap register(ClusterMap map, ClusterMember self, String diskClusterId) {
+    String clusterId = map.id().isEmpty() ? diskClusterId : map.id();
+    if (clusterId.isEmpty()) {
+      throw new BrokerException(Reason.CONFLICT, "none of the initial members has registered yet");
+    }
+    if (!diskClusterId.isEmpty() && !diskClusterId.equals(clusterId)) {
+      throw new BrokerException(
+          Reason.NOT_A_PEER,
+          "the peer belongs to cluster %s, but this disk belongs to cluster %s"
+              .formatted(clusterId, diskClusterId));
+    }
+    ClusterMember known = map.member(self.id());
+    return map.withId(clusterId).withMember(known == null ? self : self.withState(known.state()));
   }
 }

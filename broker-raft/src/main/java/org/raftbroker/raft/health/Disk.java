@@ -11,6 +11,7 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.cluster.leadership.Health;
 import org.raftbroker.time.BackgroundTask;
 import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
@@ -92,7 +93,7 @@ public final class Disk implements AutoCloseable {
   private void measure(long millisSinceLast) throws IOException {
     freeBytes = store.getUsableSpace();
     long reserveBytes = budget.reserveBytes();
-    boolean low = freeBytes < (isLow ? DiskBudget.resumeBytes(reserveBytes) : reserveBytes);
+    boolean low = freeBytes < (isLow ? Health.resumeBytes(reserveBytes) : reserveBytes);
     if (low != isLow) {
       isLow = low;
       log.atLevel(low ? Level.WARN : Level.INFO)

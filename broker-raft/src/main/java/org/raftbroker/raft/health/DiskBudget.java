@@ -33,14 +33,6 @@ public record DiskBudget(long totalBytes, long reserveBytes) {
   }
 
   /**
-   * Returns the free space at which a disk is no longer considered low. This threshold is above the
-   * reserve, to prevent flapping.
-   */
-  static long resumeBytes(long reserveBytes) {
-    return reserveBytes + reserveBytes / 8;
-  }
-
-  /**
    * Returns the maximum size of a shard's log between snapshots. The same limit applies to the
    * shard's journal.
    */

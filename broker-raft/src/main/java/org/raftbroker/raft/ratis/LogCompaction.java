@@ -1,6 +1,7 @@
 package org.raftbroker.raft.ratis;
 
 import java.io.IOException;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.raftlog.RaftLog;
@@ -136,7 +137,11 @@ final class LogCompaction {
   }
 
   private long followerLag() {
-    return replica.group.largestLag(id -> !replica.health.holdsBack(id));
+    return replica.lagByFollower().entrySet().stream()
+        .filter(lag -> !replica.health.holdsBack(lag.getKey()))
+        .mapToLong(Map.Entry::getValue)
+        .max()
+        .orElse(0);
   }
 
   private void snapshot(ShardStateMachine machine, RaftConfig config) throws IOException {

@@ -27,8 +27,8 @@ import org.apache.ratis.statemachine.SnapshotInfo;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.apache.ratis.util.LifeCycle;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.cluster.leadership.Health;
 import org.raftbroker.proto.cluster.HealthReport;
-import org.raftbroker.raft.health.Health;
 import org.raftbroker.raft.ratis.SnapshotDirectory.VerifiedSnapshot;
 import org.raftbroker.raft.replica.ReplicaHealth;
 import org.raftbroker.raft.rpc.RpcConnection;
@@ -98,7 +98,9 @@ final class LogSender extends LogAppenderBase {
           } else if (isReportDue()) {
             sendNext(true);
           }
-          askForHealth();
+          if (isHealthPollDue()) {
+            askForHealth();
+          }
         } catch (IOException | RuntimeException e) {
           failed(e);
         }
@@ -119,14 +121,15 @@ final class LogSender extends LogAppenderBase {
   }
 
   /**
-   * Polls the follower's health if a poll is due. Polls are more frequent while entries are filling
-   * the follower's disk.
+   * Returns whether to poll the follower's health. Polls are more frequent while entries are
+   * filling the follower's disk.
    */
-  private void askForHealth() throws IOException {
+  private boolean isHealthPollDue() {
     long period = lastWrittenNanos - askedNanos > 0 ? BUSY_HEALTH_NANOS : IDLE_HEALTH_NANOS;
-    if (System.nanoTime() - askedNanos < period) {
-      return;
-    }
+    return System.nanoTime() - askedNanos >= period;
+  }
+
+  private void askForHealth() throws IOException {
     String follower = getFollowerId().toString();
     // Bypasses call(), because this response does not prove that the follower's replica is running.
     byte[] response =
@@ -134,7 +137,11 @@ final class LogSender extends LogAppenderBase {
             .call(RaftMethod.HEALTH.number, health().request(follower).toByteArray(), () -> {});
     askedNanos = System.nanoTime();
     Health reported = Health.of(HealthReport.parseFrom(response));
-    health().heard(follower, reported);
+    health()
+        .heard(
+            follower,
+            reported,
+            shouldInstallSnapshot() instanceof VerifiedSnapshot needed ? needed.bytes() : 0);
     followerFreeBytes = reported.freeBytes();
     isHeldBack = health().holdsBack(follower);
   }
@@ -158,6 +165,9 @@ final class LogSender extends LogAppenderBase {
   }
 
   private void sendNext(boolean heartbeat) throws IOException {
+    if (!isHeldBack && shouldInstallSnapshot() != null) {
+      askForHealth(); // holds the follower back if the snapshot does not fit
+    }
     SnapshotInfo snapshot = isHeldBack ? snapshotThatFits() : shouldInstallSnapshot();
     if (snapshot != null) {
       install(snapshot);

@@ -4,7 +4,6 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.protocol.RaftPeerId;
-import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.raftbroker.raft.rpc.RpcConnection;
 import org.raftbroker.tls.NodeCredentials;
 
@@ -22,13 +21,13 @@ record PeerCalls(RaftPeers peers, NodeCredentials credentials) {
    * Calls a node over a new connection. Intended for infrequent calls. A rejection is thrown as an
    * {@link IOException}.
    */
-  byte[] ask(RaftPeerId id, RaftMethod method, MessageLite request, long timeoutMillis)
+  byte[] ask(RaftPeerId id, RaftMethod method, byte[] request, long timeoutMillis)
       throws IOException {
     long begin = System.nanoTime();
     try (RpcConnection connection = connect(id)) {
       return connection.call(
           method.number,
-          request.toByteArray(),
+          request,
           () -> {
             if (System.nanoTime() - begin > timeoutMillis * 1_000_000) {
               throw new UncheckedIOException(

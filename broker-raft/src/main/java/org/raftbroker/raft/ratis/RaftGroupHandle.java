@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.io.IOException;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -12,7 +13,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
-import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.proto.RaftProtos.ServerRpcProto;
 import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
@@ -35,12 +36,13 @@ import org.apache.ratis.util.ProtoUtils;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
+import org.raftbroker.raft.control.RaftMember;
 
 /**
  * A handle to a shard's Raft group in the local Ratis server. Issues requests to Ratis, and exposes
  * its view of the leader, voters and followers. Thread-safe.
  */
-final class RaftGroupHandle {
+final class RaftGroupHandle implements RaftMember {
   /**
    * The leadership transfer timeout. If no other replica has taken over by then, the old leader
    * resumes.
@@ -96,8 +98,8 @@ final class RaftGroupHandle {
     started = true;
   }
 
-  /** Stops the local member of the group, if any, and keeps its files. */
-  void remove() {
+  @Override
+  public void remove() {
     started = false;
     if (exists()) {
       server
@@ -113,13 +115,13 @@ final class RaftGroupHandle {
     return started;
   }
 
-  /** Returns whether the Raft group exists in the Ratis server, even if the group is closed. */
-  boolean exists() {
+  @Override
+  public boolean exists() {
     return division() != null;
   }
 
-  /** Returns whether Ratis closed the group, as it does after an error. */
-  boolean isClosed() {
+  @Override
+  public boolean isClosed() {
     RaftServer.Division division = division();
     if (division == null) {
       return false;
@@ -148,29 +150,27 @@ final class RaftGroupHandle {
     return division != null && division.getInfo().isLeaderReady();
   }
 
-  /** Returns whether this node was elected, even if it accepts no entries yet. */
-  boolean isLeader() {
+  @Override
+  public boolean isLeader() {
     RaftServer.Division division = running();
     return division != null && division.getInfo().isLeader();
   }
 
-  @Nullable String leaderId() {
+  @Override
+  public @Nullable String leaderId() {
     RaftServer.Division division = running();
     RaftPeerId leader = division == null ? null : division.getInfo().getLeaderId();
     return leader == null ? null : leader.toString();
   }
 
-  /** Returns the commit index known to this node, or -1 before the first commit. */
-  long committedIndex() {
+  @Override
+  public long committedIndex() {
     RaftServer.Division division = running();
     return division == null ? -1 : division.getRaftLog().getLastCommittedIndex();
   }
 
-  /**
-   * Returns the voters known to this node, sorted by ID, or an empty list if there is no local
-   * replica.
-   */
-  List<String> voters() {
+  @Override
+  public List<String> voters() {
     RaftServer.Division division = division();
     return division == null
         ? List.of()
@@ -208,13 +208,8 @@ final class RaftGroupHandle {
     return reply.getMessage();
   }
 
-  /**
-   * Transfers leadership to another replica.
-   *
-   * @param toMemberId the successor, or null to choose the follower that responded most recently
-   * @return the new leader's ID; fails with {@link Reason#TRANSFER_FAILED}
-   */
-  CompletableFuture<String> transferLeadership(@Nullable String toMemberId) {
+  @Override
+  public CompletableFuture<String> transferLeadership(@Nullable String toMemberId) {
     if (!leads()) {
       String leader = leaderId();
       return rejected(
@@ -277,11 +272,8 @@ final class RaftGroupHandle {
     return new BrokerException(Reason.TRANSFER_FAILED, why);
   }
 
-  /**
-   * Gives up leadership, even during a membership change. Blocks for at most a few seconds. The
-   * attempt may fail, so callers must check the leader afterwards.
-   */
-  void stepDown() throws IOException {
+  @Override
+  public void stepDown() throws IOException {
     if (handOver(mostResponsiveFollower())) {
       return;
     }
@@ -325,17 +317,25 @@ final class RaftGroupHandle {
         .orElse(null);
   }
 
-  /** Returns whether a follower has responded recently. Valid only on the leader. */
-  boolean hasContactWith(String memberId) {
-    return followers().stream().anyMatch(f -> id(f).equals(memberId) && hasLeaderContact(f));
-  }
-
   private static boolean hasLeaderContact(ServerRpcProto follower) {
     return follower.getLastRpcElapsedTimeMs() < CONTACT_TIMEOUT_MILLIS;
   }
 
-  /** Returns how many committed entries a follower lacks, as far as the leader knows. */
-  long lag(String memberId) {
+  @Override
+  public Map<String, Long> lagByFollower() {
+    return followers().stream()
+        .filter(RaftGroupHandle::hasLeaderContact)
+        .map(RaftGroupHandle::id)
+        .distinct()
+        .collect(Collectors.toMap(id -> id, this::lag));
+  }
+
+  @Override
+  public boolean isRunning() {
+    return running() != null;
+  }
+
+  private long lag(String memberId) {
     RaftServer.Division division = running();
     return division == null
         ? Long.MAX_VALUE
@@ -344,18 +344,6 @@ final class RaftGroupHandle {
             .mapToLong(info -> committedIndex() - info.getCommitIndex())
             .findFirst()
             .orElse(Long.MAX_VALUE);
-  }
-
-  /**
-   * Returns the largest {@link #lag} of any responsive follower that matches the predicate, or 0 if
-   * there is no such follower.
-   */
-  long largestLag(Predicate<String> among) {
-    return followers().stream()
-        .filter(follower -> hasLeaderContact(follower) && among.test(id(follower)))
-        .mapToLong(follower -> lag(id(follower)))
-        .max()
-        .orElse(0);
   }
 
   private List<ServerRpcProto> followers() {

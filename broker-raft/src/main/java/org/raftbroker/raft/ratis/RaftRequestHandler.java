@@ -4,8 +4,10 @@ import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.util.Collections;
 import java.util.Map;
+import java.util.Set;
 import java.util.WeakHashMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -13,6 +15,7 @@ import java.util.function.Function;
 import java.util.function.Predicate;
 import org.apache.ratis.client.impl.ClientProtoUtils;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto.AppendResult;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
 import org.apache.ratis.proto.RaftProtos.RaftGroupIdProto;
@@ -58,6 +61,7 @@ final class RaftRequestHandler implements RpcServer.Responses {
   private final Function<RaftGroupId, TermRecord> terms;
   private final Function<HealthRequest, HealthReport> health;
   private final ClientId clientId = ClientId.randomId();
+  private final Set<RaftGroupId> installing = ConcurrentHashMap.newKeySet();
 
   /**
    * One lock per running group, which serializes log writes and snapshot installations. A request
@@ -150,7 +154,13 @@ final class RaftRequestHandler implements RpcServer.Responses {
     }
     RaftServer.Division division = server.getDivision(group);
     synchronized (lock(division)) {
-      return written(division, server.appendEntriesAsync(request));
+      AppendEntriesReplyProto reply = written(division, server.appendEntriesAsync(request));
+      if (reply.getResult() != AppendResult.NOT_LEADER && installing.remove(group)) {
+        // The leader has stopped sending the snapshot. A partial copy could leave no room for the
+        // next attempt.
+        SnapshotDirectory.deleteInterrupted(division.getRaftStorage());
+      }
+      return reply;
     }
   }
 
@@ -175,7 +185,7 @@ final class RaftRequestHandler implements RpcServer.Responses {
    * leaves some writes pending, so the leader would otherwise wait forever and send nothing to the
    * restarted replica.
    */
-  private static MessageLite written(
+  private static AppendEntriesReplyProto written(
       RaftServer.Division division, CompletableFuture<AppendEntriesReplyProto> reply)
       throws IOException {
     while (true) {
@@ -202,6 +212,7 @@ final class RaftRequestHandler implements RpcServer.Responses {
       if (request.getSnapshotChunk().getRequestIndex() == 0) {
         SnapshotDirectory.deleteInterrupted(division.getRaftStorage());
       }
+      installing.add(division.getMemberId().getGroupId());
       return server.installSnapshot(request);
     }
   }

@@ -138,7 +138,7 @@ final class RaftTransport implements RaftServerRpc {
   private byte[] ask(RaftRpcRequestProto header, RaftMethod method, MessageLite request)
       throws IOException {
     RaftPeerId peer = RaftPeerId.valueOf(header.getReplyId());
-    return settings.calls.ask(peer, method, request, TIMEOUT_MILLIS);
+    return settings.calls.ask(peer, method, request.toByteArray(), TIMEOUT_MILLIS);
   }
 
   @Override

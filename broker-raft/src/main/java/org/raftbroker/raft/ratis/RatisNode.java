@@ -14,13 +14,11 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
-import java.util.stream.Collectors;
 import org.apache.ratis.conf.RaftProperties;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.RaftPeerId;
@@ -28,6 +26,8 @@ import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.RaftServerConfigKeys;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.metadata.ClusterMap;
+import org.raftbroker.cluster.replica.RaftMembership;
+import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Layout;
 import org.raftbroker.proto.cluster.HealthReport;
 import org.raftbroker.proto.cluster.HealthRequest;
@@ -46,10 +46,11 @@ import org.raftbroker.raft.SharedArchive;
 import org.raftbroker.raft.backup.BackupReader;
 import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.raft.command.Entry;
+import org.raftbroker.raft.control.ManagedReplica;
+import org.raftbroker.raft.control.ShardMaintenance;
 import org.raftbroker.raft.replica.BootstrapRecord;
 import org.raftbroker.raft.replica.CatchUpThrottle;
 import org.raftbroker.raft.replica.DataDirectory;
-import org.raftbroker.raft.replica.ReplicaHealth;
 import org.raftbroker.raft.replica.Scrubber;
 import org.raftbroker.raft.staging.ReplicaCloner;
 import org.raftbroker.storage.rocksdb.RocksStores;
@@ -67,8 +68,6 @@ import org.slf4j.LoggerFactory;
 public final class RatisNode implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(RatisNode.class);
 
-  private static final Duration HAND_OVER_TIMEOUT = Duration.ofSeconds(3);
-
   private final DataDirectory data;
   private final BootstrapRecord bootstrap;
   private final RaftPeers peers;
@@ -76,7 +75,8 @@ public final class RatisNode implements AutoCloseable {
   private final RaftServer server;
   private final Scheduler timer;
   private final Scheduler diskReads;
-  private final ExecutorService responses = Executors.newFixedThreadPool(2, daemon("raft-answers"));
+  private final ExecutorService responses =
+      Executors.newFixedThreadPool(2, ShardMaintenance.daemon("raft-answers"));
   private final List<RatisReplica> replicas = new CopyOnWriteArrayList<>();
   private final Map<RaftGroupId, RatisReplica> replicaByGroup = new ConcurrentHashMap<>();
   private final ReplicatedShards shards;
@@ -152,6 +152,7 @@ public final class RatisNode implements AutoCloseable {
     this.firstElection = new FirstElection(settings.selfId, otherNodes);
     this.splits =
         new ReplicaCloner(data, stores, new RatisLogFormat(), settings.selfId, new OwnShards());
+    var host = new ManagedReplica.Host(settings.selfId, data, stores, splits, shared.stallMillis());
     this.shards =
         new ReplicatedShards(
             layout,
@@ -159,24 +160,10 @@ public final class RatisNode implements AutoCloseable {
               RaftSettings.divideMemory(
                   properties, settings.raft, layout.atLeast(number + 1).range(number).modulus());
               RaftGroupHandle group = new RaftGroupHandle(settings.cluster, number, server);
-              RatisReplica replica =
-                  new RatisReplica(
-                      group,
-                      new Voters(group.id, calls, () -> likelyReplicas(number)),
-                      data,
-                      bootstrap,
-                      peers,
-                      stores,
-                      stampMillis,
-                      responses,
-                      splits,
-                      self ->
-                          new ReplicaHealth(
-                              settings.selfId,
-                              self,
-                              data.diskMonitor(),
-                              shared.stallMillis(),
-                              Leadership.PERIOD_MILLIS));
+              RatisVoters voters =
+                  new RatisVoters(
+                      group, calls, () -> likelyReplicas(number), new AtomicReference<>(""));
+              RatisReplica replica = new RatisReplica(host, group, voters, stampMillis, responses);
               replicas.add(replica);
               replicaByGroup.put(group.id, replica);
               return new ReplicatedShard(number, replica.log, replica.reader, replica, shared);
@@ -184,7 +171,14 @@ public final class RatisNode implements AutoCloseable {
 
     this.maintenance =
         new ShardMaintenance(
-            shared, settings.raft, data.diskMonitor(), replicas, shards, this::mapToFollow);
+            shared,
+            count ->
+                settings.raft.within(
+                    data.budget().logBytes(count),
+                    RaftSettings.snapshotEveryEntries(settings.raft, count)),
+            replicas,
+            shards,
+            this::mapToFollow);
 
     this.backups = new BackupReader(data, stores, replicas, shards, clockMillis, scheduler);
     this.scrub =
@@ -222,12 +216,17 @@ public final class RatisNode implements AutoCloseable {
 
     @Override
     public boolean isLearner(int shard) {
-      return replicas.get(shard).isArriving();
+      return replicas.get(shard).isLearner();
     }
 
     @Override
     public boolean leads(int shard) {
-      return replicas.get(shard).log.leads();
+      return replicas.get(shard).leads();
+    }
+
+    @Override
+    public boolean isBefore(HashRange parent) {
+      return replicas.get(parent.number()).isBefore(parent);
     }
 
     @Override
@@ -263,7 +262,10 @@ public final class RatisNode implements AutoCloseable {
 
   private HealthReport health(HealthRequest request) {
     ReplicatedShard shard = Shards.get(shards.all(), request.getShard());
-    return replicas.get(shard.number()).health.response(request, shard.reachesLeader());
+    RatisReplica replica = replicas.get(shard.number());
+    return request.hasLeader()
+        ? replica.health.response(request, shard.reachesLeader())
+        : HealthReport.newBuilder().setReplicaBytes(replica.copyBytes()).build();
   }
 
   private RaftServer newServer(Settings settings, PeerCalls calls, RaftProperties properties)
@@ -277,7 +279,7 @@ public final class RatisNode implements AutoCloseable {
                 new RaftRequestHandler(
                     raft,
                     pace,
-                    group -> has(group, RatisReplica::isArriving),
+                    group -> has(group, RatisReplica::isLearner),
                     group -> !closing && has(group, replica -> replica.group.isStarted()),
                     group -> replica(group).term,
                     this::health));
@@ -421,12 +423,8 @@ public final class RatisNode implements AutoCloseable {
    * @return null if a membership change is in progress or the voters cannot be determined
    */
   public @Nullable Set<String> settledVoters(int shard) {
-    Voters.Known known = replicas.get(shard).voters.ask(null);
-    return known == null || known.isChanging()
-        ? null
-        : known.voters().stream()
-            .map(voter -> voter.getId().toString())
-            .collect(Collectors.toSet());
+    RaftMembership group = replicas.get(shard).queryGroup();
+    return group == null || group.isChanging() ? null : Set.copyOf(group.voters());
   }
 
   public ReplicatedShards shards() {
@@ -451,27 +449,9 @@ public final class RatisNode implements AutoCloseable {
                 new IllegalArgumentException("unknown shard " + shard));
   }
 
-  /**
-   * Transfers leadership of every shard that this node leads to another replica, and stops
-   * requesting leadership. Returns after a few seconds at most.
-   */
+  /** See {@link ShardMaintenance#handOver}. */
   public void handOver() {
-    maintenance.stopAskingForLeadership();
-    List<CompletableFuture<String>> transfers =
-        replicas.stream()
-            .filter(replica -> replica.log.leads() && replica.group.voters().size() > 1)
-            .map(replica -> replica.transferLeadership(null))
-            .toList();
-    try {
-      CompletableFuture.allOf(transfers.toArray(CompletableFuture[]::new))
-          .get(HAND_OVER_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
-    } catch (ExecutionException | TimeoutException e) {
-      log.atWarn()
-          .addKeyValue("why", e.getCause() == null ? "timed out" : e.getCause().getMessage())
-          .log("leadership of some shards was not transferred; they will elect a new leader");
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+    maintenance.handOver();
   }
 
   /** Stops accepting publishes, and waits for in-flight publishes. */
@@ -500,13 +480,5 @@ public final class RatisNode implements AutoCloseable {
     diskReads.close();
     responses.shutdown();
     data.close();
-  }
-
-  static ThreadFactory daemon(String name) {
-    return task -> {
-      Thread thread = new Thread(task, name);
-      thread.setDaemon(true);
-      return thread;
-    };
   }
 }

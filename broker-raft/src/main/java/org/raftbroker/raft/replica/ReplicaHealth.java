@@ -6,12 +6,12 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.cluster.leadership.Health;
+import org.raftbroker.cluster.leadership.ShardHealth;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.proto.cluster.HealthReport;
 import org.raftbroker.proto.cluster.HealthRequest;
 import org.raftbroker.raft.health.Disk;
-import org.raftbroker.raft.health.Health;
-import org.raftbroker.raft.health.ShardHealth;
 import org.raftbroker.raft.health.StallTimer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -51,12 +51,16 @@ public final class ReplicaHealth {
   private volatile boolean yieldsLeadership;
   private volatile ShardHealth shard;
 
+  private volatile boolean isHeldBack;
   private volatile boolean wantsToLead;
   private volatile boolean heartbeatsSuspended;
 
   /** The monitored replica. No method may block. */
   public interface Replica {
     int number();
+
+    /** Returns whether the replica has started and has not failed since. */
+    boolean isStarted();
 
     /** Returns whether the replica is running with intact data. */
     boolean isIntact();
@@ -75,7 +79,7 @@ public final class ReplicaHealth {
     void reportServingState();
   }
 
-  private record Report(Health health, long receivedNanos) {}
+  private record Report(Health health, long receivedNanos, boolean isSnapshotTooLarge) {}
 
   public ReplicaHealth(
       String selfId, Replica replica, Disk disk, long stallLimitMillis, long checkPeriodMillis) {
@@ -97,6 +101,9 @@ public final class ReplicaHealth {
     disk.report(writing);
     stallMillis = replica.isIntact() ? Math.max(writing.millis(), applying.millis()) : 0;
     boolean isLeader = replica.isLeader();
+    if (!replica.isStarted()) {
+      isHeldBack = false;
+    }
     if (isLeader || !replica.isIntact()) {
       fromLeader = HealthRequest.getDefaultInstance();
     }
@@ -120,7 +127,7 @@ public final class ReplicaHealth {
           : "has not applied an entry for several seconds";
     }
     if (leader.getHeldBack()) {
-      return "is not receiving entries because this node's disk is nearly full; free some space";
+      return "is not receiving entries because this node's disk is nearly full or has no room for a snapshot; free some space";
     }
     return leader.hasLeader() && Health.of(leader.getLeader()).isMuchFasterThan(slowMillis())
         ? "has a much slower disk than its leader"
@@ -159,7 +166,8 @@ public final class ReplicaHealth {
         disk.isLow(),
         Math.max(stallMillis, disk.typicalMillis()),
         reachesLeader,
-        wantsToLead);
+        wantsToLead,
+        !replica.isIntact());
   }
 
   /** See {@link ShardHealth#slowMillis}. */
@@ -187,29 +195,34 @@ public final class ReplicaHealth {
   /** Responds to the leader's health request. */
   public HealthReport response(HealthRequest request, boolean reachesLeader) {
     fromLeader = request;
+    isHeldBack = request.getHeldBack();
     return own(reachesLeader).toProto();
   }
 
-  /** Records a follower's health report. */
-  public void heard(String followerId, Health health) {
-    reportByFollower.put(followerId, new Report(health, System.nanoTime()));
+  /** Records a follower's health report, and the size of the snapshot that it needs, or 0. */
+  public void heard(String followerId, Health health, long snapshotBytes) {
+    reportByFollower.put(
+        followerId, new Report(health, System.nanoTime(), snapshotBytes > health.freeBytes()));
     update();
   }
 
-  /**
-   * Returns whether all voters have recently reported enough free disk space. Valid only on the
-   * leader.
-   */
-  public boolean areAllVotersHealthy() {
-    ShardHealth known = shard;
-    return known.followers().size() + 1 == known.voters()
-        && !known.leader().isLow()
-        && known.followers().values().stream().noneMatch(Health::isLow);
+  /** Returns the result of the last check. Only a leader knows the health of other replicas. */
+  public ShardHealth shard() {
+    return shard;
   }
 
-  /** See {@link ShardHealth#holdsBack}. */
+  /** Returns whether the leader has paused replication because this disk lacks space. */
+  public boolean isHeldBack() {
+    return isHeldBack;
+  }
+
+  /**
+   * Returns whether a follower lacks the disk space for new entries, or for the snapshot that it
+   * needs.
+   */
   public boolean holdsBack(String followerId) {
-    return shard.holdsBack(followerId);
+    Report report = reportByFollower.get(followerId);
+    return shard.holdsBack(followerId) || (report != null && report.isSnapshotTooLarge);
   }
 
   /** Returns the error for publishes if the shard's disks are full, or null otherwise. */

@@ -5,6 +5,7 @@ import java.io.UncheckedIOException;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.raftbroker.message.HashRange;
+import org.raftbroker.message.Layout;
 import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.raft.command.Entry;
@@ -46,6 +47,9 @@ public final class ReplicaCloner {
     boolean isLearner(int shard);
 
     boolean leads(int shard);
+
+    /** Returns whether the node has an intact replica that has not split the given range yet. */
+    boolean isBefore(HashRange parent);
 
     /** Starts a staged child replica, given the Raft addresses of its voters by member ID. */
     void start(int child, Map<String, String> voters);
@@ -124,7 +128,15 @@ public final class ReplicaCloner {
    * Returns false if it has just been cloned.
    */
   public synchronized boolean skipCloning(int child) throws IOException {
-    return data.bootstrap().claim(child, Map.of()) || !node.isPresent(child);
+    return child < node.shards().layout().first()
+        || data.bootstrap().claim(child, Map.of())
+        || !node.isPresent(child);
+  }
+
+  /** Returns whether the local parent replica has yet to apply the split that creates a shard. */
+  public boolean isAboutToClone(int shard) {
+    Layout layout = node.shards().layout();
+    return shard >= layout.first() && node.isBefore(layout.parentOf(shard));
   }
 
   /**

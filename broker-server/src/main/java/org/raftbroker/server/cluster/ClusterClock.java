@@ -16,6 +16,8 @@ import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.cluster.clock.ClockVote;
+import org.raftbroker.cluster.clock.ClusterTime;
 import org.raftbroker.proto.cluster.ClockReading;
 import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
@@ -113,7 +115,8 @@ public final class ClusterClock implements InstantSource {
     SavedTime last = SavedTime.read(file);
     ClusterTime now = ClusterTime.of(startNanos, own.millis());
     this.beforeRestart = last;
-    this.known = new Known(last == null ? now : now.restartFrom(last), 0);
+    this.known =
+        new Known(last == null ? now : now.restartFrom(last.millis(), last.offsetMillis()), 0);
     this.wasUnconfirmed = !known.time.isConfirmed();
   }
 
@@ -369,7 +372,7 @@ public final class ClusterClock implements InstantSource {
     SavedTime last = beforeRestart;
     return last == null || hasOldPeer
         ? time.continueFrom(time.wallMillis())
-        : time.restartFrom(last);
+        : time.restartFrom(last.millis(), last.offsetMillis());
   }
 
   /**

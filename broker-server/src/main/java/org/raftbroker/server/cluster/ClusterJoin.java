@@ -18,9 +18,7 @@ import org.raftbroker.cluster.bootstrap.Bootstrap.Join;
 import org.raftbroker.cluster.bootstrap.Bootstrap.Wait;
 import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.cluster.metadata.ClusterMember;
-import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.FeatureLevel;
-import org.raftbroker.message.Reason;
 import org.raftbroker.proto.cluster.BootstrapResponse;
 import org.raftbroker.time.BackgroundTask;
 import org.raftbroker.time.Scheduler;
@@ -259,7 +257,7 @@ public final class ClusterJoin {
     try {
       disk.belongsTo(
           editor
-              .change(map -> withSelf(disk.afterRecovery(map)))
+              .change(map -> Bootstrap.register(disk.afterRecovery(map), self, disk.clusterId()))
               .get(CHANGE_SECONDS, TimeUnit.SECONDS));
       registered = true;
       waitsFor = null;
@@ -302,20 +300,5 @@ public final class ClusterJoin {
    */
   public CompletableFuture<String> tooOld() {
     return tooOld;
-  }
-
-  private ClusterMap withSelf(ClusterMap map) {
-    String clusterId = map.id().isEmpty() ? disk.clusterId() : map.id();
-    if (clusterId.isEmpty()) {
-      throw new BrokerException(Reason.CONFLICT, "none of the initial members has registered yet");
-    }
-    if (!disk.clusterId().isEmpty() && !disk.clusterId().equals(clusterId)) {
-      throw new BrokerException(
-          Reason.NOT_A_PEER,
-          "the peer belongs to cluster %s, but this disk belongs to cluster %s"
-              .formatted(clusterId, disk.clusterId()));
-    }
-    ClusterMember known = map.member(self.id());
-    return map.withId(clusterId).withMember(known == null ? self : self.withState(known.state()));
   }
 }

@@ -1,10 +1,6 @@
 package org.raftbroker.server.cluster;
 
 import java.time.Duration;
-import java.util.HashMap;
-import java.util.HashSet;
-import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -15,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.cluster.metadata.ClusterMember;
 import org.raftbroker.cluster.placement.ClusterChange;
-import org.raftbroker.cluster.placement.Rebalance;
+import org.raftbroker.cluster.placement.PlacementController;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.server.membership.MemberView;
 import org.raftbroker.server.membership.Membership;
@@ -35,14 +31,10 @@ public final class PlacementDriver {
   private static final Duration PERIOD = Duration.ofSeconds(1);
   private static final long CHANGE_SECONDS = 15;
 
-  private final PlacementConfig config;
+  private final PlacementController controller;
   private final MapEditor editor;
   private final BooleanSupplier leadsTheMap;
-  private final IntFunction<@Nullable Set<String>> settledVoters;
   private final Membership membership;
-
-  // Caches the placements that shards have already reached, to avoid repeated queries.
-  private final Map<Integer, List<String>> settled = new HashMap<>();
 
   /**
    * Creates the driver, which is idle until {@link #start} is called.
@@ -57,10 +49,9 @@ public final class PlacementDriver {
       BooleanSupplier leadsTheMap,
       IntFunction<@Nullable Set<String>> settledVoters,
       Membership membership) {
-    this.config = config;
+    this.controller = new PlacementController(config.maxMoves(), settledVoters);
     this.editor = editor;
     this.leadsTheMap = leadsTheMap;
-    this.settledVoters = settledVoters;
     this.membership = membership;
   }
 
@@ -72,21 +63,16 @@ public final class PlacementDriver {
   public synchronized void reconcile()
       throws InterruptedException, ExecutionException, TimeoutException {
     if (!leadsTheMap.getAsBoolean()) {
-      settled.clear();
+      controller.reset();
       return;
     }
 
     CurrentMap.Versioned before = editor.current().get();
-    settled
-        .entrySet()
-        .removeIf(was -> !was.getValue().equals(before.map().placement(was.getKey())));
+
     ClusterMap next =
         before.version() == 0
             ? before.map()
-            : Rebalance.next(
-                withoutDepartedMembers(before.map()),
-                config.maxMoves(),
-                shard -> isSettled(before.map(), shard));
+            : controller.next(withoutDepartedMembers(before.map()));
     if (before.version() > 0 && next.equals(before.map())) {
       return;
     }
@@ -96,7 +82,7 @@ public final class PlacementDriver {
             .change(map -> map.equals(before.map()) ? next : map)
             .get(CHANGE_SECONDS, TimeUnit.SECONDS);
     if (after.equals(next)) {
-      tell(before.map(), next);
+      logChanges(before.map(), next);
     }
   }
 
@@ -124,16 +110,7 @@ public final class PlacementDriver {
     return changed;
   }
 
-  private boolean isSettled(ClusterMap map, int shard) {
-    List<String> placement = map.placement(shard);
-    if (!settled.containsKey(shard)
-        && new HashSet<>(placement).equals(settledVoters.apply(shard))) {
-      settled.put(shard, placement);
-    }
-    return settled.containsKey(shard);
-  }
-
-  private static void tell(ClusterMap before, ClusterMap after) {
+  private static void logChanges(ClusterMap before, ClusterMap after) {
     for (int shard = 0; shard < after.placements().size(); shard++) {
       if (!before.placement(shard).equals(after.placement(shard))) {
         log.atInfo()

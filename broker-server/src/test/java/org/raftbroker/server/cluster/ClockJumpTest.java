@@ -20,6 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.raftbroker.cluster.clock.ClusterTime;
 
 /**
  * Simulates the clocks of a whole cluster. A simultaneous jump of all clocks used to be adopted

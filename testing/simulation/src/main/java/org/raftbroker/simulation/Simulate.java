@@ -1,5 +1,6 @@
 package org.raftbroker.simulation;
 
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.LongStream;
@@ -12,11 +13,15 @@ public final class Simulate {
       Usage: testing/simulate SEED          prints the trace of one seed, and its digest last
              testing/simulate FIRST LAST    runs these seeds on all processors, and lists those that fail
 
-      A seed is a whole number. The exit code is 1 if a promise was broken.""";
+      With --control as the first argument, simulates the control plane instead of the data plane.
+      A seed is an integer. The exit code is 1 if an invariant was violated.""";
 
   private Simulate() {}
 
-  public static void main(String[] arguments) {
+  public static void main(String[] all) {
+    boolean isControl = all.length > 0 && all[0].equals("--control");
+    Plane plane = isControl ? Plane.CONTROL : Plane.DATA;
+    String[] arguments = Arrays.copyOfRange(all, isControl ? 1 : 0, all.length);
     if (arguments.length < 1
         || arguments.length > 2
         || !Stream.of(arguments).allMatch(word -> word.matches("-?[0-9]{1,18}"))
@@ -26,12 +31,14 @@ public final class Simulate {
     }
     long first = Long.parseLong(arguments[0]);
     boolean passed =
-        arguments.length == 1 ? replay(first) : search(first, Long.parseLong(arguments[1]));
+        arguments.length == 1
+            ? replay(plane, first)
+            : search(plane, first, Long.parseLong(arguments[1]));
     System.exit(passed ? 0 : 1);
   }
 
-  private static boolean replay(long seed) {
-    Simulation.Result result = Simulation.run(seed, System.out::println);
+  private static boolean replay(Plane plane, long seed) {
+    Simulation.Result result = plane.run(seed, System.out::println);
     if (result.failure() != null) {
       result.failure().printStackTrace(System.out);
     }
@@ -40,9 +47,9 @@ public final class Simulate {
     return result.failure() == null;
   }
 
-  private static boolean search(long first, long last) {
+  private static boolean search(Plane plane, long first, long last) {
     long beginNanos = System.nanoTime();
-    List<String> failures = failures(run(first, last));
+    List<String> failures = failures(run(plane, first, last));
     failures.forEach(System.out::println);
     System.out.printf(
         "%s seeds in %s s, %s failed%n",
@@ -53,10 +60,10 @@ public final class Simulate {
   }
 
   /** Runs seeds on all CPUs, and discards their traces. */
-  static Stream<Simulation.Result> run(long first, long last) {
+  static Stream<Simulation.Result> run(Plane plane, long first, long last) {
     return LongStream.rangeClosed(first, last)
         .parallel()
-        .mapToObj(seed -> Simulation.run(seed, line -> {}));
+        .mapToObj(seed -> plane.run(seed, line -> {}));
   }
 
   static List<String> failures(Stream<Simulation.Result> results) {

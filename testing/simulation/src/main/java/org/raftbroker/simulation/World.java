@@ -16,11 +16,11 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
 /** A simulation's clock, random source and trace. Runs events in time order. */
-final class World {
+public final class World {
   /** A fixed start time, so that the timestamps in the trace are reproducible. */
   private static final long START_MILLIS = 1_800_000_000_000L;
 
-  final Random random;
+  public final Random random;
 
   private final Consumer<String> trace;
   private final MessageDigest digest;
@@ -49,12 +49,12 @@ final class World {
   }
 
   /** Returns the simulated time since the start, in nanoseconds. */
-  long nanos() {
+  public long nanos() {
     return nanos;
   }
 
   /** Returns the true time, in milliseconds since the Unix epoch. */
-  long millis() {
+  public long millis() {
     return START_MILLIS + TimeUnit.NANOSECONDS.toMillis(nanos);
   }
 
@@ -66,11 +66,11 @@ final class World {
     events.add(new Event(dueNanos, sequence++, task));
   }
 
-  void after(Duration delay, Runnable task) {
+  public void after(Duration delay, Runnable task) {
     at(nanos + delay.toNanos(), task);
   }
 
-  void run(Duration duration) {
+  public void run(Duration duration) {
     long endNanos = nanos + duration.toNanos();
     while (!events.isEmpty() && events.element().nanos <= endNanos) {
       Event next = events.remove();
@@ -90,7 +90,7 @@ final class World {
   }
 
   /** Runs events until a condition holds, and returns false if it does not within the timeout. */
-  boolean runUntil(Duration bound, BooleanSupplier condition) {
+  public boolean runUntil(Duration bound, BooleanSupplier condition) {
     long endNanos = nanos + bound.toNanos();
     while (!condition.getAsBoolean()) {
       if (nanos >= endNanos) {
@@ -101,21 +101,21 @@ final class World {
     return true;
   }
 
-  boolean chance(double probability) {
+  public boolean chance(double probability) {
     return random.nextDouble() < probability;
   }
 
-  Duration between(double minMillis, double maxMillis) {
+  public Duration between(double minMillis, double maxMillis) {
     return Duration.ofNanos(
         (long) (1e6 * (minMillis + random.nextDouble() * (maxMillis - minMillis))));
   }
 
-  <T> T anyOf(List<T> choices) {
+  public <T> T anyOf(List<T> choices) {
     return choices.get(random.nextInt(choices.size()));
   }
 
   /** Adds a line to the trace. Each argument's string form must be deterministic for a seed. */
-  void trace(Object... words) {
+  public void trace(Object... words) {
     StringBuilder line = new StringBuilder().append(TimeUnit.NANOSECONDS.toMicros(nanos) / 1e3);
     for (Object word : words) {
       line.append(' ').append(word);

@@ -23,7 +23,38 @@ final class PlantedBugsTest {
   private static final String DISPATCH =
       "broker-engine/src/main/java/org/raftbroker/engine/queue/dispatch/";
 
+  private static final String CLUSTER = "broker-cluster/src/main/java/org/raftbroker/cluster/";
+  private static final String REPLICAS = CLUSTER + "replica/ReplicaController";
+
   enum Bug {
+    EARLY_VOTER_REMOVAL(
+        REPLICAS, "!report.isCatchingUp()", "true", "before its replacement has caught up"),
+    DELETION_WITHOUT_A_LEADER(
+        REPLICAS, "mayBeRemoved && isRemoved()", "mayBeRemoved", "the last good copy is deleted"),
+    DEPOSED_LEADER_IS_TRUSTED(
+        REPLICAS, "group.committedIndex() >= appliedIndex", "true", "a voter loses its log"),
+    UNCHECKED_COPY_SIZE(REPLICAS, "needed.getAsLong() <= usable", "true", "a copy does not fit"),
+    SILENT_WAIT_FOR_SPACE(
+        REPLICAS,
+        "throw new TimeoutException(blocked.reason());",
+        "",
+        "a stuck cluster reports no problem"),
+    BOOTSTRAP_IGNORES_LATER_MEMBERS(
+        CLUSTER + "bootstrap/Bootstrap", "(discovery.withData())", "()", "two cluster IDs"),
+    SPLIT_DURING_A_MOVE(
+        CLUSTER + "split/SplitController",
+        ".equals(Set.copyOf(placement))",
+        ".containsAll(placement)",
+        "a shard splits while it moves"),
+    FINALIZATION_BY_ONE_MEMBER(
+        CLUSTER + "metadata/ClusterMap", ".min()", ".max()", "an upgrade excludes a member"),
+    CLOCK_JUMP_IS_ADOPTED(
+        CLUSTER + "clock/ClusterTime",
+        "step <= SMALL_STEP.toMillis()",
+        "true",
+        "follows a wrong clock"),
+    NO_LEADERSHIP_REQUEST(
+        CLUSTER + "leadership/LeadershipController", "&& keepsUp", "&& false", "does not converge"),
     NO_WAIT_FOR_WORKERS(
         DISPATCH + "Sessions",
         "return awaited.isEmpty();",
@@ -129,8 +160,8 @@ final class PlantedBugsTest {
     Object search =
         new BuggyClasses(directory)
             .loadClass(FirstFailure.class.getName())
-            .getConstructor(String.class)
-            .newInstance(bug.failure);
+            .getConstructor(boolean.class, String.class)
+            .newInstance(bug.source.startsWith(CLUSTER), bug.failure);
 
     assertThat(String.valueOf(((Supplier<?>) search).get())).containsPattern(bug.failure);
   }
@@ -161,11 +192,12 @@ final class PlantedBugsTest {
    * Searches 1,000 seeds for the first failure that matches a pattern. A bug may break several
    * rules, and any timing change can affect which violation occurs first.
    */
-  public record FirstFailure(String pattern) implements Supplier<String> {
+  public record FirstFailure(boolean isControl, String pattern) implements Supplier<String> {
     @Override
     public String get() {
       for (long seed = 1; seed <= 1_000; seed++) {
-        Throwable failure = Simulation.run(seed, line -> {}).failure();
+        Throwable failure =
+            (isControl ? Plane.CONTROL : Plane.DATA).run(seed, line -> {}).failure();
         if (failure != null) {
           System.out.println("seed " + seed + ": " + failure);
           if (Pattern.compile(pattern).matcher(failure.toString()).find()) {

@@ -4,23 +4,28 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
-/** Runs seeded simulations. Replay a failed seed with {@code ./test --simulate SEED}. */
+/**
+ * Runs seeded simulations. Replay a failed seed with {@code ./test --simulate [--control] SEED}.
+ */
 @Tag("simulation")
 final class SimulationTest {
   private static final int SEEDS = Integer.getInteger("simulation.seeds", 1_000);
 
-  @Test
-  void traceIsDeterminedByTheSeed() {
-    List<String> digests = Simulate.run(1, 10).map(Simulation.Result::digest).toList();
+  @ParameterizedTest
+  @EnumSource
+  void traceIsDeterminedByTheSeed(Plane plane) {
+    List<String> digests = Simulate.run(plane, 1, 10).map(Simulation.Result::digest).toList();
 
-    assertThat(Simulate.run(1, 10).map(Simulation.Result::digest)).isEqualTo(digests);
+    assertThat(Simulate.run(plane, 1, 10).map(Simulation.Result::digest)).isEqualTo(digests);
     assertThat(digests).doesNotHaveDuplicates();
   }
 
-  @Test
-  void guaranteesHoldForAllSeeds() {
-    assertThat(Simulate.failures(Simulate.run(1, SEEDS))).isEmpty();
+  @ParameterizedTest
+  @EnumSource
+  void guaranteesHoldForAllSeeds(Plane plane) {
+    assertThat(Simulate.failures(Simulate.run(plane, 1, SEEDS))).isEmpty();
   }
 }

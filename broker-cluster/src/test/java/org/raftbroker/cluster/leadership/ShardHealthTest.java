@@ -1,22 +1,24 @@
-package org.raftbroker.raft.health;
+package org.raftbroker.cluster.leadership;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
+import org.raftbroker.cluster.leadership.ShardHealth.Cause;
+import org.raftbroker.cluster.leadership.ShardHealth.HandOver;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
-import org.raftbroker.raft.health.ShardHealth.Cause;
-import org.raftbroker.raft.health.ShardHealth.HandOver;
 
 final class ShardHealthTest {
   private static final long RESERVE = 1_000;
   private static final Health HEALTHY = free(10 * RESERVE);
   private static final Health LOW = free(RESERVE - 1);
   private static final Health NEARLY_FULL = free(RESERVE / 4);
-  private static final Health CUT_OFF = new Health(10 * RESERVE, RESERVE, false, 1, false, false);
-  private static final Health PREFERRED = new Health(10 * RESERVE, RESERVE, false, 1, true, true);
+  private static final Health CUT_OFF =
+      new Health(10 * RESERVE, RESERVE, false, 1, false, false, false);
+  private static final Health PREFERRED =
+      new Health(10 * RESERVE, RESERVE, false, 1, true, true, false);
 
   @Test
   void healthyShardNeedsNoAction() {
@@ -117,10 +119,10 @@ final class ShardHealthTest {
   }
 
   private static Health free(long bytes) {
-    return new Health(bytes, RESERVE, bytes < RESERVE, 1, true, false);
+    return new Health(bytes, RESERVE, bytes < RESERVE, 1, true, false, false);
   }
 
   private static Health taking(long millis) {
-    return new Health(10 * RESERVE, RESERVE, false, millis, true, false);
+    return new Health(10 * RESERVE, RESERVE, false, millis, true, false, false);
   }
 }

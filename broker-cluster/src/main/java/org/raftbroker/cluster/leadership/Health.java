@@ -1,4 +1,4 @@
-package org.raftbroker.raft.health;
+package org.raftbroker.cluster.leadership;
 
 import org.raftbroker.proto.cluster.HealthReport;
 
@@ -9,6 +9,7 @@ import org.raftbroker.proto.cluster.HealthReport;
  * @param delayMillis its write latency, or the duration of the current stall
  * @param reachesLeader whether its node can forward publishes to the leader
  * @param wantsToLead whether it is the preferred leader and has been healthy for a while
+ * @param isCatchingUp whether it cannot serve, because it is still being copied or repaired
  */
 public record Health(
     long freeBytes,
@@ -16,7 +17,8 @@ public record Health(
     boolean isLow,
     long delayMillis,
     boolean reachesLeader,
-    boolean wantsToLead) {
+    boolean wantsToLead,
+    boolean isCatchingUp) {
   /**
    * The latency ratio at which one disk counts as much slower than another. Identical disks stay
    * below this ratio, even under load.
@@ -38,7 +40,12 @@ public record Health(
 
   /** Returns whether half of the disk's reserved space has been consumed. */
   public boolean isNearlyFull() {
-    return freeBytes < reserveBytes / 2;
+    return usableBytes() < 0;
+  }
+
+  /** Returns how much can be written before the disk is nearly full. */
+  public long usableBytes() {
+    return freeBytes - reserveBytes / 2;
   }
 
   public static Health of(HealthReport proto) {
@@ -48,7 +55,8 @@ public record Health(
         proto.getLow(),
         proto.getDelayMillis(),
         proto.getReachesLeader(),
-        proto.getWantsToLead());
+        proto.getWantsToLead(),
+        proto.getCatchingUp());
   }
 
   public HealthReport toProto() {
@@ -59,6 +67,15 @@ public record Health(
         .setDelayMillis(delayMillis)
         .setReachesLeader(reachesLeader)
         .setWantsToLead(wantsToLead)
+        .setCatchingUp(isCatchingUp)
         .build();
+  }
+
+  /**
+   * Returns the free space at which a disk is no longer considered low. This threshold is above the
+   * reserve, to prevent flapping.
+   */
+  public static long resumeBytes(long reserveBytes) {
+    return reserveBytes + reserveBytes / 8;
   }
 }

@@ -1,9 +1,11 @@
-package org.raftbroker.raft.health;
+package org.raftbroker.cluster.leadership;
 
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.raftbroker.message.BrokerException;
@@ -25,7 +27,7 @@ import org.raftbroker.message.Reason;
 public record ShardHealth(
     String leaderId, Health leader, long slowMillis, Map<String, Health> followers, int voters) {
   public ShardHealth {
-    followers = Map.copyOf(followers);
+    followers = Collections.unmodifiableMap(new TreeMap<>(followers));
   }
 
   /** The reason for a leadership transfer. */
@@ -91,7 +93,7 @@ public record ShardHealth(
         String.format(
             "the disk on node %s has reached its reserve (disk.reserveBytes): it has %s bytes free, and publishing resumes automatically once %s bytes are free; purge, delete or"
                 + " limit subjects (\"brokerctl subjects\"), or enlarge the disks",
-            memberId, disk.freeBytes(), DiskBudget.resumeBytes(disk.reserveBytes())));
+            memberId, disk.freeBytes(), Health.resumeBytes(disk.reserveBytes())));
   }
 
   /**
@@ -102,6 +104,13 @@ public record ShardHealth(
   public boolean holdsBack(String followerId) {
     Health follower = followers.get(followerId);
     return follower != null && follower.isNearlyFull() && isMajority(one -> !one.isNearlyFull());
+  }
+
+  /** Returns whether all voters have recently reported enough free disk space. */
+  public boolean allVotersHaveSpace() {
+    return followers.size() + 1 == voters
+        && !leader.isLow()
+        && followers.values().stream().noneMatch(Health::isLow);
   }
 
   private boolean isMajority(Predicate<Health> counts) {

@@ -1,4 +1,4 @@
-package org.raftbroker.server.cluster;
+package org.raftbroker.cluster.clock;
 
 import java.time.Duration;
 import java.util.List;
@@ -18,19 +18,19 @@ import java.util.concurrent.TimeUnit;
  * @param stableSinceNanos when the wall clock last jumped
  * @param isConfirmed false while a restarted node cannot tell a long downtime from a clock jump
  */
-record ClusterTime(
+public record ClusterTime(
     long nanos, long millis, long wallMillis, long stableSinceNanos, boolean isConfirmed) {
   /**
    * How long the wall clock must be stable after a jump before cluster time follows it. This gives
    * NTP or an operator time to correct a wrong clock.
    */
-  static final Duration HOLD = Duration.ofMinutes(15);
+  public static final Duration HOLD = Duration.ofMinutes(15);
 
   /**
    * How long the wall clock must be stable before a restarted node trusts it. Much shorter than
    * {@link #HOLD}, because the node accepts no writes in the meantime.
    */
-  static final Duration CONFIRMATION = Duration.ofSeconds(30);
+  public static final Duration CONFIRMATION = Duration.ofSeconds(30);
 
   /**
    * The longest apparent downtime after which a restarted node trusts its clock without
@@ -49,46 +49,49 @@ record ClusterTime(
    */
   private static final int SLEW_DIVISOR = 10;
 
-  static ClusterTime of(long nanos, long wallMillis) {
+  public static ClusterTime of(long nanos, long wallMillis) {
     return new ClusterTime(nanos, wallMillis, wallMillis, nanos, true);
   }
 
   /** Returns how far the wall clock is ahead of cluster time, or 0 if they are in sync. */
-  long offsetMillis() {
+  public long offsetMillis() {
     return wallMillis - millis;
   }
 
   /** Extrapolates the cluster time. */
-  long millisAt(long nowNanos) {
+  public long millisAt(long nowNanos) {
     long elapsed = TimeUnit.NANOSECONDS.toMillis(nowNanos - nanos);
     boolean isSlewing = offsetMillis() < 0 && isStableFor(HOLD);
     return millis + elapsed - (isSlewing ? Math.min(elapsed / SLEW_DIVISOR, -offsetMillis()) : 0);
   }
 
   /** Extrapolates the wall clock time. */
-  long wallMillisAt(long nowNanos) {
+  public long wallMillisAt(long nowNanos) {
     return wallMillis + TimeUnit.NANOSECONDS.toMillis(nowNanos - nanos);
   }
 
   /** Records a new wall clock reading, without stepping the cluster time to that reading. */
-  ClusterTime advance(long nowNanos, long wall) {
+  public ClusterTime advance(long nowNanos, long wall) {
     boolean isStable = ClockVote.agree(wall, wallMillisAt(nowNanos));
     return new ClusterTime(
         nowNanos, millisAt(nowNanos), wall, isStable ? stableSinceNanos : nowNanos, isConfirmed);
   }
 
   /** Continues from a known cluster time, and adopts the wall clock time if that is safe. */
-  ClusterTime continueFrom(long knownMillis) {
+  public ClusterTime continueFrom(long knownMillis) {
     long step = wallMillis - knownMillis;
     boolean adopts =
         step >= -ClockVote.MAX_SKEW_MILLIS && (step <= SMALL_STEP.toMillis() || isStableFor(HOLD));
     return at(adopts ? wallMillis : knownMillis, true);
   }
 
-  /** Determines the cluster time after a restart, when no running node can provide it. */
-  ClusterTime restartFrom(SavedTime saved) {
-    for (long candidate : List.of(wallMillis, wallMillis - saved.offsetMillis())) {
-      long downtime = candidate - saved.millis();
+  /**
+   * Determines the cluster time after a restart, when no running node can provide it. The arguments
+   * are the last saved {@link #millis} and {@link #offsetMillis}.
+   */
+  public ClusterTime restartFrom(long savedMillis, long savedOffsetMillis) {
+    for (long candidate : List.of(wallMillis, wallMillis - savedOffsetMillis)) {
+      long downtime = candidate - savedMillis;
       if (downtime >= -ClockVote.MAX_SKEW_MILLIS && downtime <= USUAL_DOWNTIME.toMillis()) {
         return at(candidate, true);
       }
@@ -96,8 +99,8 @@ record ClusterTime(
     // Wait for a stable wall clock instead of resuming from the saved time. Otherwise, after a real
     // outage, new messages would get old timestamps and expire as soon as the time is corrected.
     return isStableFor(CONFIRMATION)
-        ? at(Math.max(wallMillis, saved.millis()), true)
-        : at(saved.millis(), false);
+        ? at(Math.max(wallMillis, savedMillis), true)
+        : at(savedMillis, false);
   }
 
   private ClusterTime at(long clusterMillis, boolean confirmed) {

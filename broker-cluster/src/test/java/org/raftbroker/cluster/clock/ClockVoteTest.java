@@ -1,4 +1,4 @@
-package org.raftbroker.server.cluster;
+package org.raftbroker.cluster.clock;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -1,4 +1,4 @@
-package org.raftbroker.server.cluster;
+package org.raftbroker.cluster.clock;
 
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -12,12 +12,12 @@ import java.util.List;
  * prematurely. The later time wins only if the log has entries from long after the earlier time,
  * which shows that the earlier clock was reset.
  */
-final class ClockVote {
+public final class ClockVote {
   /**
    * Clocks that differ by no more than this are considered to agree. Synchronised clocks differ by
    * milliseconds.
    */
-  static final long MAX_SKEW_MILLIS = 10_000;
+  public static final long MAX_SKEW_MILLIS = 10_000;
 
   private ClockVote() {}
 
@@ -30,7 +30,7 @@ final class ClockVote {
    *     negative, because the entry may be old
    * @return the milliseconds to add to this node's clock; 0 if the clock is correct
    */
-  static long correction(List<Long> others, long logMillis) {
+  public static long correction(List<Long> others, long logMillis) {
     List<Long> all = new ArrayList<>(others);
     all.add(0L);
     long right =
@@ -47,7 +47,7 @@ final class ClockVote {
     return all.stream().filter(other -> agree(other, clock)).count();
   }
 
-  static boolean agree(long one, long other) {
+  public static boolean agree(long one, long other) {
     return Math.abs(one - other) <= MAX_SKEW_MILLIS;
   }
 }

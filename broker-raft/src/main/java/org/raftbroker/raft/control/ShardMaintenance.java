@@ -1,25 +1,26 @@
-package org.raftbroker.raft.ratis;
+package org.raftbroker.raft.control;
 
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.IntFunction;
 import java.util.function.Supplier;
-import org.apache.ratis.protocol.RaftPeerId;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.cluster.leadership.LeadershipController;
 import org.raftbroker.cluster.metadata.ClusterMap;
-import org.raftbroker.message.Layout;
 import org.raftbroker.raft.RaftConfig;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.raft.Splitter;
-import org.raftbroker.raft.health.Disk;
 import org.raftbroker.raft.retention.ExpiryTask;
 import org.raftbroker.raft.retention.MaxAgeTask;
 import org.raftbroker.time.BackgroundTask;
@@ -28,12 +29,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs periodic shard maintenance: {@link Leadership}, {@link ExpiryTask}, {@link MaxAgeTask},
- * {@link SplitController}, {@link LogCompaction} and {@link ReplicaMoves}. Each task type has a
+ * Runs periodic shard maintenance: {@link LeadershipDriver}, {@link ExpiryTask}, {@link
+ * MaxAgeTask}, {@link SplitDriver}, log compaction and {@link ReplicaDriver}. Each task type has a
  * dedicated thread, so that a task that is blocked on the disk or the log does not delay the
  * others.
  */
-final class ShardMaintenance implements AutoCloseable {
+public final class ShardMaintenance implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(ShardMaintenance.class);
 
   private static final long PERIOD_MILLIS = 1_000;
@@ -50,6 +51,7 @@ final class ShardMaintenance implements AutoCloseable {
    */
   private static final long SNAPSHOT_PERIOD_MILLIS = 250;
 
+  private static final Duration HAND_OVER_TIMEOUT = Duration.ofSeconds(3);
   private static final int MAX_STEPS_AT_A_TIME = 4;
 
   /**
@@ -59,8 +61,7 @@ final class ShardMaintenance implements AutoCloseable {
   private static final int MAX_STEP_SECONDS = 30;
 
   private final ReplicatedShard.Context shared;
-  private final RaftConfig config;
-  private final Disk disk;
+  private final IntFunction<RaftConfig> logBudget;
   private final Supplier<@Nullable ClusterMap> wanted;
   private final List<Parts> byShard;
   private final ReplicatedShards shards;
@@ -71,13 +72,12 @@ final class ShardMaintenance implements AutoCloseable {
   private volatile boolean asksForLeadership = true;
 
   private record Parts(
-      RatisReplica replica,
+      ManagedReplica replica,
       ReplicatedShard shard,
-      Leadership leadership,
+      LeadershipDriver leadership,
       MaxAgeTask maxAge,
-      SplitController splits,
-      LogCompaction compaction,
-      ReplicaMoves moves) {}
+      SplitDriver splits,
+      ReplicaDriver moves) {}
 
   private interface Work {
     void run(Parts parts)
@@ -89,42 +89,39 @@ final class ShardMaintenance implements AutoCloseable {
         throws IOException, InterruptedException, ExecutionException, TimeoutException;
   }
 
-  ShardMaintenance(
+  /**
+   * Creates the tasks. {@code logBudget} returns each replica's limits for a number of local
+   * replicas.
+   */
+  public ShardMaintenance(
       ReplicatedShard.Context shared,
-      RaftConfig config,
-      Disk disk,
-      List<RatisReplica> replicas,
+      IntFunction<RaftConfig> logBudget,
+      List<? extends ManagedReplica> replicas,
       ReplicatedShards shards,
       Supplier<@Nullable ClusterMap> wanted) {
     this.shared = shared;
-    this.config = config;
-    this.disk = disk;
+    this.logBudget = logBudget;
     this.wanted = wanted;
-    this.steps =
-        Executors.newFixedThreadPool(MAX_STEPS_AT_A_TIME, RatisNode.daemon("replica-moves"));
+    this.steps = Executors.newFixedThreadPool(MAX_STEPS_AT_A_TIME, daemon("replica-moves"));
     this.shards = shards;
-    ExecutorService handOvers = Executors.newCachedThreadPool(RatisNode.daemon("hand-over"));
+    ExecutorService handOvers = Executors.newCachedThreadPool(daemon("hand-over"));
     threads.add(handOvers);
     threads.add(steps);
     this.byShard =
         shards.map(
             shard -> {
-              RatisReplica replica = replicas.get(shard.number());
+              ManagedReplica replica = replicas.get(shard.number());
               return new Parts(
                   replica,
                   shard,
-                  new Leadership(
+                  new LeadershipDriver(
                       replica, shard, shared.peers(), () -> isPreferred(replica), handOvers),
                   new MaxAgeTask(shard, shared.clockMillis()),
-                  new SplitController(replica, new Splitter(shard, shards)),
-                  new LogCompaction(replica, disk),
-                  new ReplicaMoves(
-                      RaftPeerId.valueOf(shared.selfId()),
+                  new SplitDriver(replica, new Splitter(shard, shards)),
+                  new ReplicaDriver(
+                      shared.selfId(),
                       replica,
-                      replicas,
-                      Layout.of(shards.layout().first()),
-                      wanted,
-                      steps,
+                      () -> placement(replica),
                       shared
                           .timer()
                           .tasks()
@@ -133,13 +130,13 @@ final class ShardMaintenance implements AutoCloseable {
             });
   }
 
-  void start() {
+  public void start() {
     repeat(
         "leadership",
-        Leadership.PERIOD_MILLIS,
+        LeadershipController.PERIOD_MILLIS,
         STEP_TIMEOUT,
         once(parts -> parts.leadership.check()));
-    repeat("shard-maintenance", PERIOD_MILLIS, STEP_TIMEOUT, once(ShardMaintenance::maintain));
+    repeat("shard-maintenance", PERIOD_MILLIS, STEP_TIMEOUT, once(this::maintain));
     repeat("removal", PERIOD_MILLIS, STEP_TIMEOUT, this::remove);
     repeat(
         "max-age",
@@ -148,8 +145,7 @@ final class ShardMaintenance implements AutoCloseable {
         parts -> parts.replica.isIntact() && parts.maxAge.step());
     repeat("splits", PERIOD_MILLIS, STEP_TIMEOUT, parts -> parts.splits.step(wanted.get()));
     repeat("snapshots", SNAPSHOT_PERIOD_MILLIS, FILE_TIMEOUT, once(this::limitLog));
-    repeat(
-        "compactions", PERIOD_MILLIS, FILE_TIMEOUT, once(parts -> parts.compaction.compactStore()));
+    repeat("compactions", PERIOD_MILLIS, FILE_TIMEOUT, once(parts -> parts.replica.compactStore()));
   }
 
   private void repeat(String name, long periodMillis, Duration timeout, Step step) {
@@ -161,8 +157,39 @@ final class ShardMaintenance implements AutoCloseable {
     thread.every(period, period, () -> runRoundRobin(tasks, step));
   }
 
-  void stopAskingForLeadership() {
+  /**
+   * Transfers leadership of every shard that this node leads to another replica, and stops
+   * requesting leadership. Returns after a few seconds at most.
+   */
+  public void handOver() {
     asksForLeadership = false;
+    List<CompletableFuture<String>> transfers =
+        byShard.stream()
+            .map(Parts::replica)
+            .filter(replica -> replica.leads() && replica.voterIds().size() > 1)
+            .map(replica -> replica.transferLeadership(null))
+            .toList();
+    try {
+      CompletableFuture.allOf(transfers.toArray(CompletableFuture[]::new))
+          .get(HAND_OVER_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+    } catch (ExecutionException | TimeoutException e) {
+      log.atWarn()
+          .addKeyValue("why", e.getCause() == null ? "timed out" : e.getCause().getMessage())
+          .log("leadership of some shards was not transferred; they will elect a new leader");
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private boolean isPreferred(ManagedReplica replica) {
+    return asksForLeadership
+        && LeadershipController.isPreferred(
+            shared.selfId(), replica.number, placement(replica), replica.voterIds());
+  }
+
+  private List<String> placement(ManagedReplica replica) {
+    ClusterMap map = wanted.get();
+    return map == null ? List.of() : map.placement(replica.number);
   }
 
   private static Step once(Work work) {
@@ -172,11 +199,11 @@ final class ShardMaintenance implements AutoCloseable {
     };
   }
 
-  private static void maintain(Parts parts) {
+  private void maintain(Parts parts) {
     // Called for its side effect: the time without a leader is tracked only if it is polled
     // regularly.
-    parts.replica.log.leaderlessMillis();
-    parts.moves.reconcile();
+    parts.replica.leaderlessMillis();
+    parts.moves.reconcile(steps);
   }
 
   /**
@@ -185,10 +212,7 @@ final class ShardMaintenance implements AutoCloseable {
    */
   private void limitLog(Parts parts) throws IOException {
     int here = (int) Math.max(1, byShard.stream().filter(each -> each.replica.isPresent()).count());
-    RaftConfig share =
-        config.within(
-            disk.budget().logBytes(here), RaftSettings.snapshotEveryEntries(config, here));
-    parts.compaction.limitLog(share);
+    parts.replica.limitLog(logBudget.apply(here));
   }
 
   private boolean remove(Parts parts)
@@ -210,21 +234,6 @@ final class ShardMaintenance implements AutoCloseable {
   }
 
   /**
-   * Returns whether this node is the preferred leader according to the cluster map. Before a map
-   * exists, leadership is spread across the voters.
-   */
-  private boolean isPreferred(RatisReplica replica) {
-    ClusterMap map = wanted.get();
-    List<String> placement = map == null ? List.of() : map.placement(replica.number);
-    List<String> members = placement.isEmpty() ? replica.group.voters() : placement;
-    return asksForLeadership
-        && !members.isEmpty()
-        && members
-            .get(placement.isEmpty() ? replica.number % members.size() : 0)
-            .equals(shared.selfId());
-  }
-
-  /**
    * Waits for running steps to finish. Otherwise a step could mistake a replica that Ratis is
    * closing for a failed replica, and remove it while Ratis is still applying entries.
    */
@@ -239,5 +248,14 @@ final class ShardMaintenance implements AutoCloseable {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
+  }
+
+  /** Returns a factory for daemon threads with the given name. */
+  public static ThreadFactory daemon(String name) {
+    return task -> {
+      Thread thread = new Thread(task, name);
+      thread.setDaemon(true);
+      return thread;
+    };
   }
 }

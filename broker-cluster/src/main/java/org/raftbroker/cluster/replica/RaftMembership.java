@@ -1,0 +1,17 @@
+package org.raftbroker.cluster.replica;
+
+import java.util.List;
+
+/**
+ * A Raft group's membership, as reported by its leader.
+ *
+ * @param isChanging whether a membership change is in progress; {@code voters} is then the new
+ *     configuration
+ * @param committedIndex the commit index at the time of the report
+ */
+public record RaftMembership(
+    String leaderId, List<String> voters, boolean isChanging, long committedIndex) {
+  public RaftMembership {
+    voters = List.copyOf(voters);
+  }
+}

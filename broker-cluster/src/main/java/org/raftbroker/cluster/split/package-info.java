@@ -1,0 +1,5 @@
+/** Decides when a shard is split. */
+@NullMarked
+package org.raftbroker.cluster.split;
+
+import org.jspecify.annotations.NullMarked;

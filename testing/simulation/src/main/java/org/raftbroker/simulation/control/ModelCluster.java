@@ -1,0 +1,183 @@
+package org.raftbroker.simulation.control;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.function.UnaryOperator;
+import org.raftbroker.cluster.leadership.LeadershipController;
+import org.raftbroker.cluster.metadata.ClusterMap;
+import org.raftbroker.cluster.metadata.Levels;
+import org.raftbroker.cluster.placement.Placement;
+import org.raftbroker.cluster.replica.ReplicaState;
+import org.raftbroker.message.FeatureLevel;
+import org.raftbroker.message.Layout;
+import org.raftbroker.simulation.Violation;
+import org.raftbroker.simulation.World;
+
+/** The nodes and Raft groups of a simulated cluster, and its committed cluster map. */
+final class ModelCluster {
+  static final Duration TICK = Duration.ofMillis(LeadershipController.PERIOD_MILLIS);
+
+  final World world;
+  final List<String> initialMembers = List.of("n1", "n2", "n3");
+  final List<ModelNode> nodes = new ArrayList<>();
+  final List<ModelGroup> groups = new ArrayList<>();
+  final SortedMap<Integer, Split> splits = new TreeMap<>();
+  final int entriesPerTick;
+  private final int zones;
+  private final ClusterMap initialMap;
+  private String id = "";
+  ClusterMap map;
+
+  /** A committed split entry. */
+  record Split(int parent, long index, List<String> voters) {}
+
+  ModelCluster(World world) {
+    this.world = world;
+    this.entriesPerTick = world.anyOf(List.of(1, 10, 60));
+    this.zones = 1 + world.random.nextInt(3);
+    int level = FeatureLevel.supported() - world.random.nextInt(2);
+    initialMembers.forEach(member -> addNode(level));
+    ClusterMap unplaced =
+        ClusterMap.of(
+                3, 1 + world.random.nextInt(2), nodes.stream().map(ModelNode::member).toList())
+            .withLevels(new Levels(FeatureLevel.FIRST, level, 0, 0));
+    this.initialMap = unplaced.withPlacements(Placement.of(unplaced));
+    this.map = initialMap;
+  }
+
+  void addNode(int level) {
+    nodes.add(new ModelNode(this, "n" + (nodes.size() + 1), "zone" + nodes.size() % zones, level));
+  }
+
+  ModelNode node(String nodeId) {
+    return nodes.get(Integer.parseInt(nodeId.substring(1)) - 1);
+  }
+
+  Layout layout() {
+    return Layout.of(initialMap.placements().size()).atLeast(groups.size());
+  }
+
+  boolean isWritable() {
+    return !groups.isEmpty() && groups.get(0).leader != null;
+  }
+
+  void tick() {
+    groups.forEach(ModelGroup::tick);
+    List<ModelNode> running = nodes.stream().filter(node -> node.isUp).toList();
+    running.forEach(ModelNode::tick);
+    List<Runnable> actions = new ArrayList<>();
+    for (ModelNode node : running) {
+      for (ModelReplica replica : node.replicas()) {
+        if (!node.isStalled() && world.chance(0.4)) {
+          actions.add(replica.reconcile());
+        }
+      }
+    }
+    Collections.shuffle(actions, world.random);
+    actions.forEach(Runnable::run);
+  }
+
+  void changeMap(UnaryOperator<ClusterMap> change) {
+    ClusterMap next = change.apply(map);
+    if (!next.equals(map)) {
+      world.trace("map", next.placements(), next.activeMembers(), next.levels());
+      for (String member : map.members().keySet()) {
+        Violation.unless(
+            node(member).supportedLevel >= next.levels().target(),
+            "an upgrade excludes a member",
+            member);
+      }
+      map = next;
+    }
+  }
+
+  void bootstrap(ModelNode node, String clusterId) {
+    if (!clusterId.equals(id)) {
+      Violation.unless(
+          nodes.stream().allMatch(other -> other.clusterId.isEmpty()),
+          "there are two cluster IDs",
+          node.id);
+      reset(clusterId, initialMap);
+      initialMap
+          .placements()
+          .forEach(voters -> groups.add(new ModelGroup(this, groups.size(), voters, 0)));
+    }
+    node.clusterId = clusterId;
+    for (int shard = 0; shard < layout().first(); shard++) {
+      node.replica(shard).startAsVoter(0);
+    }
+  }
+
+  private void reset(String clusterId, ClusterMap first) {
+    id = clusterId;
+    map = first;
+    groups.clear();
+    splits.clear();
+  }
+
+  void split(ModelGroup parent) {
+    world.trace("shard", parent.shard, "splits");
+    splits.put(groups.size(), new Split(parent.shard, parent.committedIndex, parent.voters));
+    groups.add(new ModelGroup(this, groups.size(), parent.voters, parent.committedIndex));
+  }
+
+  /**
+   * Models a disaster recovery: under a new cluster ID, each shard restarts with its most recent
+   * copy as the only voter.
+   */
+  void recover() {
+    world.trace("recovery");
+    Layout layout = layout();
+    ClusterMap recovered =
+        ClusterMap.of(
+                map.replicas(), layout.count(), nodes.stream().map(ModelNode::member).toList())
+            .inheriting(map)
+            .withId(id + "+")
+            .withTargetShards(layout.target());
+    reset(recovered.id(), recovered.withPlacements(Placement.of(recovered)));
+    for (int shard = 0; shard < layout.count(); shard++) {
+      recoverShard(shard);
+    }
+    for (ModelNode node : nodes) {
+      node.clusterId = id;
+      node.isDecided = true;
+      node.restart();
+    }
+  }
+
+  private void recoverShard(int shard) {
+    List<ModelReplica> copies = nodes.stream().map(node -> node.replica(shard)).toList();
+    ModelReplica source = Collections.max(copies, Comparator.comparingLong(copy -> copy.lastIndex));
+    long index = Math.max(0, source.lastIndex);
+    copies.forEach(copy -> copy.erase(ReplicaState.ABSENT));
+    source.startAsVoter(index);
+    groups.add(new ModelGroup(this, shard, List.of(source.node.id), index));
+  }
+
+  /** Returns the differences between the desired and the actual replicas. */
+  List<String> pendingWork() {
+    if (groups.size() != map.placements().size()) {
+      return List.of("the map has " + map.placements().size() + " of " + groups.size() + " shards");
+    }
+    List<String> work = new ArrayList<>();
+    for (ModelGroup group : groups) {
+      for (ModelNode node : nodes) {
+        boolean isPlaced = map.isPlacedOn(group.shard, node.id);
+        ModelReplica replica = node.replica(group.shard);
+        if (group.isVoter(node.id) != isPlaced
+            || replica.state != (isPlaced ? ReplicaState.VOTER : ReplicaState.ABSENT)) {
+          work.add(replica + " is " + replica.state + " with voters " + group.nextVoters);
+        }
+      }
+    }
+    if (groups.size() < map.targetShards()) {
+      work.add("a split is pending");
+    }
+    return work;
+  }
+}

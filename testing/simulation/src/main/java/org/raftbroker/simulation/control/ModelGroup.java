@@ -1,0 +1,186 @@
+package org.raftbroker.simulation.control;
+
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.cluster.replica.RaftMembership;
+import org.raftbroker.simulation.Violation;
+import org.raftbroker.simulation.World;
+
+/**
+ * A model of a shard's Raft group, with learners and joint consensus. A log is just its last index,
+ * and entries are appended only when they can be committed.
+ */
+final class ModelGroup {
+  /** Like Ratis, the model promotes a learner that is this close to the leader. */
+  private static final long PROMOTION_GAP = 1_000;
+
+  final int shard;
+  private final ModelCluster cluster;
+  private final World world;
+
+  /** The followers whose log sender has died. */
+  private final Set<String> forgotten = new TreeSet<>();
+
+  List<String> voters;
+
+  /** The new voters during joint consensus; otherwise equal to {@link #voters}. */
+  List<String> nextVoters;
+
+  @Nullable ModelReplica leader;
+  long committedIndex;
+
+  /** What a leader that was deposed before the last membership change would report. */
+  @Nullable RaftMembership outdated;
+
+  private @Nullable String learner;
+
+  ModelGroup(ModelCluster cluster, int shard, List<String> voters, long committedIndex) {
+    this.cluster = cluster;
+    this.world = cluster.world;
+    this.shard = shard;
+    this.voters = voters.stream().sorted().toList();
+    this.nextVoters = this.voters;
+    this.committedIndex = committedIndex;
+  }
+
+  boolean isVoter(String id) {
+    return voters.contains(id) || nextVoters.contains(id);
+  }
+
+  boolean hasQuorum(Predicate<ModelReplica> counts) {
+    return Stream.of(voters, nextVoters)
+        .allMatch(ids -> 2 * ids.stream().map(this::replica).filter(counts).count() > ids.size());
+  }
+
+  ModelReplica replica(String id) {
+    return cluster.node(id).replica(shard);
+  }
+
+  /** Returns the replicas that receive the leader's entries, including the leader. */
+  List<ModelReplica> connected() {
+    return cluster.nodes.stream()
+        .map(node -> node.replica(shard))
+        .filter(this::isConnected)
+        .toList();
+  }
+
+  private boolean isConnected(ModelReplica replica) {
+    String id = replica.node.id;
+    return replica.responds() && (isVoter(id) || id.equals(learner)) && !forgotten.contains(id);
+  }
+
+  @Nullable RaftMembership describe() {
+    return leader == null
+        ? null
+        : new RaftMembership(
+            leader.node.id, nextVoters, !voters.equals(nextVoters), committedIndex);
+  }
+
+  void tick() {
+    if (leader != null
+        && (!isConnected(leader) || leader.suspendsHeartbeats() || !hasQuorum(this::isConnected))) {
+      setLeader(null);
+    }
+    if (leader == null) {
+      if (world.chance(0.2)) {
+        elect();
+      }
+      return;
+    }
+    List<ModelReplica> connected = connected();
+    long previous = committedIndex;
+    connected.forEach(replica -> replica.receive(previous));
+    if (hasQuorum(
+        replica ->
+            isConnected(replica) && replica.lastIndex == previous && !replica.node.isStalled())) {
+      committedIndex += 1 + world.random.nextInt(cluster.entriesPerTick);
+      connected.stream()
+          .filter(replica -> replica.lastIndex == previous)
+          .forEach(replica -> replica.receive(committedIndex));
+      voters = nextVoters;
+    }
+    promoteLearner();
+  }
+
+  /** Elects the most up-to-date replica of a random quorum. */
+  private void elect() {
+    List<ModelReplica> electors =
+        connected().stream()
+            .filter(replica -> !replica.node.isStalled() && world.chance(0.8))
+            .toList();
+    if (hasQuorum(electors::contains)) {
+      long lastIndex =
+          electors.stream().mapToLong(replica -> replica.lastIndex).max().orElseThrow();
+      Violation.unless(lastIndex == committedIndex, "a committed entry is lost", shard);
+      setLeader(
+          world.anyOf(
+              electors.stream().filter(replica -> replica.lastIndex == lastIndex).toList()));
+    }
+  }
+
+  void setLeader(@Nullable ModelReplica next) {
+    world.trace("shard", shard, "leader", String.valueOf(next));
+    leader = next;
+    learner = null;
+    forgotten.clear();
+  }
+
+  /**
+   * Returns whether the successor took over. Like Ratis, the model rejects a transfer during a
+   * membership change or a stall.
+   */
+  boolean transfer(String id) {
+    boolean succeeds =
+        isStable()
+            && leader != null
+            && !leader.node.isStalled()
+            && isConnected(replica(id))
+            && replica(id).lastIndex == committedIndex;
+    if (succeeds) {
+      setLeader(replica(id));
+    }
+    return succeeds;
+  }
+
+  private boolean isStable() {
+    return leader != null && learner == null && voters.equals(nextVoters);
+  }
+
+  void add(String id) {
+    if (isStable() && !isVoter(id)) {
+      learner = id;
+      forgotten.remove(id);
+    }
+  }
+
+  private void promoteLearner() {
+    if (learner == null || !replica(learner).responds()) {
+      learner = null;
+      return;
+    }
+    boolean senderDies = world.chance(0.002);
+    if (senderDies || committedIndex - replica(learner).lastIndex < PROMOTION_GAP) {
+      if (senderDies) {
+        forgotten.add(learner);
+      }
+      change(Stream.concat(voters.stream(), Stream.of(learner)).toList());
+      learner = null;
+    }
+  }
+
+  void retain(RaftMembership expected, List<String> kept) {
+    if (isStable() && voters.equals(expected.voters())) {
+      change(kept);
+    }
+  }
+
+  private void change(List<String> next) {
+    outdated = describe();
+    nextVoters = next.stream().sorted().toList();
+    world.trace("shard", shard, "voters", voters, "->", nextVoters);
+  }
+}

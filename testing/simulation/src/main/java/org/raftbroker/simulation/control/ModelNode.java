@@ -1,0 +1,257 @@
+package org.raftbroker.simulation.control;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.cluster.bootstrap.Bootstrap;
+import org.raftbroker.cluster.clock.ClockVote;
+import org.raftbroker.cluster.clock.ClusterTime;
+import org.raftbroker.cluster.metadata.ClusterMap;
+import org.raftbroker.cluster.metadata.ClusterMember;
+import org.raftbroker.cluster.metadata.Levels;
+import org.raftbroker.cluster.placement.PlacementController;
+import org.raftbroker.cluster.replica.RaftMembership;
+import org.raftbroker.cluster.replica.ReplicaState;
+import org.raftbroker.cluster.upgrade.Upgrade;
+import org.raftbroker.proto.cluster.BootstrapResponse;
+import org.raftbroker.raft.replica.ClusterId;
+import org.raftbroker.simulation.Violation;
+import org.raftbroker.simulation.World;
+
+/**
+ * A model of a node. It bootstraps or joins, keeps time, and changes the cluster map while it leads
+ * shard 0.
+ */
+final class ModelNode {
+  static final long AMPLE_BYTES = 1_000_000;
+  static final long STALL_MILLIS = 5_000;
+  private static final Duration FINALIZE_AFTER = Duration.ofSeconds(30);
+
+  final String id;
+  final ModelCluster cluster;
+  private final World world;
+  private final String zone;
+  private final List<ModelReplica> replicas = new ArrayList<>();
+  private final PlacementController placement;
+
+  // The environment.
+  boolean isUp = true;
+  boolean isIsolated;
+  long freeBytes = AMPLE_BYTES;
+  long diskMillis;
+  long clockErrorMillis;
+  int supportedLevel;
+
+  // The disk.
+  String clusterId = "";
+  boolean isDecided;
+  private int disk;
+  private Map<String, String> firstDisks = Map.of();
+  private ClusterTime time;
+
+  // The process.
+  boolean isRegistered;
+  private @Nullable ClusterMap map;
+
+  ModelNode(ModelCluster cluster, String id, String zone, int supportedLevel) {
+    this.cluster = cluster;
+    this.world = cluster.world;
+    this.id = id;
+    this.zone = zone;
+    this.supportedLevel = supportedLevel;
+    this.time = ClusterTime.of(world.nanos(), world.millis());
+    this.placement =
+        new PlacementController(
+            1 + world.random.nextInt(2),
+            shard -> {
+              RaftMembership group = cluster.groups.get(shard).describe();
+              return group == null || group.isChanging() ? null : Set.copyOf(group.voters());
+            });
+  }
+
+  ModelReplica replica(int shard) {
+    while (replicas.size() <= shard) {
+      replicas.add(new ModelReplica(this, replicas.size()));
+    }
+    return replicas.get(shard);
+  }
+
+  List<ModelReplica> replicas() {
+    return cluster.groups.stream().map(group -> replica(group.shard)).toList();
+  }
+
+  boolean isReachable() {
+    return isUp && !isIsolated;
+  }
+
+  boolean isStalled() {
+    return diskMillis >= STALL_MILLIS;
+  }
+
+  boolean isDiskHealthy() {
+    return diskMillis == 0 && freeBytes >= ModelReplica.BYTES / 2;
+  }
+
+  ClusterMember member() {
+    return new ClusterMember(id, "", "", "", id + "-disk" + disk, ClusterMember.State.ACTIVE)
+        .withZone(zone)
+        .withMemoryBytes(1L << 30)
+        .withProgram("", supportedLevel);
+  }
+
+  void restart() {
+    isUp = true;
+    isRegistered = false;
+    map = null;
+    clockErrorMillis = 0;
+    time =
+        ClusterTime.of(world.nanos(), world.millis())
+            .restartFrom(time.millis(), time.offsetMillis());
+    placement.reset();
+    replicas.forEach(ModelReplica::restartProcess);
+  }
+
+  void loseDisk() {
+    disk++;
+    clusterId = "";
+    isDecided = false;
+    firstDisks = Map.of();
+    replicas.forEach(replica -> replica.erase(ReplicaState.ABSENT));
+    replicas.clear();
+  }
+
+  @Nullable ClusterMap mapToFollow() {
+    return map == null || clusterId.isEmpty() || !map.id().equals(clusterId)
+        ? null
+        : map.withShards(cluster.layout());
+  }
+
+  List<String> placement(int shard) {
+    ClusterMap desired = mapToFollow();
+    return desired == null ? List.of() : desired.placement(shard);
+  }
+
+  /** Returns whether the local parent replica has yet to apply the split that creates a shard. */
+  boolean awaitsClone(int shard) {
+    ModelCluster.Split split = cluster.splits.get(shard);
+    return split != null
+        && !replica(shard).isClaimed
+        && replica(split.parent()).state == ReplicaState.VOTER;
+  }
+
+  void tick() {
+    keepTime();
+    if (isReachable() && !isDecided) {
+      bootstrapOrJoin();
+    }
+    if (isReachable() && isDecided && world.chance(0.3)) {
+      watchMap();
+    }
+    cluster.splits.forEach(
+        (child, split) -> {
+          ModelReplica parent = replica(split.parent());
+          if (!replica(child).isClaimed && parent.appliedIndex() >= split.index()) {
+            replica(child).isClaimed = true;
+            if (parent.state == ReplicaState.VOTER && split.voters().contains(id)) {
+              replica(child).startAsVoter(split.index());
+            }
+          }
+        });
+    replicas().forEach(ModelReplica::checkLeadership);
+    if (!isRegistered || !replica(0).leads()) {
+      placement.reset();
+    } else if (world.chance(0.25)) {
+      cluster.changeMap(latest -> placement.next(latest.withShards(cluster.layout())));
+      cluster.changeMap(this::upgrade);
+    }
+  }
+
+  private ClusterMap upgrade(ClusterMap latest) {
+    Levels levels = latest.levels();
+    return levels.level() < levels.target()
+            && cluster.groups.stream().allMatch(group -> group.leader != null)
+        ? latest.withLevels(levels.reached(levels.target()))
+        : Upgrade.timed(latest, FINALIZE_AFTER, time.millis());
+  }
+
+  private void keepTime() {
+    List<Long> offsets =
+        cluster.nodes.stream()
+            .filter(other -> other != this && isReachable() && other.isReachable())
+            .map(other -> other.clockErrorMillis - clockErrorMillis)
+            .toList();
+    long own = world.millis() + clockErrorMillis;
+    time = time.advance(world.nanos(), own + ClockVote.correction(offsets, time.millis() - own));
+    time = time.continueFrom(time.millis());
+    Violation.unless(
+        ClockVote.agree(time.millis(), world.millis()),
+        "the cluster time follows a wrong clock",
+        id);
+  }
+
+  private void watchMap() {
+    if (cluster.isWritable()) {
+      if (!isRegistered
+          && supportedLevel >= cluster.map.levels().target()
+          && !(clusterId.isEmpty() && cluster.map.id().isEmpty())) {
+        cluster.changeMap(latest -> Bootstrap.register(latest, member(), clusterId));
+        clusterId = cluster.map.id();
+        isRegistered = true;
+      }
+      map = cluster.map;
+    }
+  }
+
+  private void bootstrapOrJoin() {
+    if (!cluster.initialMembers.contains(id)) {
+      isDecided = true;
+      return;
+    }
+    SortedMap<String, @Nullable BootstrapResponse> responses = new TreeMap<>();
+    var discovery = new Bootstrap.Discovery(new TreeSet<>(), new TreeSet<>(), world.chance(0.2));
+    for (ModelNode other : cluster.nodes) {
+      if (cluster.initialMembers.contains(other.id)) {
+        responses.put(other.id, other.isReachable() ? other.bootstrapResponse() : null);
+      } else if (!other.isReachable()) {
+        discovery.unreachable().add(other.id);
+      } else if (!other.clusterId.isEmpty()) {
+        discovery.withData().add(other.id);
+      }
+    }
+    responses.remove(id);
+    Bootstrap.Decision decision = Bootstrap.decide(bootstrapResponse(), responses, discovery);
+    isDecided = !(decision instanceof Bootstrap.Wait);
+    if (isDecided) {
+      world.trace(id, decision);
+    }
+    if (decision instanceof Bootstrap.Begin begin) {
+      firstDisks = begin.firstDisks();
+      cluster.bootstrap(this, ClusterId.of(begin.firstDisks()));
+    }
+  }
+
+  private BootstrapResponse bootstrapResponse() {
+    return BootstrapResponse.newBuilder()
+        .setMemberId(id)
+        .setDisk(member().disk())
+        .addAllFirstMembers(cluster.initialMembers)
+        .setBootstrapped(isDecided)
+        .setJoining(isDecided && clusterId.isEmpty())
+        .putAllFirstDisks(firstDisks)
+        .build();
+  }
+
+  /** Returns whether the node would fail {@code brokerctl cluster --check}. */
+  boolean reportsProblem() {
+    return !isReachable()
+        || !isRegistered
+        || diskMillis > 0
+        || replicas().stream().anyMatch(replica -> replica.problem != null);
+  }
+}
