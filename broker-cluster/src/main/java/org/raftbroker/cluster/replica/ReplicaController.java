@@ -74,7 +74,8 @@ public final class ReplicaController {
 
   private ReplicaAction rebuild(ReplicaState state, List<String> placement) {
     if (replica.leads()) {
-      return Local.STEP_DOWN; // a corrupt leader would spread its data
+      // A learner that leads has applied every entry. A corrupt leader would spread its data.
+return state == ReplicaState.LEARNER ? new CatchUp(replica.appliedIndex()) : Local.STEP_DOWN;
     }
     RaftMembership group = stableGroup();
     if (group == null) {
