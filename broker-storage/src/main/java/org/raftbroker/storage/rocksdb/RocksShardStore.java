@@ -64,7 +64,7 @@ public final class RocksShardStore implements AutoCloseable {
 
   final Database db;
   private final RocksShardView view = new RocksShardView(this);
-  private final RocksShardReader reader = new RocksShardReader(this);
+  private final RocksShardReader reader = new RocksShardReader.Direct(this);
 
   final KeyRows keys;
   final RecentSubjects subjects;

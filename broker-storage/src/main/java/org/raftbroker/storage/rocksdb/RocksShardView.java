@@ -23,7 +23,7 @@ import org.raftbroker.storage.ShardView.ExpiringMessage;
 import org.raftbroker.storage.SubjectState;
 
 /** The shard state against which the next entry is applied. Confined to the apply thread. */
-final class RocksShardView extends RocksShardReader implements ShardView {
+final class RocksShardView extends RocksShardReader.Direct implements ShardView {
   /**
    * Maximum number of subjects from which one entry removes messages. Must be identical on all
    * replicas.
@@ -109,13 +109,14 @@ final class RocksShardView extends RocksShardReader implements ShardView {
 
   @Override
   public List<BacklogRange> backlog(long upToIndex) {
-    return backlog(-1, run -> run.logIndex() <= upToIndex);
+    return backlog(store, -1, run -> run.logIndex() <= upToIndex);
   }
 
   @Override
   public long reservedIds(Subject subject, long fromId, long toId) {
     long[] ids = {0};
     forEachReservedRange(
+        store,
         subject,
         fromId,
         run -> {
