@@ -151,7 +151,7 @@ func (x Member_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Member_State.Descriptor instead.
 func (Member_State) EnumDescriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{5, 0}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{6, 0}
 }
 
 type Replica_Role int32
@@ -213,7 +213,7 @@ func (x Replica_Role) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Replica_Role.Descriptor instead.
 func (Replica_Role) EnumDescriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{6, 0}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{7, 0}
 }
 
 type ClusterMember_State int32
@@ -267,7 +267,7 @@ func (x ClusterMember_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ClusterMember_State.Descriptor instead.
 func (ClusterMember_State) EnumDescriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{12, 0}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{13, 0}
 }
 
 type DescribeNodeRequest struct {
@@ -325,8 +325,10 @@ type NodeDescription struct {
 	// A human-readable reason why the node has no replicas; empty if it has any. A node without replicas can still serve
 	// clients.
 	NoReplicaReason string `protobuf:"bytes,12,opt,name=no_replica_reason,json=noReplicaReason,proto3" json:"no_replica_reason,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// The same list as `problems`, with types. Empty if the node is healthy or older than release 1.2.
+	Conditions    []*NodeCondition `protobuf:"bytes,13,rep,name=conditions,proto3" json:"conditions,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *NodeDescription) Reset() {
@@ -443,6 +445,76 @@ func (x *NodeDescription) GetNoReplicaReason() string {
 	return ""
 }
 
+func (x *NodeDescription) GetConditions() []*NodeCondition {
+	if x != nil {
+		return x.Conditions
+	}
+	return nil
+}
+
+// A problem of one node.
+type NodeCondition struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A stable name such as CATCHING_UP. Later releases may add types.
+	Type string `protobuf:"bytes,1,opt,name=type,proto3" json:"type,omitempty"`
+	// A human-readable description, which may change between releases.
+	Message         string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
+	BlocksReadiness bool   `protobuf:"varint,3,opt,name=blocks_readiness,json=blocksReadiness,proto3" json:"blocks_readiness,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *NodeCondition) Reset() {
+	*x = NodeCondition{}
+	mi := &file_raftbroker_admin_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NodeCondition) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NodeCondition) ProtoMessage() {}
+
+func (x *NodeCondition) ProtoReflect() protoreflect.Message {
+	mi := &file_raftbroker_admin_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NodeCondition.ProtoReflect.Descriptor instead.
+func (*NodeCondition) Descriptor() ([]byte, []int) {
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *NodeCondition) GetType() string {
+	if x != nil {
+		return x.Type
+	}
+	return ""
+}
+
+func (x *NodeCondition) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *NodeCondition) GetBlocksReadiness() bool {
+	if x != nil {
+		return x.BlocksReadiness
+	}
+	return false
+}
+
 // Client traffic counters since the node started. Compute rates from two readings. The Prometheus metrics are more
 // detailed.
 type Activity struct {
@@ -464,7 +536,7 @@ type Activity struct {
 
 func (x *Activity) Reset() {
 	*x = Activity{}
-	mi := &file_raftbroker_admin_proto_msgTypes[2]
+	mi := &file_raftbroker_admin_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -476,7 +548,7 @@ func (x *Activity) String() string {
 func (*Activity) ProtoMessage() {}
 
 func (x *Activity) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[2]
+	mi := &file_raftbroker_admin_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -489,7 +561,7 @@ func (x *Activity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Activity.ProtoReflect.Descriptor instead.
 func (*Activity) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{2}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Activity) GetAtMillis() int64 {
@@ -567,7 +639,7 @@ type Durations struct {
 
 func (x *Durations) Reset() {
 	*x = Durations{}
-	mi := &file_raftbroker_admin_proto_msgTypes[3]
+	mi := &file_raftbroker_admin_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -579,7 +651,7 @@ func (x *Durations) String() string {
 func (*Durations) ProtoMessage() {}
 
 func (x *Durations) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[3]
+	mi := &file_raftbroker_admin_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -592,7 +664,7 @@ func (x *Durations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Durations.ProtoReflect.Descriptor instead.
 func (*Durations) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{3}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Durations) GetCount() int64 {
@@ -620,7 +692,7 @@ type DurationBucket struct {
 
 func (x *DurationBucket) Reset() {
 	*x = DurationBucket{}
-	mi := &file_raftbroker_admin_proto_msgTypes[4]
+	mi := &file_raftbroker_admin_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -632,7 +704,7 @@ func (x *DurationBucket) String() string {
 func (*DurationBucket) ProtoMessage() {}
 
 func (x *DurationBucket) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[4]
+	mi := &file_raftbroker_admin_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -645,7 +717,7 @@ func (x *DurationBucket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DurationBucket.ProtoReflect.Descriptor instead.
 func (*DurationBucket) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{4}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *DurationBucket) GetSeconds() float64 {
@@ -681,7 +753,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_raftbroker_admin_proto_msgTypes[5]
+	mi := &file_raftbroker_admin_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -693,7 +765,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[5]
+	mi := &file_raftbroker_admin_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -706,7 +778,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{5}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Member) GetId() string {
@@ -778,7 +850,7 @@ type Replica struct {
 
 func (x *Replica) Reset() {
 	*x = Replica{}
-	mi := &file_raftbroker_admin_proto_msgTypes[6]
+	mi := &file_raftbroker_admin_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -790,7 +862,7 @@ func (x *Replica) String() string {
 func (*Replica) ProtoMessage() {}
 
 func (x *Replica) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[6]
+	mi := &file_raftbroker_admin_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -803,7 +875,7 @@ func (x *Replica) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replica.ProtoReflect.Descriptor instead.
 func (*Replica) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{6}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Replica) GetShard() int32 {
@@ -914,7 +986,7 @@ type ListSubscriptionsRequest struct {
 
 func (x *ListSubscriptionsRequest) Reset() {
 	*x = ListSubscriptionsRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[7]
+	mi := &file_raftbroker_admin_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -926,7 +998,7 @@ func (x *ListSubscriptionsRequest) String() string {
 func (*ListSubscriptionsRequest) ProtoMessage() {}
 
 func (x *ListSubscriptionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[7]
+	mi := &file_raftbroker_admin_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -939,7 +1011,7 @@ func (x *ListSubscriptionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSubscriptionsRequest.ProtoReflect.Descriptor instead.
 func (*ListSubscriptionsRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{7}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ListSubscriptionsRequest) GetLimit() int32 {
@@ -961,7 +1033,7 @@ type ListSubscriptionsResponse struct {
 
 func (x *ListSubscriptionsResponse) Reset() {
 	*x = ListSubscriptionsResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[8]
+	mi := &file_raftbroker_admin_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -973,7 +1045,7 @@ func (x *ListSubscriptionsResponse) String() string {
 func (*ListSubscriptionsResponse) ProtoMessage() {}
 
 func (x *ListSubscriptionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[8]
+	mi := &file_raftbroker_admin_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -986,7 +1058,7 @@ func (x *ListSubscriptionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSubscriptionsResponse.ProtoReflect.Descriptor instead.
 func (*ListSubscriptionsResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{8}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ListSubscriptionsResponse) GetSubscriptions() []*SubscriptionDescription {
@@ -1025,7 +1097,7 @@ type SubscriptionDescription struct {
 
 func (x *SubscriptionDescription) Reset() {
 	*x = SubscriptionDescription{}
-	mi := &file_raftbroker_admin_proto_msgTypes[9]
+	mi := &file_raftbroker_admin_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1037,7 +1109,7 @@ func (x *SubscriptionDescription) String() string {
 func (*SubscriptionDescription) ProtoMessage() {}
 
 func (x *SubscriptionDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[9]
+	mi := &file_raftbroker_admin_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1050,7 +1122,7 @@ func (x *SubscriptionDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscriptionDescription.ProtoReflect.Descriptor instead.
 func (*SubscriptionDescription) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{9}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *SubscriptionDescription) GetSubject() string {
@@ -1117,7 +1189,7 @@ type DescribeClusterRequest struct {
 
 func (x *DescribeClusterRequest) Reset() {
 	*x = DescribeClusterRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[10]
+	mi := &file_raftbroker_admin_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1129,7 +1201,7 @@ func (x *DescribeClusterRequest) String() string {
 func (*DescribeClusterRequest) ProtoMessage() {}
 
 func (x *DescribeClusterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[10]
+	mi := &file_raftbroker_admin_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1142,7 +1214,7 @@ func (x *DescribeClusterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeClusterRequest.ProtoReflect.Descriptor instead.
 func (*DescribeClusterRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{10}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{11}
 }
 
 type ClusterDescription struct {
@@ -1177,7 +1249,7 @@ type ClusterDescription struct {
 
 func (x *ClusterDescription) Reset() {
 	*x = ClusterDescription{}
-	mi := &file_raftbroker_admin_proto_msgTypes[11]
+	mi := &file_raftbroker_admin_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1189,7 +1261,7 @@ func (x *ClusterDescription) String() string {
 func (*ClusterDescription) ProtoMessage() {}
 
 func (x *ClusterDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[11]
+	mi := &file_raftbroker_admin_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1202,7 +1274,7 @@ func (x *ClusterDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterDescription.ProtoReflect.Descriptor instead.
 func (*ClusterDescription) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{11}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ClusterDescription) GetVersion() int64 {
@@ -1306,7 +1378,7 @@ type ClusterMember struct {
 
 func (x *ClusterMember) Reset() {
 	*x = ClusterMember{}
-	mi := &file_raftbroker_admin_proto_msgTypes[12]
+	mi := &file_raftbroker_admin_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1318,7 +1390,7 @@ func (x *ClusterMember) String() string {
 func (*ClusterMember) ProtoMessage() {}
 
 func (x *ClusterMember) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[12]
+	mi := &file_raftbroker_admin_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1331,7 +1403,7 @@ func (x *ClusterMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterMember.ProtoReflect.Descriptor instead.
 func (*ClusterMember) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{12}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ClusterMember) GetId() string {
@@ -1389,7 +1461,7 @@ type ShardPlacement struct {
 
 func (x *ShardPlacement) Reset() {
 	*x = ShardPlacement{}
-	mi := &file_raftbroker_admin_proto_msgTypes[13]
+	mi := &file_raftbroker_admin_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1401,7 +1473,7 @@ func (x *ShardPlacement) String() string {
 func (*ShardPlacement) ProtoMessage() {}
 
 func (x *ShardPlacement) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[13]
+	mi := &file_raftbroker_admin_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1414,7 +1486,7 @@ func (x *ShardPlacement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardPlacement.ProtoReflect.Descriptor instead.
 func (*ShardPlacement) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{13}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ShardPlacement) GetShard() int32 {
@@ -1457,7 +1529,7 @@ type ChangeClusterRequest struct {
 
 func (x *ChangeClusterRequest) Reset() {
 	*x = ChangeClusterRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[14]
+	mi := &file_raftbroker_admin_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1469,7 +1541,7 @@ func (x *ChangeClusterRequest) String() string {
 func (*ChangeClusterRequest) ProtoMessage() {}
 
 func (x *ChangeClusterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[14]
+	mi := &file_raftbroker_admin_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1482,7 +1554,7 @@ func (x *ChangeClusterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeClusterRequest.ProtoReflect.Descriptor instead.
 func (*ChangeClusterRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{14}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ChangeClusterRequest) GetChange() isChangeClusterRequest_Change {
@@ -1638,7 +1710,7 @@ type MoveReplica struct {
 
 func (x *MoveReplica) Reset() {
 	*x = MoveReplica{}
-	mi := &file_raftbroker_admin_proto_msgTypes[15]
+	mi := &file_raftbroker_admin_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1650,7 +1722,7 @@ func (x *MoveReplica) String() string {
 func (*MoveReplica) ProtoMessage() {}
 
 func (x *MoveReplica) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[15]
+	mi := &file_raftbroker_admin_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1663,7 +1735,7 @@ func (x *MoveReplica) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveReplica.ProtoReflect.Descriptor instead.
 func (*MoveReplica) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{15}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *MoveReplica) GetShard() int32 {
@@ -1698,7 +1770,7 @@ type TransferLeadershipRequest struct {
 
 func (x *TransferLeadershipRequest) Reset() {
 	*x = TransferLeadershipRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[16]
+	mi := &file_raftbroker_admin_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1710,7 +1782,7 @@ func (x *TransferLeadershipRequest) String() string {
 func (*TransferLeadershipRequest) ProtoMessage() {}
 
 func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[16]
+	mi := &file_raftbroker_admin_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1723,7 +1795,7 @@ func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{16}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *TransferLeadershipRequest) GetShard() int32 {
@@ -1749,7 +1821,7 @@ type TransferLeadershipResponse struct {
 
 func (x *TransferLeadershipResponse) Reset() {
 	*x = TransferLeadershipResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[17]
+	mi := &file_raftbroker_admin_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1761,7 +1833,7 @@ func (x *TransferLeadershipResponse) String() string {
 func (*TransferLeadershipResponse) ProtoMessage() {}
 
 func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[17]
+	mi := &file_raftbroker_admin_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1774,7 +1846,7 @@ func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{17}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *TransferLeadershipResponse) GetLeaderId() string {
@@ -1807,7 +1879,7 @@ type SubjectSettings struct {
 
 func (x *SubjectSettings) Reset() {
 	*x = SubjectSettings{}
-	mi := &file_raftbroker_admin_proto_msgTypes[18]
+	mi := &file_raftbroker_admin_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1819,7 +1891,7 @@ func (x *SubjectSettings) String() string {
 func (*SubjectSettings) ProtoMessage() {}
 
 func (x *SubjectSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[18]
+	mi := &file_raftbroker_admin_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1832,7 +1904,7 @@ func (x *SubjectSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubjectSettings.ProtoReflect.Descriptor instead.
 func (*SubjectSettings) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{18}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *SubjectSettings) GetDefaultExpirationSeconds() int32 {
@@ -1899,7 +1971,7 @@ type SubjectDescription struct {
 
 func (x *SubjectDescription) Reset() {
 	*x = SubjectDescription{}
-	mi := &file_raftbroker_admin_proto_msgTypes[19]
+	mi := &file_raftbroker_admin_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1911,7 +1983,7 @@ func (x *SubjectDescription) String() string {
 func (*SubjectDescription) ProtoMessage() {}
 
 func (x *SubjectDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[19]
+	mi := &file_raftbroker_admin_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1924,7 +1996,7 @@ func (x *SubjectDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubjectDescription.ProtoReflect.Descriptor instead.
 func (*SubjectDescription) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{19}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *SubjectDescription) GetSubject() string {
@@ -2021,7 +2093,7 @@ type CreateSubjectRequest struct {
 
 func (x *CreateSubjectRequest) Reset() {
 	*x = CreateSubjectRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[20]
+	mi := &file_raftbroker_admin_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2033,7 +2105,7 @@ func (x *CreateSubjectRequest) String() string {
 func (*CreateSubjectRequest) ProtoMessage() {}
 
 func (x *CreateSubjectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[20]
+	mi := &file_raftbroker_admin_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2046,7 +2118,7 @@ func (x *CreateSubjectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateSubjectRequest.ProtoReflect.Descriptor instead.
 func (*CreateSubjectRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{20}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *CreateSubjectRequest) GetSubject() string {
@@ -2079,7 +2151,7 @@ type ListSubjectsRequest struct {
 
 func (x *ListSubjectsRequest) Reset() {
 	*x = ListSubjectsRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[21]
+	mi := &file_raftbroker_admin_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2091,7 +2163,7 @@ func (x *ListSubjectsRequest) String() string {
 func (*ListSubjectsRequest) ProtoMessage() {}
 
 func (x *ListSubjectsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[21]
+	mi := &file_raftbroker_admin_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2104,7 +2176,7 @@ func (x *ListSubjectsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSubjectsRequest.ProtoReflect.Descriptor instead.
 func (*ListSubjectsRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{21}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ListSubjectsRequest) GetPrefix() string {
@@ -2149,7 +2221,7 @@ type ListSubjectsResponse struct {
 
 func (x *ListSubjectsResponse) Reset() {
 	*x = ListSubjectsResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[22]
+	mi := &file_raftbroker_admin_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2161,7 +2233,7 @@ func (x *ListSubjectsResponse) String() string {
 func (*ListSubjectsResponse) ProtoMessage() {}
 
 func (x *ListSubjectsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[22]
+	mi := &file_raftbroker_admin_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2174,7 +2246,7 @@ func (x *ListSubjectsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSubjectsResponse.ProtoReflect.Descriptor instead.
 func (*ListSubjectsResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{22}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ListSubjectsResponse) GetSubjects() []*SubjectDescription {
@@ -2207,7 +2279,7 @@ type DescribeSubjectRequest struct {
 
 func (x *DescribeSubjectRequest) Reset() {
 	*x = DescribeSubjectRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[23]
+	mi := &file_raftbroker_admin_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2219,7 +2291,7 @@ func (x *DescribeSubjectRequest) String() string {
 func (*DescribeSubjectRequest) ProtoMessage() {}
 
 func (x *DescribeSubjectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[23]
+	mi := &file_raftbroker_admin_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2232,7 +2304,7 @@ func (x *DescribeSubjectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeSubjectRequest.ProtoReflect.Descriptor instead.
 func (*DescribeSubjectRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{23}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *DescribeSubjectRequest) GetSubject() string {
@@ -2253,7 +2325,7 @@ type UpdateSubjectRequest struct {
 
 func (x *UpdateSubjectRequest) Reset() {
 	*x = UpdateSubjectRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[24]
+	mi := &file_raftbroker_admin_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2265,7 +2337,7 @@ func (x *UpdateSubjectRequest) String() string {
 func (*UpdateSubjectRequest) ProtoMessage() {}
 
 func (x *UpdateSubjectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[24]
+	mi := &file_raftbroker_admin_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2278,7 +2350,7 @@ func (x *UpdateSubjectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateSubjectRequest.ProtoReflect.Descriptor instead.
 func (*UpdateSubjectRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{24}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *UpdateSubjectRequest) GetSubject() string {
@@ -2306,7 +2378,7 @@ type PurgeSubjectRequest struct {
 
 func (x *PurgeSubjectRequest) Reset() {
 	*x = PurgeSubjectRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[25]
+	mi := &file_raftbroker_admin_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2318,7 +2390,7 @@ func (x *PurgeSubjectRequest) String() string {
 func (*PurgeSubjectRequest) ProtoMessage() {}
 
 func (x *PurgeSubjectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[25]
+	mi := &file_raftbroker_admin_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2331,7 +2403,7 @@ func (x *PurgeSubjectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PurgeSubjectRequest.ProtoReflect.Descriptor instead.
 func (*PurgeSubjectRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{25}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *PurgeSubjectRequest) GetSubject() string {
@@ -2358,7 +2430,7 @@ type PurgeSubjectResponse struct {
 
 func (x *PurgeSubjectResponse) Reset() {
 	*x = PurgeSubjectResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[26]
+	mi := &file_raftbroker_admin_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2370,7 +2442,7 @@ func (x *PurgeSubjectResponse) String() string {
 func (*PurgeSubjectResponse) ProtoMessage() {}
 
 func (x *PurgeSubjectResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[26]
+	mi := &file_raftbroker_admin_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2383,7 +2455,7 @@ func (x *PurgeSubjectResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PurgeSubjectResponse.ProtoReflect.Descriptor instead.
 func (*PurgeSubjectResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{26}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *PurgeSubjectResponse) GetFirstId() int64 {
@@ -2402,7 +2474,7 @@ type DeleteSubjectRequest struct {
 
 func (x *DeleteSubjectRequest) Reset() {
 	*x = DeleteSubjectRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[27]
+	mi := &file_raftbroker_admin_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2414,7 +2486,7 @@ func (x *DeleteSubjectRequest) String() string {
 func (*DeleteSubjectRequest) ProtoMessage() {}
 
 func (x *DeleteSubjectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[27]
+	mi := &file_raftbroker_admin_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2427,7 +2499,7 @@ func (x *DeleteSubjectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteSubjectRequest.ProtoReflect.Descriptor instead.
 func (*DeleteSubjectRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{27}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *DeleteSubjectRequest) GetSubject() string {
@@ -2447,7 +2519,7 @@ type DeleteSubjectResponse struct {
 
 func (x *DeleteSubjectResponse) Reset() {
 	*x = DeleteSubjectResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[28]
+	mi := &file_raftbroker_admin_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2459,7 +2531,7 @@ func (x *DeleteSubjectResponse) String() string {
 func (*DeleteSubjectResponse) ProtoMessage() {}
 
 func (x *DeleteSubjectResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[28]
+	mi := &file_raftbroker_admin_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2472,7 +2544,7 @@ func (x *DeleteSubjectResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteSubjectResponse.ProtoReflect.Descriptor instead.
 func (*DeleteSubjectResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{28}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *DeleteSubjectResponse) GetNextId() int64 {
@@ -2517,7 +2589,7 @@ type GroupSettings struct {
 
 func (x *GroupSettings) Reset() {
 	*x = GroupSettings{}
-	mi := &file_raftbroker_admin_proto_msgTypes[29]
+	mi := &file_raftbroker_admin_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2529,7 +2601,7 @@ func (x *GroupSettings) String() string {
 func (*GroupSettings) ProtoMessage() {}
 
 func (x *GroupSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[29]
+	mi := &file_raftbroker_admin_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2542,7 +2614,7 @@ func (x *GroupSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupSettings.ProtoReflect.Descriptor instead.
 func (*GroupSettings) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{29}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *GroupSettings) GetSubjects() []string {
@@ -2630,7 +2702,7 @@ type GroupStart struct {
 
 func (x *GroupStart) Reset() {
 	*x = GroupStart{}
-	mi := &file_raftbroker_admin_proto_msgTypes[30]
+	mi := &file_raftbroker_admin_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2642,7 +2714,7 @@ func (x *GroupStart) String() string {
 func (*GroupStart) ProtoMessage() {}
 
 func (x *GroupStart) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[30]
+	mi := &file_raftbroker_admin_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2655,7 +2727,7 @@ func (x *GroupStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupStart.ProtoReflect.Descriptor instead.
 func (*GroupStart) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{30}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *GroupStart) GetStart() isGroupStart_Start {
@@ -2751,7 +2823,7 @@ type GroupDescription struct {
 
 func (x *GroupDescription) Reset() {
 	*x = GroupDescription{}
-	mi := &file_raftbroker_admin_proto_msgTypes[31]
+	mi := &file_raftbroker_admin_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2763,7 +2835,7 @@ func (x *GroupDescription) String() string {
 func (*GroupDescription) ProtoMessage() {}
 
 func (x *GroupDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[31]
+	mi := &file_raftbroker_admin_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2776,7 +2848,7 @@ func (x *GroupDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupDescription.ProtoReflect.Descriptor instead.
 func (*GroupDescription) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{31}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *GroupDescription) GetName() string {
@@ -2879,7 +2951,7 @@ type ListWorkersRequest struct {
 
 func (x *ListWorkersRequest) Reset() {
 	*x = ListWorkersRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[32]
+	mi := &file_raftbroker_admin_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2891,7 +2963,7 @@ func (x *ListWorkersRequest) String() string {
 func (*ListWorkersRequest) ProtoMessage() {}
 
 func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[32]
+	mi := &file_raftbroker_admin_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2904,7 +2976,7 @@ func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkersRequest.ProtoReflect.Descriptor instead.
 func (*ListWorkersRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{32}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ListWorkersRequest) GetGroup() string {
@@ -2924,7 +2996,7 @@ type ListWorkersResponse struct {
 
 func (x *ListWorkersResponse) Reset() {
 	*x = ListWorkersResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[33]
+	mi := &file_raftbroker_admin_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2936,7 +3008,7 @@ func (x *ListWorkersResponse) String() string {
 func (*ListWorkersResponse) ProtoMessage() {}
 
 func (x *ListWorkersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[33]
+	mi := &file_raftbroker_admin_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2949,7 +3021,7 @@ func (x *ListWorkersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkersResponse.ProtoReflect.Descriptor instead.
 func (*ListWorkersResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{33}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ListWorkersResponse) GetWorkers() []*WorkerDescription {
@@ -2975,7 +3047,7 @@ type WorkerDescription struct {
 
 func (x *WorkerDescription) Reset() {
 	*x = WorkerDescription{}
-	mi := &file_raftbroker_admin_proto_msgTypes[34]
+	mi := &file_raftbroker_admin_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2987,7 +3059,7 @@ func (x *WorkerDescription) String() string {
 func (*WorkerDescription) ProtoMessage() {}
 
 func (x *WorkerDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[34]
+	mi := &file_raftbroker_admin_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3000,7 +3072,7 @@ func (x *WorkerDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerDescription.ProtoReflect.Descriptor instead.
 func (*WorkerDescription) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{34}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *WorkerDescription) GetName() string {
@@ -3051,7 +3123,7 @@ type HeldMessage struct {
 
 func (x *HeldMessage) Reset() {
 	*x = HeldMessage{}
-	mi := &file_raftbroker_admin_proto_msgTypes[35]
+	mi := &file_raftbroker_admin_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3063,7 +3135,7 @@ func (x *HeldMessage) String() string {
 func (*HeldMessage) ProtoMessage() {}
 
 func (x *HeldMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[35]
+	mi := &file_raftbroker_admin_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3076,7 +3148,7 @@ func (x *HeldMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldMessage.ProtoReflect.Descriptor instead.
 func (*HeldMessage) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{35}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *HeldMessage) GetSubject() string {
@@ -3120,7 +3192,7 @@ type ListRetriesRequest struct {
 
 func (x *ListRetriesRequest) Reset() {
 	*x = ListRetriesRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[36]
+	mi := &file_raftbroker_admin_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3132,7 +3204,7 @@ func (x *ListRetriesRequest) String() string {
 func (*ListRetriesRequest) ProtoMessage() {}
 
 func (x *ListRetriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[36]
+	mi := &file_raftbroker_admin_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3145,7 +3217,7 @@ func (x *ListRetriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRetriesRequest.ProtoReflect.Descriptor instead.
 func (*ListRetriesRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{36}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ListRetriesRequest) GetGroup() string {
@@ -3180,7 +3252,7 @@ type ListRetriesResponse struct {
 
 func (x *ListRetriesResponse) Reset() {
 	*x = ListRetriesResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[37]
+	mi := &file_raftbroker_admin_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3192,7 +3264,7 @@ func (x *ListRetriesResponse) String() string {
 func (*ListRetriesResponse) ProtoMessage() {}
 
 func (x *ListRetriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[37]
+	mi := &file_raftbroker_admin_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3205,7 +3277,7 @@ func (x *ListRetriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRetriesResponse.ProtoReflect.Descriptor instead.
 func (*ListRetriesResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{37}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ListRetriesResponse) GetRetries() []*Retry {
@@ -3238,7 +3310,7 @@ type Retry struct {
 
 func (x *Retry) Reset() {
 	*x = Retry{}
-	mi := &file_raftbroker_admin_proto_msgTypes[38]
+	mi := &file_raftbroker_admin_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3250,7 +3322,7 @@ func (x *Retry) String() string {
 func (*Retry) ProtoMessage() {}
 
 func (x *Retry) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[38]
+	mi := &file_raftbroker_admin_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3263,7 +3335,7 @@ func (x *Retry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Retry.ProtoReflect.Descriptor instead.
 func (*Retry) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{38}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Retry) GetSubject() string {
@@ -3310,7 +3382,7 @@ type ListPositionsRequest struct {
 
 func (x *ListPositionsRequest) Reset() {
 	*x = ListPositionsRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[39]
+	mi := &file_raftbroker_admin_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3322,7 +3394,7 @@ func (x *ListPositionsRequest) String() string {
 func (*ListPositionsRequest) ProtoMessage() {}
 
 func (x *ListPositionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[39]
+	mi := &file_raftbroker_admin_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3335,7 +3407,7 @@ func (x *ListPositionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPositionsRequest.ProtoReflect.Descriptor instead.
 func (*ListPositionsRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{39}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ListPositionsRequest) GetSubject() string {
@@ -3354,7 +3426,7 @@ type ListPositionsResponse struct {
 
 func (x *ListPositionsResponse) Reset() {
 	*x = ListPositionsResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[40]
+	mi := &file_raftbroker_admin_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3366,7 +3438,7 @@ func (x *ListPositionsResponse) String() string {
 func (*ListPositionsResponse) ProtoMessage() {}
 
 func (x *ListPositionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[40]
+	mi := &file_raftbroker_admin_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3379,7 +3451,7 @@ func (x *ListPositionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPositionsResponse.ProtoReflect.Descriptor instead.
 func (*ListPositionsResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{40}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ListPositionsResponse) GetPositions() []*Position {
@@ -3406,7 +3478,7 @@ type Position struct {
 
 func (x *Position) Reset() {
 	*x = Position{}
-	mi := &file_raftbroker_admin_proto_msgTypes[41]
+	mi := &file_raftbroker_admin_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3418,7 +3490,7 @@ func (x *Position) String() string {
 func (*Position) ProtoMessage() {}
 
 func (x *Position) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[41]
+	mi := &file_raftbroker_admin_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3431,7 +3503,7 @@ func (x *Position) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Position.ProtoReflect.Descriptor instead.
 func (*Position) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{41}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Position) GetGroup() string {
@@ -3484,7 +3556,7 @@ type RetentionPolicy struct {
 
 func (x *RetentionPolicy) Reset() {
 	*x = RetentionPolicy{}
-	mi := &file_raftbroker_admin_proto_msgTypes[42]
+	mi := &file_raftbroker_admin_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3496,7 +3568,7 @@ func (x *RetentionPolicy) String() string {
 func (*RetentionPolicy) ProtoMessage() {}
 
 func (x *RetentionPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[42]
+	mi := &file_raftbroker_admin_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3509,7 +3581,7 @@ func (x *RetentionPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetentionPolicy.ProtoReflect.Descriptor instead.
 func (*RetentionPolicy) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{42}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *RetentionPolicy) GetSubjects() string {
@@ -3553,7 +3625,7 @@ type SetRetentionRequest struct {
 
 func (x *SetRetentionRequest) Reset() {
 	*x = SetRetentionRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[43]
+	mi := &file_raftbroker_admin_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3565,7 +3637,7 @@ func (x *SetRetentionRequest) String() string {
 func (*SetRetentionRequest) ProtoMessage() {}
 
 func (x *SetRetentionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[43]
+	mi := &file_raftbroker_admin_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3578,7 +3650,7 @@ func (x *SetRetentionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRetentionRequest.ProtoReflect.Descriptor instead.
 func (*SetRetentionRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{43}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *SetRetentionRequest) GetPolicy() *RetentionPolicy {
@@ -3612,7 +3684,7 @@ type SetRetentionResponse struct {
 
 func (x *SetRetentionResponse) Reset() {
 	*x = SetRetentionResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[44]
+	mi := &file_raftbroker_admin_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3624,7 +3696,7 @@ func (x *SetRetentionResponse) String() string {
 func (*SetRetentionResponse) ProtoMessage() {}
 
 func (x *SetRetentionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[44]
+	mi := &file_raftbroker_admin_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3637,7 +3709,7 @@ func (x *SetRetentionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRetentionResponse.ProtoReflect.Descriptor instead.
 func (*SetRetentionResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{44}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *SetRetentionResponse) GetSubjects() int64 {
@@ -3683,7 +3755,7 @@ type ListRetentionRequest struct {
 
 func (x *ListRetentionRequest) Reset() {
 	*x = ListRetentionRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[45]
+	mi := &file_raftbroker_admin_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3695,7 +3767,7 @@ func (x *ListRetentionRequest) String() string {
 func (*ListRetentionRequest) ProtoMessage() {}
 
 func (x *ListRetentionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[45]
+	mi := &file_raftbroker_admin_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3708,7 +3780,7 @@ func (x *ListRetentionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRetentionRequest.ProtoReflect.Descriptor instead.
 func (*ListRetentionRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{45}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{46}
 }
 
 type ListRetentionResponse struct {
@@ -3723,7 +3795,7 @@ type ListRetentionResponse struct {
 
 func (x *ListRetentionResponse) Reset() {
 	*x = ListRetentionResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[46]
+	mi := &file_raftbroker_admin_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3735,7 +3807,7 @@ func (x *ListRetentionResponse) String() string {
 func (*ListRetentionResponse) ProtoMessage() {}
 
 func (x *ListRetentionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[46]
+	mi := &file_raftbroker_admin_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3748,7 +3820,7 @@ func (x *ListRetentionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRetentionResponse.ProtoReflect.Descriptor instead.
 func (*ListRetentionResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{46}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ListRetentionResponse) GetPolicies() []*RetentionPolicy {
@@ -3775,7 +3847,7 @@ type DeleteRetentionRequest struct {
 
 func (x *DeleteRetentionRequest) Reset() {
 	*x = DeleteRetentionRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[47]
+	mi := &file_raftbroker_admin_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3787,7 +3859,7 @@ func (x *DeleteRetentionRequest) String() string {
 func (*DeleteRetentionRequest) ProtoMessage() {}
 
 func (x *DeleteRetentionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[47]
+	mi := &file_raftbroker_admin_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3800,7 +3872,7 @@ func (x *DeleteRetentionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRetentionRequest.ProtoReflect.Descriptor instead.
 func (*DeleteRetentionRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{47}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *DeleteRetentionRequest) GetSubjects() string {
@@ -3818,7 +3890,7 @@ type DeleteRetentionResponse struct {
 
 func (x *DeleteRetentionResponse) Reset() {
 	*x = DeleteRetentionResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[48]
+	mi := &file_raftbroker_admin_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3830,7 +3902,7 @@ func (x *DeleteRetentionResponse) String() string {
 func (*DeleteRetentionResponse) ProtoMessage() {}
 
 func (x *DeleteRetentionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[48]
+	mi := &file_raftbroker_admin_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3843,7 +3915,7 @@ func (x *DeleteRetentionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRetentionResponse.ProtoReflect.Descriptor instead.
 func (*DeleteRetentionResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{48}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{49}
 }
 
 type ResumeRetentionRequest struct {
@@ -3854,7 +3926,7 @@ type ResumeRetentionRequest struct {
 
 func (x *ResumeRetentionRequest) Reset() {
 	*x = ResumeRetentionRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[49]
+	mi := &file_raftbroker_admin_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3866,7 +3938,7 @@ func (x *ResumeRetentionRequest) String() string {
 func (*ResumeRetentionRequest) ProtoMessage() {}
 
 func (x *ResumeRetentionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[49]
+	mi := &file_raftbroker_admin_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3879,7 +3951,7 @@ func (x *ResumeRetentionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeRetentionRequest.ProtoReflect.Descriptor instead.
 func (*ResumeRetentionRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{49}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{50}
 }
 
 type ResumeRetentionResponse struct {
@@ -3890,7 +3962,7 @@ type ResumeRetentionResponse struct {
 
 func (x *ResumeRetentionResponse) Reset() {
 	*x = ResumeRetentionResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[50]
+	mi := &file_raftbroker_admin_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3902,7 +3974,7 @@ func (x *ResumeRetentionResponse) String() string {
 func (*ResumeRetentionResponse) ProtoMessage() {}
 
 func (x *ResumeRetentionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[50]
+	mi := &file_raftbroker_admin_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3915,7 +3987,7 @@ func (x *ResumeRetentionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeRetentionResponse.ProtoReflect.Descriptor instead.
 func (*ResumeRetentionResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{50}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{51}
 }
 
 type CreateGroupRequest struct {
@@ -3931,7 +4003,7 @@ type CreateGroupRequest struct {
 
 func (x *CreateGroupRequest) Reset() {
 	*x = CreateGroupRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[51]
+	mi := &file_raftbroker_admin_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3943,7 +4015,7 @@ func (x *CreateGroupRequest) String() string {
 func (*CreateGroupRequest) ProtoMessage() {}
 
 func (x *CreateGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[51]
+	mi := &file_raftbroker_admin_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3956,7 +4028,7 @@ func (x *CreateGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateGroupRequest.ProtoReflect.Descriptor instead.
 func (*CreateGroupRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{51}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *CreateGroupRequest) GetName() string {
@@ -3992,7 +4064,7 @@ type ListGroupsRequest struct {
 
 func (x *ListGroupsRequest) Reset() {
 	*x = ListGroupsRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[52]
+	mi := &file_raftbroker_admin_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4004,7 +4076,7 @@ func (x *ListGroupsRequest) String() string {
 func (*ListGroupsRequest) ProtoMessage() {}
 
 func (x *ListGroupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[52]
+	mi := &file_raftbroker_admin_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4017,7 +4089,7 @@ func (x *ListGroupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroupsRequest.ProtoReflect.Descriptor instead.
 func (*ListGroupsRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{52}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *ListGroupsRequest) GetPageSize() int32 {
@@ -4045,7 +4117,7 @@ type ListGroupsResponse struct {
 
 func (x *ListGroupsResponse) Reset() {
 	*x = ListGroupsResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[53]
+	mi := &file_raftbroker_admin_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4057,7 +4129,7 @@ func (x *ListGroupsResponse) String() string {
 func (*ListGroupsResponse) ProtoMessage() {}
 
 func (x *ListGroupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[53]
+	mi := &file_raftbroker_admin_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4070,7 +4142,7 @@ func (x *ListGroupsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroupsResponse.ProtoReflect.Descriptor instead.
 func (*ListGroupsResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{53}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ListGroupsResponse) GetGroups() []*GroupDescription {
@@ -4096,7 +4168,7 @@ type DescribeGroupRequest struct {
 
 func (x *DescribeGroupRequest) Reset() {
 	*x = DescribeGroupRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[54]
+	mi := &file_raftbroker_admin_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4108,7 +4180,7 @@ func (x *DescribeGroupRequest) String() string {
 func (*DescribeGroupRequest) ProtoMessage() {}
 
 func (x *DescribeGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[54]
+	mi := &file_raftbroker_admin_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4121,7 +4193,7 @@ func (x *DescribeGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeGroupRequest.ProtoReflect.Descriptor instead.
 func (*DescribeGroupRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{54}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *DescribeGroupRequest) GetName() string {
@@ -4142,7 +4214,7 @@ type UpdateGroupRequest struct {
 
 func (x *UpdateGroupRequest) Reset() {
 	*x = UpdateGroupRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[55]
+	mi := &file_raftbroker_admin_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4154,7 +4226,7 @@ func (x *UpdateGroupRequest) String() string {
 func (*UpdateGroupRequest) ProtoMessage() {}
 
 func (x *UpdateGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[55]
+	mi := &file_raftbroker_admin_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4167,7 +4239,7 @@ func (x *UpdateGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateGroupRequest.ProtoReflect.Descriptor instead.
 func (*UpdateGroupRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{55}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *UpdateGroupRequest) GetName() string {
@@ -4198,7 +4270,7 @@ type SeekGroupRequest struct {
 
 func (x *SeekGroupRequest) Reset() {
 	*x = SeekGroupRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[56]
+	mi := &file_raftbroker_admin_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4210,7 +4282,7 @@ func (x *SeekGroupRequest) String() string {
 func (*SeekGroupRequest) ProtoMessage() {}
 
 func (x *SeekGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[56]
+	mi := &file_raftbroker_admin_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4223,7 +4295,7 @@ func (x *SeekGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekGroupRequest.ProtoReflect.Descriptor instead.
 func (*SeekGroupRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{56}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *SeekGroupRequest) GetName() string {
@@ -4287,7 +4359,7 @@ type SubjectId struct {
 
 func (x *SubjectId) Reset() {
 	*x = SubjectId{}
-	mi := &file_raftbroker_admin_proto_msgTypes[57]
+	mi := &file_raftbroker_admin_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4299,7 +4371,7 @@ func (x *SubjectId) String() string {
 func (*SubjectId) ProtoMessage() {}
 
 func (x *SubjectId) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[57]
+	mi := &file_raftbroker_admin_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4312,7 +4384,7 @@ func (x *SubjectId) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubjectId.ProtoReflect.Descriptor instead.
 func (*SubjectId) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{57}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *SubjectId) GetSubject() string {
@@ -4338,7 +4410,7 @@ type DeleteGroupRequest struct {
 
 func (x *DeleteGroupRequest) Reset() {
 	*x = DeleteGroupRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[58]
+	mi := &file_raftbroker_admin_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4350,7 +4422,7 @@ func (x *DeleteGroupRequest) String() string {
 func (*DeleteGroupRequest) ProtoMessage() {}
 
 func (x *DeleteGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[58]
+	mi := &file_raftbroker_admin_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4363,7 +4435,7 @@ func (x *DeleteGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteGroupRequest.ProtoReflect.Descriptor instead.
 func (*DeleteGroupRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{58}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *DeleteGroupRequest) GetName() string {
@@ -4381,7 +4453,7 @@ type DeleteGroupResponse struct {
 
 func (x *DeleteGroupResponse) Reset() {
 	*x = DeleteGroupResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[59]
+	mi := &file_raftbroker_admin_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4393,7 +4465,7 @@ func (x *DeleteGroupResponse) String() string {
 func (*DeleteGroupResponse) ProtoMessage() {}
 
 func (x *DeleteGroupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[59]
+	mi := &file_raftbroker_admin_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4406,7 +4478,7 @@ func (x *DeleteGroupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteGroupResponse.ProtoReflect.Descriptor instead.
 func (*DeleteGroupResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{59}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{60}
 }
 
 // A message that a group has stopped retrying. A dead letter contains a copy of the message, which is unaffected by
@@ -4432,7 +4504,7 @@ type DeadLetter struct {
 
 func (x *DeadLetter) Reset() {
 	*x = DeadLetter{}
-	mi := &file_raftbroker_admin_proto_msgTypes[60]
+	mi := &file_raftbroker_admin_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4444,7 +4516,7 @@ func (x *DeadLetter) String() string {
 func (*DeadLetter) ProtoMessage() {}
 
 func (x *DeadLetter) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[60]
+	mi := &file_raftbroker_admin_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4457,7 +4529,7 @@ func (x *DeadLetter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeadLetter.ProtoReflect.Descriptor instead.
 func (*DeadLetter) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{60}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *DeadLetter) GetSubject() string {
@@ -4540,7 +4612,7 @@ type ListDeadLettersRequest struct {
 
 func (x *ListDeadLettersRequest) Reset() {
 	*x = ListDeadLettersRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[61]
+	mi := &file_raftbroker_admin_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4552,7 +4624,7 @@ func (x *ListDeadLettersRequest) String() string {
 func (*ListDeadLettersRequest) ProtoMessage() {}
 
 func (x *ListDeadLettersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[61]
+	mi := &file_raftbroker_admin_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4565,7 +4637,7 @@ func (x *ListDeadLettersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeadLettersRequest.ProtoReflect.Descriptor instead.
 func (*ListDeadLettersRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{61}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ListDeadLettersRequest) GetGroup() string {
@@ -4616,7 +4688,7 @@ type ListDeadLettersResponse struct {
 
 func (x *ListDeadLettersResponse) Reset() {
 	*x = ListDeadLettersResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[62]
+	mi := &file_raftbroker_admin_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4628,7 +4700,7 @@ func (x *ListDeadLettersResponse) String() string {
 func (*ListDeadLettersResponse) ProtoMessage() {}
 
 func (x *ListDeadLettersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[62]
+	mi := &file_raftbroker_admin_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4641,7 +4713,7 @@ func (x *ListDeadLettersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeadLettersResponse.ProtoReflect.Descriptor instead.
 func (*ListDeadLettersResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{62}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *ListDeadLettersResponse) GetDeadLetters() []*DeadLetter {
@@ -4669,7 +4741,7 @@ type DeadLetterRequest struct {
 
 func (x *DeadLetterRequest) Reset() {
 	*x = DeadLetterRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[63]
+	mi := &file_raftbroker_admin_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4681,7 +4753,7 @@ func (x *DeadLetterRequest) String() string {
 func (*DeadLetterRequest) ProtoMessage() {}
 
 func (x *DeadLetterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[63]
+	mi := &file_raftbroker_admin_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4694,7 +4766,7 @@ func (x *DeadLetterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeadLetterRequest.ProtoReflect.Descriptor instead.
 func (*DeadLetterRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{63}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *DeadLetterRequest) GetGroup() string {
@@ -4728,7 +4800,7 @@ type ResendDeadLetterResponse struct {
 
 func (x *ResendDeadLetterResponse) Reset() {
 	*x = ResendDeadLetterResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[64]
+	mi := &file_raftbroker_admin_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4740,7 +4812,7 @@ func (x *ResendDeadLetterResponse) String() string {
 func (*ResendDeadLetterResponse) ProtoMessage() {}
 
 func (x *ResendDeadLetterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[64]
+	mi := &file_raftbroker_admin_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4753,7 +4825,7 @@ func (x *ResendDeadLetterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResendDeadLetterResponse.ProtoReflect.Descriptor instead.
 func (*ResendDeadLetterResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{64}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ResendDeadLetterResponse) GetId() int64 {
@@ -4771,7 +4843,7 @@ type DropDeadLetterResponse struct {
 
 func (x *DropDeadLetterResponse) Reset() {
 	*x = DropDeadLetterResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[65]
+	mi := &file_raftbroker_admin_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4783,7 +4855,7 @@ func (x *DropDeadLetterResponse) String() string {
 func (*DropDeadLetterResponse) ProtoMessage() {}
 
 func (x *DropDeadLetterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[65]
+	mi := &file_raftbroker_admin_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4796,7 +4868,7 @@ func (x *DropDeadLetterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropDeadLetterResponse.ProtoReflect.Descriptor instead.
 func (*DropDeadLetterResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{65}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{66}
 }
 
 // The cluster's API keys, permissions and tenant quotas. At most 512 KiB.
@@ -4811,7 +4883,7 @@ type AccessPolicy struct {
 
 func (x *AccessPolicy) Reset() {
 	*x = AccessPolicy{}
-	mi := &file_raftbroker_admin_proto_msgTypes[66]
+	mi := &file_raftbroker_admin_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4823,7 +4895,7 @@ func (x *AccessPolicy) String() string {
 func (*AccessPolicy) ProtoMessage() {}
 
 func (x *AccessPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[66]
+	mi := &file_raftbroker_admin_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4836,7 +4908,7 @@ func (x *AccessPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessPolicy.ProtoReflect.Descriptor instead.
 func (*AccessPolicy) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{66}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *AccessPolicy) GetKeys() []*ApiKey {
@@ -4876,7 +4948,7 @@ type ApiKey struct {
 
 func (x *ApiKey) Reset() {
 	*x = ApiKey{}
-	mi := &file_raftbroker_admin_proto_msgTypes[67]
+	mi := &file_raftbroker_admin_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4888,7 +4960,7 @@ func (x *ApiKey) String() string {
 func (*ApiKey) ProtoMessage() {}
 
 func (x *ApiKey) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[67]
+	mi := &file_raftbroker_admin_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4901,7 +4973,7 @@ func (x *ApiKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApiKey.ProtoReflect.Descriptor instead.
 func (*ApiKey) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{67}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *ApiKey) GetName() string {
@@ -4938,7 +5010,7 @@ type Permission struct {
 
 func (x *Permission) Reset() {
 	*x = Permission{}
-	mi := &file_raftbroker_admin_proto_msgTypes[68]
+	mi := &file_raftbroker_admin_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4950,7 +5022,7 @@ func (x *Permission) String() string {
 func (*Permission) ProtoMessage() {}
 
 func (x *Permission) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[68]
+	mi := &file_raftbroker_admin_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4963,7 +5035,7 @@ func (x *Permission) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Permission.ProtoReflect.Descriptor instead.
 func (*Permission) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{68}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Permission) GetPrincipal() string {
@@ -5010,7 +5082,7 @@ type Tenant struct {
 
 func (x *Tenant) Reset() {
 	*x = Tenant{}
-	mi := &file_raftbroker_admin_proto_msgTypes[69]
+	mi := &file_raftbroker_admin_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5022,7 +5094,7 @@ func (x *Tenant) String() string {
 func (*Tenant) ProtoMessage() {}
 
 func (x *Tenant) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[69]
+	mi := &file_raftbroker_admin_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5035,7 +5107,7 @@ func (x *Tenant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tenant.ProtoReflect.Descriptor instead.
 func (*Tenant) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{69}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Tenant) GetName() string {
@@ -5095,7 +5167,7 @@ type DescribeAccessRequest struct {
 
 func (x *DescribeAccessRequest) Reset() {
 	*x = DescribeAccessRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[70]
+	mi := &file_raftbroker_admin_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5107,7 +5179,7 @@ func (x *DescribeAccessRequest) String() string {
 func (*DescribeAccessRequest) ProtoMessage() {}
 
 func (x *DescribeAccessRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[70]
+	mi := &file_raftbroker_admin_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5120,7 +5192,7 @@ func (x *DescribeAccessRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeAccessRequest.ProtoReflect.Descriptor instead.
 func (*DescribeAccessRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{70}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{71}
 }
 
 type ChangeAccessRequest struct {
@@ -5140,7 +5212,7 @@ type ChangeAccessRequest struct {
 
 func (x *ChangeAccessRequest) Reset() {
 	*x = ChangeAccessRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[71]
+	mi := &file_raftbroker_admin_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5152,7 +5224,7 @@ func (x *ChangeAccessRequest) String() string {
 func (*ChangeAccessRequest) ProtoMessage() {}
 
 func (x *ChangeAccessRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[71]
+	mi := &file_raftbroker_admin_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5165,7 +5237,7 @@ func (x *ChangeAccessRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeAccessRequest.ProtoReflect.Descriptor instead.
 func (*ChangeAccessRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{71}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *ChangeAccessRequest) GetChange() isChangeAccessRequest_Change {
@@ -5283,7 +5355,7 @@ type ChangeAccessResponse struct {
 
 func (x *ChangeAccessResponse) Reset() {
 	*x = ChangeAccessResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[72]
+	mi := &file_raftbroker_admin_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5295,7 +5367,7 @@ func (x *ChangeAccessResponse) String() string {
 func (*ChangeAccessResponse) ProtoMessage() {}
 
 func (x *ChangeAccessResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[72]
+	mi := &file_raftbroker_admin_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5308,7 +5380,7 @@ func (x *ChangeAccessResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeAccessResponse.ProtoReflect.Descriptor instead.
 func (*ChangeAccessResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{72}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *ChangeAccessResponse) GetUnconfirmedMembers() []string {
@@ -5331,7 +5403,7 @@ type CheckAccessRequest struct {
 
 func (x *CheckAccessRequest) Reset() {
 	*x = CheckAccessRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[73]
+	mi := &file_raftbroker_admin_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5343,7 +5415,7 @@ func (x *CheckAccessRequest) String() string {
 func (*CheckAccessRequest) ProtoMessage() {}
 
 func (x *CheckAccessRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[73]
+	mi := &file_raftbroker_admin_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5356,7 +5428,7 @@ func (x *CheckAccessRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckAccessRequest.ProtoReflect.Descriptor instead.
 func (*CheckAccessRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{73}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *CheckAccessRequest) GetAction() Action {
@@ -5392,7 +5464,7 @@ type CheckAccessResponse struct {
 
 func (x *CheckAccessResponse) Reset() {
 	*x = CheckAccessResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[74]
+	mi := &file_raftbroker_admin_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5404,7 +5476,7 @@ func (x *CheckAccessResponse) String() string {
 func (*CheckAccessResponse) ProtoMessage() {}
 
 func (x *CheckAccessResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[74]
+	mi := &file_raftbroker_admin_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5417,7 +5489,7 @@ func (x *CheckAccessResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckAccessResponse.ProtoReflect.Descriptor instead.
 func (*CheckAccessResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{74}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *CheckAccessResponse) GetAllowed() bool {
@@ -5446,7 +5518,7 @@ type CreateCheckpointRequest struct {
 
 func (x *CreateCheckpointRequest) Reset() {
 	*x = CreateCheckpointRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[75]
+	mi := &file_raftbroker_admin_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5458,7 +5530,7 @@ func (x *CreateCheckpointRequest) String() string {
 func (*CreateCheckpointRequest) ProtoMessage() {}
 
 func (x *CreateCheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[75]
+	mi := &file_raftbroker_admin_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5471,7 +5543,7 @@ func (x *CreateCheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateCheckpointRequest.ProtoReflect.Descriptor instead.
 func (*CreateCheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{75}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *CreateCheckpointRequest) GetShard() int32 {
@@ -5508,7 +5580,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_raftbroker_admin_proto_msgTypes[76]
+	mi := &file_raftbroker_admin_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5520,7 +5592,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[76]
+	mi := &file_raftbroker_admin_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5533,7 +5605,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{76}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Checkpoint) GetId() string {
@@ -5597,7 +5669,7 @@ type CheckpointFile struct {
 
 func (x *CheckpointFile) Reset() {
 	*x = CheckpointFile{}
-	mi := &file_raftbroker_admin_proto_msgTypes[77]
+	mi := &file_raftbroker_admin_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5609,7 +5681,7 @@ func (x *CheckpointFile) String() string {
 func (*CheckpointFile) ProtoMessage() {}
 
 func (x *CheckpointFile) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[77]
+	mi := &file_raftbroker_admin_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5622,7 +5694,7 @@ func (x *CheckpointFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointFile.ProtoReflect.Descriptor instead.
 func (*CheckpointFile) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{77}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *CheckpointFile) GetName() string {
@@ -5657,7 +5729,7 @@ type ReadCheckpointRequest struct {
 
 func (x *ReadCheckpointRequest) Reset() {
 	*x = ReadCheckpointRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[78]
+	mi := &file_raftbroker_admin_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5669,7 +5741,7 @@ func (x *ReadCheckpointRequest) String() string {
 func (*ReadCheckpointRequest) ProtoMessage() {}
 
 func (x *ReadCheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[78]
+	mi := &file_raftbroker_admin_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5682,7 +5754,7 @@ func (x *ReadCheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadCheckpointRequest.ProtoReflect.Descriptor instead.
 func (*ReadCheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{78}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *ReadCheckpointRequest) GetId() string {
@@ -5716,7 +5788,7 @@ type ReadCheckpointResponse struct {
 
 func (x *ReadCheckpointResponse) Reset() {
 	*x = ReadCheckpointResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[79]
+	mi := &file_raftbroker_admin_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5728,7 +5800,7 @@ func (x *ReadCheckpointResponse) String() string {
 func (*ReadCheckpointResponse) ProtoMessage() {}
 
 func (x *ReadCheckpointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[79]
+	mi := &file_raftbroker_admin_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5741,7 +5813,7 @@ func (x *ReadCheckpointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadCheckpointResponse.ProtoReflect.Descriptor instead.
 func (*ReadCheckpointResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{79}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *ReadCheckpointResponse) GetContent() []byte {
@@ -5760,7 +5832,7 @@ type DeleteCheckpointRequest struct {
 
 func (x *DeleteCheckpointRequest) Reset() {
 	*x = DeleteCheckpointRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[80]
+	mi := &file_raftbroker_admin_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5772,7 +5844,7 @@ func (x *DeleteCheckpointRequest) String() string {
 func (*DeleteCheckpointRequest) ProtoMessage() {}
 
 func (x *DeleteCheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[80]
+	mi := &file_raftbroker_admin_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5785,7 +5857,7 @@ func (x *DeleteCheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteCheckpointRequest.ProtoReflect.Descriptor instead.
 func (*DeleteCheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{80}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *DeleteCheckpointRequest) GetId() string {
@@ -5803,7 +5875,7 @@ type DeleteCheckpointResponse struct {
 
 func (x *DeleteCheckpointResponse) Reset() {
 	*x = DeleteCheckpointResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[81]
+	mi := &file_raftbroker_admin_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5815,7 +5887,7 @@ func (x *DeleteCheckpointResponse) String() string {
 func (*DeleteCheckpointResponse) ProtoMessage() {}
 
 func (x *DeleteCheckpointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[81]
+	mi := &file_raftbroker_admin_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5828,7 +5900,7 @@ func (x *DeleteCheckpointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteCheckpointResponse.ProtoReflect.Descriptor instead.
 func (*DeleteCheckpointResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{81}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{82}
 }
 
 type ReadLogRequest struct {
@@ -5848,7 +5920,7 @@ type ReadLogRequest struct {
 
 func (x *ReadLogRequest) Reset() {
 	*x = ReadLogRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[82]
+	mi := &file_raftbroker_admin_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5860,7 +5932,7 @@ func (x *ReadLogRequest) String() string {
 func (*ReadLogRequest) ProtoMessage() {}
 
 func (x *ReadLogRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[82]
+	mi := &file_raftbroker_admin_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5873,7 +5945,7 @@ func (x *ReadLogRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadLogRequest.ProtoReflect.Descriptor instead.
 func (*ReadLogRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{82}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *ReadLogRequest) GetClusterId() string {
@@ -5922,7 +5994,7 @@ type ReadLogResponse struct {
 
 func (x *ReadLogResponse) Reset() {
 	*x = ReadLogResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[83]
+	mi := &file_raftbroker_admin_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5934,7 +6006,7 @@ func (x *ReadLogResponse) String() string {
 func (*ReadLogResponse) ProtoMessage() {}
 
 func (x *ReadLogResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[83]
+	mi := &file_raftbroker_admin_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5947,7 +6019,7 @@ func (x *ReadLogResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadLogResponse.ProtoReflect.Descriptor instead.
 func (*ReadLogResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{83}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *ReadLogResponse) GetEntries() []*CommittedEntry {
@@ -5990,7 +6062,7 @@ type CommittedEntry struct {
 
 func (x *CommittedEntry) Reset() {
 	*x = CommittedEntry{}
-	mi := &file_raftbroker_admin_proto_msgTypes[84]
+	mi := &file_raftbroker_admin_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6002,7 +6074,7 @@ func (x *CommittedEntry) String() string {
 func (*CommittedEntry) ProtoMessage() {}
 
 func (x *CommittedEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[84]
+	mi := &file_raftbroker_admin_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6015,7 +6087,7 @@ func (x *CommittedEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CommittedEntry.ProtoReflect.Descriptor instead.
 func (*CommittedEntry) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{84}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *CommittedEntry) GetTerm() int64 {
@@ -6049,7 +6121,7 @@ type RecordBackupRequest struct {
 
 func (x *RecordBackupRequest) Reset() {
 	*x = RecordBackupRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[85]
+	mi := &file_raftbroker_admin_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6061,7 +6133,7 @@ func (x *RecordBackupRequest) String() string {
 func (*RecordBackupRequest) ProtoMessage() {}
 
 func (x *RecordBackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[85]
+	mi := &file_raftbroker_admin_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6074,7 +6146,7 @@ func (x *RecordBackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordBackupRequest.ProtoReflect.Descriptor instead.
 func (*RecordBackupRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{85}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *RecordBackupRequest) GetUntilMillis() int64 {
@@ -6092,7 +6164,7 @@ type RecordBackupResponse struct {
 
 func (x *RecordBackupResponse) Reset() {
 	*x = RecordBackupResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[86]
+	mi := &file_raftbroker_admin_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6104,7 +6176,7 @@ func (x *RecordBackupResponse) String() string {
 func (*RecordBackupResponse) ProtoMessage() {}
 
 func (x *RecordBackupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[86]
+	mi := &file_raftbroker_admin_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6117,7 +6189,7 @@ func (x *RecordBackupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordBackupResponse.ProtoReflect.Descriptor instead.
 func (*RecordBackupResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{86}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{87}
 }
 
 type CheckStorageRequest struct {
@@ -6128,7 +6200,7 @@ type CheckStorageRequest struct {
 
 func (x *CheckStorageRequest) Reset() {
 	*x = CheckStorageRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[87]
+	mi := &file_raftbroker_admin_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6140,7 +6212,7 @@ func (x *CheckStorageRequest) String() string {
 func (*CheckStorageRequest) ProtoMessage() {}
 
 func (x *CheckStorageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[87]
+	mi := &file_raftbroker_admin_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6153,7 +6225,7 @@ func (x *CheckStorageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckStorageRequest.ProtoReflect.Descriptor instead.
 func (*CheckStorageRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{87}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{88}
 }
 
 type CheckStorageResponse struct {
@@ -6166,7 +6238,7 @@ type CheckStorageResponse struct {
 
 func (x *CheckStorageResponse) Reset() {
 	*x = CheckStorageResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[88]
+	mi := &file_raftbroker_admin_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6178,7 +6250,7 @@ func (x *CheckStorageResponse) String() string {
 func (*CheckStorageResponse) ProtoMessage() {}
 
 func (x *CheckStorageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[88]
+	mi := &file_raftbroker_admin_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6191,7 +6263,7 @@ func (x *CheckStorageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckStorageResponse.ProtoReflect.Descriptor instead.
 func (*CheckStorageResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{88}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *CheckStorageResponse) GetChecks() []*StorageCheck {
@@ -6221,7 +6293,7 @@ type StorageCheck struct {
 
 func (x *StorageCheck) Reset() {
 	*x = StorageCheck{}
-	mi := &file_raftbroker_admin_proto_msgTypes[89]
+	mi := &file_raftbroker_admin_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6233,7 +6305,7 @@ func (x *StorageCheck) String() string {
 func (*StorageCheck) ProtoMessage() {}
 
 func (x *StorageCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[89]
+	mi := &file_raftbroker_admin_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6246,7 +6318,7 @@ func (x *StorageCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StorageCheck.ProtoReflect.Descriptor instead.
 func (*StorageCheck) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{89}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *StorageCheck) GetName() string {
@@ -6288,7 +6360,7 @@ type ShardStorage struct {
 
 func (x *ShardStorage) Reset() {
 	*x = ShardStorage{}
-	mi := &file_raftbroker_admin_proto_msgTypes[90]
+	mi := &file_raftbroker_admin_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6300,7 +6372,7 @@ func (x *ShardStorage) String() string {
 func (*ShardStorage) ProtoMessage() {}
 
 func (x *ShardStorage) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[90]
+	mi := &file_raftbroker_admin_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6313,7 +6385,7 @@ func (x *ShardStorage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardStorage.ProtoReflect.Descriptor instead.
 func (*ShardStorage) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{90}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *ShardStorage) GetShard() int32 {
@@ -6370,7 +6442,7 @@ type MessageIdRange struct {
 
 func (x *MessageIdRange) Reset() {
 	*x = MessageIdRange{}
-	mi := &file_raftbroker_admin_proto_msgTypes[91]
+	mi := &file_raftbroker_admin_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6382,7 +6454,7 @@ func (x *MessageIdRange) String() string {
 func (*MessageIdRange) ProtoMessage() {}
 
 func (x *MessageIdRange) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[91]
+	mi := &file_raftbroker_admin_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6395,7 +6467,7 @@ func (x *MessageIdRange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessageIdRange.ProtoReflect.Descriptor instead.
 func (*MessageIdRange) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{91}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *MessageIdRange) GetSubject() string {
@@ -6427,7 +6499,7 @@ type DescribeSchemaRequest struct {
 
 func (x *DescribeSchemaRequest) Reset() {
 	*x = DescribeSchemaRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[92]
+	mi := &file_raftbroker_admin_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6439,7 +6511,7 @@ func (x *DescribeSchemaRequest) String() string {
 func (*DescribeSchemaRequest) ProtoMessage() {}
 
 func (x *DescribeSchemaRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[92]
+	mi := &file_raftbroker_admin_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6452,7 +6524,7 @@ func (x *DescribeSchemaRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeSchemaRequest.ProtoReflect.Descriptor instead.
 func (*DescribeSchemaRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{92}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{93}
 }
 
 type DescribeSchemaResponse struct {
@@ -6467,7 +6539,7 @@ type DescribeSchemaResponse struct {
 
 func (x *DescribeSchemaResponse) Reset() {
 	*x = DescribeSchemaResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[93]
+	mi := &file_raftbroker_admin_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6479,7 +6551,7 @@ func (x *DescribeSchemaResponse) String() string {
 func (*DescribeSchemaResponse) ProtoMessage() {}
 
 func (x *DescribeSchemaResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[93]
+	mi := &file_raftbroker_admin_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6492,7 +6564,7 @@ func (x *DescribeSchemaResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeSchemaResponse.ProtoReflect.Descriptor instead.
 func (*DescribeSchemaResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{93}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *DescribeSchemaResponse) GetCql() string {
@@ -6518,7 +6590,7 @@ type SkipLostMessagesRequest struct {
 
 func (x *SkipLostMessagesRequest) Reset() {
 	*x = SkipLostMessagesRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[94]
+	mi := &file_raftbroker_admin_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6530,7 +6602,7 @@ func (x *SkipLostMessagesRequest) String() string {
 func (*SkipLostMessagesRequest) ProtoMessage() {}
 
 func (x *SkipLostMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[94]
+	mi := &file_raftbroker_admin_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6543,7 +6615,7 @@ func (x *SkipLostMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SkipLostMessagesRequest.ProtoReflect.Descriptor instead.
 func (*SkipLostMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{94}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *SkipLostMessagesRequest) GetRange() *MessageIdRange {
@@ -6563,7 +6635,7 @@ type SkipLostMessagesResponse struct {
 
 func (x *SkipLostMessagesResponse) Reset() {
 	*x = SkipLostMessagesResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[95]
+	mi := &file_raftbroker_admin_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6575,7 +6647,7 @@ func (x *SkipLostMessagesResponse) String() string {
 func (*SkipLostMessagesResponse) ProtoMessage() {}
 
 func (x *SkipLostMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[95]
+	mi := &file_raftbroker_admin_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6588,7 +6660,7 @@ func (x *SkipLostMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SkipLostMessagesResponse.ProtoReflect.Descriptor instead.
 func (*SkipLostMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{95}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *SkipLostMessagesResponse) GetSkipped() int64 {
@@ -6603,7 +6675,7 @@ var File_raftbroker_admin_proto protoreflect.FileDescriptor
 const file_raftbroker_admin_proto_rawDesc = "" +
 	"\n" +
 	"\x16raftbroker/admin.proto\x12\fbroker.admin\"\x15\n" +
-	"\x13DescribeNodeRequest\"\xcf\x03\n" +
+	"\x13DescribeNodeRequest\"\x8c\x04\n" +
 	"\x0fNodeDescription\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x17\n" +
 	"\anode_id\x18\x02 \x01(\tR\x06nodeId\x12\x18\n" +
@@ -6617,7 +6689,14 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\bproblems\x18\n" +
 	" \x03(\tR\bproblems\x12(\n" +
 	"\x10spare_disk_bytes\x18\v \x01(\x03R\x0espareDiskBytes\x12*\n" +
-	"\x11no_replica_reason\x18\f \x01(\tR\x0fnoReplicaReason\"\xd1\x02\n" +
+	"\x11no_replica_reason\x18\f \x01(\tR\x0fnoReplicaReason\x12;\n" +
+	"\n" +
+	"conditions\x18\r \x03(\v2\x1b.broker.admin.NodeConditionR\n" +
+	"conditions\"h\n" +
+	"\rNodeCondition\x12\x12\n" +
+	"\x04type\x18\x01 \x01(\tR\x04type\x12\x18\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage\x12)\n" +
+	"\x10blocks_readiness\x18\x03 \x01(\bR\x0fblocksReadiness\"\xd1\x02\n" +
 	"\bActivity\x12\x1b\n" +
 	"\tat_millis\x18\x01 \x01(\x03R\batMillis\x12\x1c\n" +
 	"\tpublished\x18\x02 \x01(\x03R\tpublished\x12'\n" +
@@ -7152,7 +7231,7 @@ func file_raftbroker_admin_proto_rawDescGZIP() []byte {
 }
 
 var file_raftbroker_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_raftbroker_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 97)
+var file_raftbroker_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 98)
 var file_raftbroker_admin_proto_goTypes = []any{
 	(Action)(0),                        // 0: broker.admin.Action
 	(Member_State)(0),                  // 1: broker.admin.Member.State
@@ -7160,234 +7239,236 @@ var file_raftbroker_admin_proto_goTypes = []any{
 	(ClusterMember_State)(0),           // 3: broker.admin.ClusterMember.State
 	(*DescribeNodeRequest)(nil),        // 4: broker.admin.DescribeNodeRequest
 	(*NodeDescription)(nil),            // 5: broker.admin.NodeDescription
-	(*Activity)(nil),                   // 6: broker.admin.Activity
-	(*Durations)(nil),                  // 7: broker.admin.Durations
-	(*DurationBucket)(nil),             // 8: broker.admin.DurationBucket
-	(*Member)(nil),                     // 9: broker.admin.Member
-	(*Replica)(nil),                    // 10: broker.admin.Replica
-	(*ListSubscriptionsRequest)(nil),   // 11: broker.admin.ListSubscriptionsRequest
-	(*ListSubscriptionsResponse)(nil),  // 12: broker.admin.ListSubscriptionsResponse
-	(*SubscriptionDescription)(nil),    // 13: broker.admin.SubscriptionDescription
-	(*DescribeClusterRequest)(nil),     // 14: broker.admin.DescribeClusterRequest
-	(*ClusterDescription)(nil),         // 15: broker.admin.ClusterDescription
-	(*ClusterMember)(nil),              // 16: broker.admin.ClusterMember
-	(*ShardPlacement)(nil),             // 17: broker.admin.ShardPlacement
-	(*ChangeClusterRequest)(nil),       // 18: broker.admin.ChangeClusterRequest
-	(*MoveReplica)(nil),                // 19: broker.admin.MoveReplica
-	(*TransferLeadershipRequest)(nil),  // 20: broker.admin.TransferLeadershipRequest
-	(*TransferLeadershipResponse)(nil), // 21: broker.admin.TransferLeadershipResponse
-	(*SubjectSettings)(nil),            // 22: broker.admin.SubjectSettings
-	(*SubjectDescription)(nil),         // 23: broker.admin.SubjectDescription
-	(*CreateSubjectRequest)(nil),       // 24: broker.admin.CreateSubjectRequest
-	(*ListSubjectsRequest)(nil),        // 25: broker.admin.ListSubjectsRequest
-	(*ListSubjectsResponse)(nil),       // 26: broker.admin.ListSubjectsResponse
-	(*DescribeSubjectRequest)(nil),     // 27: broker.admin.DescribeSubjectRequest
-	(*UpdateSubjectRequest)(nil),       // 28: broker.admin.UpdateSubjectRequest
-	(*PurgeSubjectRequest)(nil),        // 29: broker.admin.PurgeSubjectRequest
-	(*PurgeSubjectResponse)(nil),       // 30: broker.admin.PurgeSubjectResponse
-	(*DeleteSubjectRequest)(nil),       // 31: broker.admin.DeleteSubjectRequest
-	(*DeleteSubjectResponse)(nil),      // 32: broker.admin.DeleteSubjectResponse
-	(*GroupSettings)(nil),              // 33: broker.admin.GroupSettings
-	(*GroupStart)(nil),                 // 34: broker.admin.GroupStart
-	(*GroupDescription)(nil),           // 35: broker.admin.GroupDescription
-	(*ListWorkersRequest)(nil),         // 36: broker.admin.ListWorkersRequest
-	(*ListWorkersResponse)(nil),        // 37: broker.admin.ListWorkersResponse
-	(*WorkerDescription)(nil),          // 38: broker.admin.WorkerDescription
-	(*HeldMessage)(nil),                // 39: broker.admin.HeldMessage
-	(*ListRetriesRequest)(nil),         // 40: broker.admin.ListRetriesRequest
-	(*ListRetriesResponse)(nil),        // 41: broker.admin.ListRetriesResponse
-	(*Retry)(nil),                      // 42: broker.admin.Retry
-	(*ListPositionsRequest)(nil),       // 43: broker.admin.ListPositionsRequest
-	(*ListPositionsResponse)(nil),      // 44: broker.admin.ListPositionsResponse
-	(*Position)(nil),                   // 45: broker.admin.Position
-	(*RetentionPolicy)(nil),            // 46: broker.admin.RetentionPolicy
-	(*SetRetentionRequest)(nil),        // 47: broker.admin.SetRetentionRequest
-	(*SetRetentionResponse)(nil),       // 48: broker.admin.SetRetentionResponse
-	(*ListRetentionRequest)(nil),       // 49: broker.admin.ListRetentionRequest
-	(*ListRetentionResponse)(nil),      // 50: broker.admin.ListRetentionResponse
-	(*DeleteRetentionRequest)(nil),     // 51: broker.admin.DeleteRetentionRequest
-	(*DeleteRetentionResponse)(nil),    // 52: broker.admin.DeleteRetentionResponse
-	(*ResumeRetentionRequest)(nil),     // 53: broker.admin.ResumeRetentionRequest
-	(*ResumeRetentionResponse)(nil),    // 54: broker.admin.ResumeRetentionResponse
-	(*CreateGroupRequest)(nil),         // 55: broker.admin.CreateGroupRequest
-	(*ListGroupsRequest)(nil),          // 56: broker.admin.ListGroupsRequest
-	(*ListGroupsResponse)(nil),         // 57: broker.admin.ListGroupsResponse
-	(*DescribeGroupRequest)(nil),       // 58: broker.admin.DescribeGroupRequest
-	(*UpdateGroupRequest)(nil),         // 59: broker.admin.UpdateGroupRequest
-	(*SeekGroupRequest)(nil),           // 60: broker.admin.SeekGroupRequest
-	(*SubjectId)(nil),                  // 61: broker.admin.SubjectId
-	(*DeleteGroupRequest)(nil),         // 62: broker.admin.DeleteGroupRequest
-	(*DeleteGroupResponse)(nil),        // 63: broker.admin.DeleteGroupResponse
-	(*DeadLetter)(nil),                 // 64: broker.admin.DeadLetter
-	(*ListDeadLettersRequest)(nil),     // 65: broker.admin.ListDeadLettersRequest
-	(*ListDeadLettersResponse)(nil),    // 66: broker.admin.ListDeadLettersResponse
-	(*DeadLetterRequest)(nil),          // 67: broker.admin.DeadLetterRequest
-	(*ResendDeadLetterResponse)(nil),   // 68: broker.admin.ResendDeadLetterResponse
-	(*DropDeadLetterResponse)(nil),     // 69: broker.admin.DropDeadLetterResponse
-	(*AccessPolicy)(nil),               // 70: broker.admin.AccessPolicy
-	(*ApiKey)(nil),                     // 71: broker.admin.ApiKey
-	(*Permission)(nil),                 // 72: broker.admin.Permission
-	(*Tenant)(nil),                     // 73: broker.admin.Tenant
-	(*DescribeAccessRequest)(nil),      // 74: broker.admin.DescribeAccessRequest
-	(*ChangeAccessRequest)(nil),        // 75: broker.admin.ChangeAccessRequest
-	(*ChangeAccessResponse)(nil),       // 76: broker.admin.ChangeAccessResponse
-	(*CheckAccessRequest)(nil),         // 77: broker.admin.CheckAccessRequest
-	(*CheckAccessResponse)(nil),        // 78: broker.admin.CheckAccessResponse
-	(*CreateCheckpointRequest)(nil),    // 79: broker.admin.CreateCheckpointRequest
-	(*Checkpoint)(nil),                 // 80: broker.admin.Checkpoint
-	(*CheckpointFile)(nil),             // 81: broker.admin.CheckpointFile
-	(*ReadCheckpointRequest)(nil),      // 82: broker.admin.ReadCheckpointRequest
-	(*ReadCheckpointResponse)(nil),     // 83: broker.admin.ReadCheckpointResponse
-	(*DeleteCheckpointRequest)(nil),    // 84: broker.admin.DeleteCheckpointRequest
-	(*DeleteCheckpointResponse)(nil),   // 85: broker.admin.DeleteCheckpointResponse
-	(*ReadLogRequest)(nil),             // 86: broker.admin.ReadLogRequest
-	(*ReadLogResponse)(nil),            // 87: broker.admin.ReadLogResponse
-	(*CommittedEntry)(nil),             // 88: broker.admin.CommittedEntry
-	(*RecordBackupRequest)(nil),        // 89: broker.admin.RecordBackupRequest
-	(*RecordBackupResponse)(nil),       // 90: broker.admin.RecordBackupResponse
-	(*CheckStorageRequest)(nil),        // 91: broker.admin.CheckStorageRequest
-	(*CheckStorageResponse)(nil),       // 92: broker.admin.CheckStorageResponse
-	(*StorageCheck)(nil),               // 93: broker.admin.StorageCheck
-	(*ShardStorage)(nil),               // 94: broker.admin.ShardStorage
-	(*MessageIdRange)(nil),             // 95: broker.admin.MessageIdRange
-	(*DescribeSchemaRequest)(nil),      // 96: broker.admin.DescribeSchemaRequest
-	(*DescribeSchemaResponse)(nil),     // 97: broker.admin.DescribeSchemaResponse
-	(*SkipLostMessagesRequest)(nil),    // 98: broker.admin.SkipLostMessagesRequest
-	(*SkipLostMessagesResponse)(nil),   // 99: broker.admin.SkipLostMessagesResponse
-	nil,                                // 100: broker.admin.DeadLetter.HeadersEntry
+	(*NodeCondition)(nil),              // 6: broker.admin.NodeCondition
+	(*Activity)(nil),                   // 7: broker.admin.Activity
+	(*Durations)(nil),                  // 8: broker.admin.Durations
+	(*DurationBucket)(nil),             // 9: broker.admin.DurationBucket
+	(*Member)(nil),                     // 10: broker.admin.Member
+	(*Replica)(nil),                    // 11: broker.admin.Replica
+	(*ListSubscriptionsRequest)(nil),   // 12: broker.admin.ListSubscriptionsRequest
+	(*ListSubscriptionsResponse)(nil),  // 13: broker.admin.ListSubscriptionsResponse
+	(*SubscriptionDescription)(nil),    // 14: broker.admin.SubscriptionDescription
+	(*DescribeClusterRequest)(nil),     // 15: broker.admin.DescribeClusterRequest
+	(*ClusterDescription)(nil),         // 16: broker.admin.ClusterDescription
+	(*ClusterMember)(nil),              // 17: broker.admin.ClusterMember
+	(*ShardPlacement)(nil),             // 18: broker.admin.ShardPlacement
+	(*ChangeClusterRequest)(nil),       // 19: broker.admin.ChangeClusterRequest
+	(*MoveReplica)(nil),                // 20: broker.admin.MoveReplica
+	(*TransferLeadershipRequest)(nil),  // 21: broker.admin.TransferLeadershipRequest
+	(*TransferLeadershipResponse)(nil), // 22: broker.admin.TransferLeadershipResponse
+	(*SubjectSettings)(nil),            // 23: broker.admin.SubjectSettings
+	(*SubjectDescription)(nil),         // 24: broker.admin.SubjectDescription
+	(*CreateSubjectRequest)(nil),       // 25: broker.admin.CreateSubjectRequest
+	(*ListSubjectsRequest)(nil),        // 26: broker.admin.ListSubjectsRequest
+	(*ListSubjectsResponse)(nil),       // 27: broker.admin.ListSubjectsResponse
+	(*DescribeSubjectRequest)(nil),     // 28: broker.admin.DescribeSubjectRequest
+	(*UpdateSubjectRequest)(nil),       // 29: broker.admin.UpdateSubjectRequest
+	(*PurgeSubjectRequest)(nil),        // 30: broker.admin.PurgeSubjectRequest
+	(*PurgeSubjectResponse)(nil),       // 31: broker.admin.PurgeSubjectResponse
+	(*DeleteSubjectRequest)(nil),       // 32: broker.admin.DeleteSubjectRequest
+	(*DeleteSubjectResponse)(nil),      // 33: broker.admin.DeleteSubjectResponse
+	(*GroupSettings)(nil),              // 34: broker.admin.GroupSettings
+	(*GroupStart)(nil),                 // 35: broker.admin.GroupStart
+	(*GroupDescription)(nil),           // 36: broker.admin.GroupDescription
+	(*ListWorkersRequest)(nil),         // 37: broker.admin.ListWorkersRequest
+	(*ListWorkersResponse)(nil),        // 38: broker.admin.ListWorkersResponse
+	(*WorkerDescription)(nil),          // 39: broker.admin.WorkerDescription
+	(*HeldMessage)(nil),                // 40: broker.admin.HeldMessage
+	(*ListRetriesRequest)(nil),         // 41: broker.admin.ListRetriesRequest
+	(*ListRetriesResponse)(nil),        // 42: broker.admin.ListRetriesResponse
+	(*Retry)(nil),                      // 43: broker.admin.Retry
+	(*ListPositionsRequest)(nil),       // 44: broker.admin.ListPositionsRequest
+	(*ListPositionsResponse)(nil),      // 45: broker.admin.ListPositionsResponse
+	(*Position)(nil),                   // 46: broker.admin.Position
+	(*RetentionPolicy)(nil),            // 47: broker.admin.RetentionPolicy
+	(*SetRetentionRequest)(nil),        // 48: broker.admin.SetRetentionRequest
+	(*SetRetentionResponse)(nil),       // 49: broker.admin.SetRetentionResponse
+	(*ListRetentionRequest)(nil),       // 50: broker.admin.ListRetentionRequest
+	(*ListRetentionResponse)(nil),      // 51: broker.admin.ListRetentionResponse
+	(*DeleteRetentionRequest)(nil),     // 52: broker.admin.DeleteRetentionRequest
+	(*DeleteRetentionResponse)(nil),    // 53: broker.admin.DeleteRetentionResponse
+	(*ResumeRetentionRequest)(nil),     // 54: broker.admin.ResumeRetentionRequest
+	(*ResumeRetentionResponse)(nil),    // 55: broker.admin.ResumeRetentionResponse
+	(*CreateGroupRequest)(nil),         // 56: broker.admin.CreateGroupRequest
+	(*ListGroupsRequest)(nil),          // 57: broker.admin.ListGroupsRequest
+	(*ListGroupsResponse)(nil),         // 58: broker.admin.ListGroupsResponse
+	(*DescribeGroupRequest)(nil),       // 59: broker.admin.DescribeGroupRequest
+	(*UpdateGroupRequest)(nil),         // 60: broker.admin.UpdateGroupRequest
+	(*SeekGroupRequest)(nil),           // 61: broker.admin.SeekGroupRequest
+	(*SubjectId)(nil),                  // 62: broker.admin.SubjectId
+	(*DeleteGroupRequest)(nil),         // 63: broker.admin.DeleteGroupRequest
+	(*DeleteGroupResponse)(nil),        // 64: broker.admin.DeleteGroupResponse
+	(*DeadLetter)(nil),                 // 65: broker.admin.DeadLetter
+	(*ListDeadLettersRequest)(nil),     // 66: broker.admin.ListDeadLettersRequest
+	(*ListDeadLettersResponse)(nil),    // 67: broker.admin.ListDeadLettersResponse
+	(*DeadLetterRequest)(nil),          // 68: broker.admin.DeadLetterRequest
+	(*ResendDeadLetterResponse)(nil),   // 69: broker.admin.ResendDeadLetterResponse
+	(*DropDeadLetterResponse)(nil),     // 70: broker.admin.DropDeadLetterResponse
+	(*AccessPolicy)(nil),               // 71: broker.admin.AccessPolicy
+	(*ApiKey)(nil),                     // 72: broker.admin.ApiKey
+	(*Permission)(nil),                 // 73: broker.admin.Permission
+	(*Tenant)(nil),                     // 74: broker.admin.Tenant
+	(*DescribeAccessRequest)(nil),      // 75: broker.admin.DescribeAccessRequest
+	(*ChangeAccessRequest)(nil),        // 76: broker.admin.ChangeAccessRequest
+	(*ChangeAccessResponse)(nil),       // 77: broker.admin.ChangeAccessResponse
+	(*CheckAccessRequest)(nil),         // 78: broker.admin.CheckAccessRequest
+	(*CheckAccessResponse)(nil),        // 79: broker.admin.CheckAccessResponse
+	(*CreateCheckpointRequest)(nil),    // 80: broker.admin.CreateCheckpointRequest
+	(*Checkpoint)(nil),                 // 81: broker.admin.Checkpoint
+	(*CheckpointFile)(nil),             // 82: broker.admin.CheckpointFile
+	(*ReadCheckpointRequest)(nil),      // 83: broker.admin.ReadCheckpointRequest
+	(*ReadCheckpointResponse)(nil),     // 84: broker.admin.ReadCheckpointResponse
+	(*DeleteCheckpointRequest)(nil),    // 85: broker.admin.DeleteCheckpointRequest
+	(*DeleteCheckpointResponse)(nil),   // 86: broker.admin.DeleteCheckpointResponse
+	(*ReadLogRequest)(nil),             // 87: broker.admin.ReadLogRequest
+	(*ReadLogResponse)(nil),            // 88: broker.admin.ReadLogResponse
+	(*CommittedEntry)(nil),             // 89: broker.admin.CommittedEntry
+	(*RecordBackupRequest)(nil),        // 90: broker.admin.RecordBackupRequest
+	(*RecordBackupResponse)(nil),       // 91: broker.admin.RecordBackupResponse
+	(*CheckStorageRequest)(nil),        // 92: broker.admin.CheckStorageRequest
+	(*CheckStorageResponse)(nil),       // 93: broker.admin.CheckStorageResponse
+	(*StorageCheck)(nil),               // 94: broker.admin.StorageCheck
+	(*ShardStorage)(nil),               // 95: broker.admin.ShardStorage
+	(*MessageIdRange)(nil),             // 96: broker.admin.MessageIdRange
+	(*DescribeSchemaRequest)(nil),      // 97: broker.admin.DescribeSchemaRequest
+	(*DescribeSchemaResponse)(nil),     // 98: broker.admin.DescribeSchemaResponse
+	(*SkipLostMessagesRequest)(nil),    // 99: broker.admin.SkipLostMessagesRequest
+	(*SkipLostMessagesResponse)(nil),   // 100: broker.admin.SkipLostMessagesResponse
+	nil,                                // 101: broker.admin.DeadLetter.HeadersEntry
 }
 var file_raftbroker_admin_proto_depIdxs = []int32{
-	9,   // 0: broker.admin.NodeDescription.members:type_name -> broker.admin.Member
-	10,  // 1: broker.admin.NodeDescription.replicas:type_name -> broker.admin.Replica
-	6,   // 2: broker.admin.NodeDescription.activity:type_name -> broker.admin.Activity
-	7,   // 3: broker.admin.Activity.publishes:type_name -> broker.admin.Durations
-	7,   // 4: broker.admin.Activity.fetches:type_name -> broker.admin.Durations
-	8,   // 5: broker.admin.Durations.buckets:type_name -> broker.admin.DurationBucket
-	1,   // 6: broker.admin.Member.state:type_name -> broker.admin.Member.State
-	2,   // 7: broker.admin.Replica.role:type_name -> broker.admin.Replica.Role
-	13,  // 8: broker.admin.ListSubscriptionsResponse.subscriptions:type_name -> broker.admin.SubscriptionDescription
-	16,  // 9: broker.admin.ClusterDescription.members:type_name -> broker.admin.ClusterMember
-	17,  // 10: broker.admin.ClusterDescription.shards:type_name -> broker.admin.ShardPlacement
-	3,   // 11: broker.admin.ClusterMember.state:type_name -> broker.admin.ClusterMember.State
-	19,  // 12: broker.admin.ChangeClusterRequest.move:type_name -> broker.admin.MoveReplica
-	22,  // 13: broker.admin.SubjectDescription.settings:type_name -> broker.admin.SubjectSettings
-	22,  // 14: broker.admin.CreateSubjectRequest.settings:type_name -> broker.admin.SubjectSettings
-	23,  // 15: broker.admin.ListSubjectsResponse.subjects:type_name -> broker.admin.SubjectDescription
-	22,  // 16: broker.admin.UpdateSubjectRequest.settings:type_name -> broker.admin.SubjectSettings
-	33,  // 17: broker.admin.GroupDescription.settings:type_name -> broker.admin.GroupSettings
-	38,  // 18: broker.admin.ListWorkersResponse.workers:type_name -> broker.admin.WorkerDescription
-	39,  // 19: broker.admin.WorkerDescription.held:type_name -> broker.admin.HeldMessage
-	42,  // 20: broker.admin.ListRetriesResponse.retries:type_name -> broker.admin.Retry
-	45,  // 21: broker.admin.ListPositionsResponse.positions:type_name -> broker.admin.Position
-	22,  // 22: broker.admin.RetentionPolicy.limits:type_name -> broker.admin.SubjectSettings
-	46,  // 23: broker.admin.SetRetentionRequest.policy:type_name -> broker.admin.RetentionPolicy
-	46,  // 24: broker.admin.ListRetentionResponse.policies:type_name -> broker.admin.RetentionPolicy
-	33,  // 25: broker.admin.CreateGroupRequest.settings:type_name -> broker.admin.GroupSettings
-	34,  // 26: broker.admin.CreateGroupRequest.start:type_name -> broker.admin.GroupStart
-	35,  // 27: broker.admin.ListGroupsResponse.groups:type_name -> broker.admin.GroupDescription
-	33,  // 28: broker.admin.UpdateGroupRequest.settings:type_name -> broker.admin.GroupSettings
-	34,  // 29: broker.admin.SeekGroupRequest.start:type_name -> broker.admin.GroupStart
-	61,  // 30: broker.admin.SeekGroupRequest.message:type_name -> broker.admin.SubjectId
-	100, // 31: broker.admin.DeadLetter.headers:type_name -> broker.admin.DeadLetter.HeadersEntry
-	64,  // 32: broker.admin.ListDeadLettersResponse.dead_letters:type_name -> broker.admin.DeadLetter
-	71,  // 33: broker.admin.AccessPolicy.keys:type_name -> broker.admin.ApiKey
-	72,  // 34: broker.admin.AccessPolicy.permissions:type_name -> broker.admin.Permission
-	73,  // 35: broker.admin.AccessPolicy.tenants:type_name -> broker.admin.Tenant
-	0,   // 36: broker.admin.Permission.actions:type_name -> broker.admin.Action
-	71,  // 37: broker.admin.ChangeAccessRequest.create_key:type_name -> broker.admin.ApiKey
-	72,  // 38: broker.admin.ChangeAccessRequest.grant:type_name -> broker.admin.Permission
-	72,  // 39: broker.admin.ChangeAccessRequest.revoke:type_name -> broker.admin.Permission
-	73,  // 40: broker.admin.ChangeAccessRequest.set_tenant:type_name -> broker.admin.Tenant
-	0,   // 41: broker.admin.CheckAccessRequest.action:type_name -> broker.admin.Action
-	81,  // 42: broker.admin.Checkpoint.files:type_name -> broker.admin.CheckpointFile
-	88,  // 43: broker.admin.ReadLogResponse.entries:type_name -> broker.admin.CommittedEntry
-	93,  // 44: broker.admin.CheckStorageResponse.checks:type_name -> broker.admin.StorageCheck
-	94,  // 45: broker.admin.CheckStorageResponse.shards:type_name -> broker.admin.ShardStorage
-	95,  // 46: broker.admin.ShardStorage.lost:type_name -> broker.admin.MessageIdRange
-	95,  // 47: broker.admin.SkipLostMessagesRequest.range:type_name -> broker.admin.MessageIdRange
-	4,   // 48: broker.admin.Admin.DescribeNode:input_type -> broker.admin.DescribeNodeRequest
-	20,  // 49: broker.admin.Admin.TransferLeadership:input_type -> broker.admin.TransferLeadershipRequest
-	11,  // 50: broker.admin.Admin.ListSubscriptions:input_type -> broker.admin.ListSubscriptionsRequest
-	14,  // 51: broker.admin.Admin.DescribeCluster:input_type -> broker.admin.DescribeClusterRequest
-	18,  // 52: broker.admin.Admin.ChangeCluster:input_type -> broker.admin.ChangeClusterRequest
-	24,  // 53: broker.admin.Admin.CreateSubject:input_type -> broker.admin.CreateSubjectRequest
-	25,  // 54: broker.admin.Admin.ListSubjects:input_type -> broker.admin.ListSubjectsRequest
-	27,  // 55: broker.admin.Admin.DescribeSubject:input_type -> broker.admin.DescribeSubjectRequest
-	28,  // 56: broker.admin.Admin.UpdateSubject:input_type -> broker.admin.UpdateSubjectRequest
-	29,  // 57: broker.admin.Admin.PurgeSubject:input_type -> broker.admin.PurgeSubjectRequest
-	31,  // 58: broker.admin.Admin.DeleteSubject:input_type -> broker.admin.DeleteSubjectRequest
-	55,  // 59: broker.admin.Admin.CreateGroup:input_type -> broker.admin.CreateGroupRequest
-	56,  // 60: broker.admin.Admin.ListGroups:input_type -> broker.admin.ListGroupsRequest
-	58,  // 61: broker.admin.Admin.DescribeGroup:input_type -> broker.admin.DescribeGroupRequest
-	59,  // 62: broker.admin.Admin.UpdateGroup:input_type -> broker.admin.UpdateGroupRequest
-	60,  // 63: broker.admin.Admin.SeekGroup:input_type -> broker.admin.SeekGroupRequest
-	62,  // 64: broker.admin.Admin.DeleteGroup:input_type -> broker.admin.DeleteGroupRequest
-	36,  // 65: broker.admin.Admin.ListWorkers:input_type -> broker.admin.ListWorkersRequest
-	40,  // 66: broker.admin.Admin.ListRetries:input_type -> broker.admin.ListRetriesRequest
-	65,  // 67: broker.admin.Admin.ListDeadLetters:input_type -> broker.admin.ListDeadLettersRequest
-	67,  // 68: broker.admin.Admin.ReadDeadLetter:input_type -> broker.admin.DeadLetterRequest
-	67,  // 69: broker.admin.Admin.ResendDeadLetter:input_type -> broker.admin.DeadLetterRequest
-	67,  // 70: broker.admin.Admin.DropDeadLetter:input_type -> broker.admin.DeadLetterRequest
-	43,  // 71: broker.admin.Admin.ListPositions:input_type -> broker.admin.ListPositionsRequest
-	47,  // 72: broker.admin.Admin.SetRetention:input_type -> broker.admin.SetRetentionRequest
-	49,  // 73: broker.admin.Admin.ListRetention:input_type -> broker.admin.ListRetentionRequest
-	51,  // 74: broker.admin.Admin.DeleteRetention:input_type -> broker.admin.DeleteRetentionRequest
-	53,  // 75: broker.admin.Admin.ResumeRetention:input_type -> broker.admin.ResumeRetentionRequest
-	74,  // 76: broker.admin.Admin.DescribeAccess:input_type -> broker.admin.DescribeAccessRequest
-	75,  // 77: broker.admin.Admin.ChangeAccess:input_type -> broker.admin.ChangeAccessRequest
-	77,  // 78: broker.admin.Admin.CheckAccess:input_type -> broker.admin.CheckAccessRequest
-	79,  // 79: broker.admin.Admin.CreateCheckpoint:input_type -> broker.admin.CreateCheckpointRequest
-	82,  // 80: broker.admin.Admin.ReadCheckpoint:input_type -> broker.admin.ReadCheckpointRequest
-	84,  // 81: broker.admin.Admin.DeleteCheckpoint:input_type -> broker.admin.DeleteCheckpointRequest
-	86,  // 82: broker.admin.Admin.ReadLog:input_type -> broker.admin.ReadLogRequest
-	89,  // 83: broker.admin.Admin.RecordBackup:input_type -> broker.admin.RecordBackupRequest
-	91,  // 84: broker.admin.Admin.CheckStorage:input_type -> broker.admin.CheckStorageRequest
-	96,  // 85: broker.admin.Admin.DescribeSchema:input_type -> broker.admin.DescribeSchemaRequest
-	98,  // 86: broker.admin.Admin.SkipLostMessages:input_type -> broker.admin.SkipLostMessagesRequest
-	5,   // 87: broker.admin.Admin.DescribeNode:output_type -> broker.admin.NodeDescription
-	21,  // 88: broker.admin.Admin.TransferLeadership:output_type -> broker.admin.TransferLeadershipResponse
-	12,  // 89: broker.admin.Admin.ListSubscriptions:output_type -> broker.admin.ListSubscriptionsResponse
-	15,  // 90: broker.admin.Admin.DescribeCluster:output_type -> broker.admin.ClusterDescription
-	15,  // 91: broker.admin.Admin.ChangeCluster:output_type -> broker.admin.ClusterDescription
-	23,  // 92: broker.admin.Admin.CreateSubject:output_type -> broker.admin.SubjectDescription
-	26,  // 93: broker.admin.Admin.ListSubjects:output_type -> broker.admin.ListSubjectsResponse
-	23,  // 94: broker.admin.Admin.DescribeSubject:output_type -> broker.admin.SubjectDescription
-	23,  // 95: broker.admin.Admin.UpdateSubject:output_type -> broker.admin.SubjectDescription
-	30,  // 96: broker.admin.Admin.PurgeSubject:output_type -> broker.admin.PurgeSubjectResponse
-	32,  // 97: broker.admin.Admin.DeleteSubject:output_type -> broker.admin.DeleteSubjectResponse
-	35,  // 98: broker.admin.Admin.CreateGroup:output_type -> broker.admin.GroupDescription
-	57,  // 99: broker.admin.Admin.ListGroups:output_type -> broker.admin.ListGroupsResponse
-	35,  // 100: broker.admin.Admin.DescribeGroup:output_type -> broker.admin.GroupDescription
-	35,  // 101: broker.admin.Admin.UpdateGroup:output_type -> broker.admin.GroupDescription
-	35,  // 102: broker.admin.Admin.SeekGroup:output_type -> broker.admin.GroupDescription
-	63,  // 103: broker.admin.Admin.DeleteGroup:output_type -> broker.admin.DeleteGroupResponse
-	37,  // 104: broker.admin.Admin.ListWorkers:output_type -> broker.admin.ListWorkersResponse
-	41,  // 105: broker.admin.Admin.ListRetries:output_type -> broker.admin.ListRetriesResponse
-	66,  // 106: broker.admin.Admin.ListDeadLetters:output_type -> broker.admin.ListDeadLettersResponse
-	64,  // 107: broker.admin.Admin.ReadDeadLetter:output_type -> broker.admin.DeadLetter
-	68,  // 108: broker.admin.Admin.ResendDeadLetter:output_type -> broker.admin.ResendDeadLetterResponse
-	69,  // 109: broker.admin.Admin.DropDeadLetter:output_type -> broker.admin.DropDeadLetterResponse
-	44,  // 110: broker.admin.Admin.ListPositions:output_type -> broker.admin.ListPositionsResponse
-	48,  // 111: broker.admin.Admin.SetRetention:output_type -> broker.admin.SetRetentionResponse
-	50,  // 112: broker.admin.Admin.ListRetention:output_type -> broker.admin.ListRetentionResponse
-	52,  // 113: broker.admin.Admin.DeleteRetention:output_type -> broker.admin.DeleteRetentionResponse
-	54,  // 114: broker.admin.Admin.ResumeRetention:output_type -> broker.admin.ResumeRetentionResponse
-	70,  // 115: broker.admin.Admin.DescribeAccess:output_type -> broker.admin.AccessPolicy
-	76,  // 116: broker.admin.Admin.ChangeAccess:output_type -> broker.admin.ChangeAccessResponse
-	78,  // 117: broker.admin.Admin.CheckAccess:output_type -> broker.admin.CheckAccessResponse
-	80,  // 118: broker.admin.Admin.CreateCheckpoint:output_type -> broker.admin.Checkpoint
-	83,  // 119: broker.admin.Admin.ReadCheckpoint:output_type -> broker.admin.ReadCheckpointResponse
-	85,  // 120: broker.admin.Admin.DeleteCheckpoint:output_type -> broker.admin.DeleteCheckpointResponse
-	87,  // 121: broker.admin.Admin.ReadLog:output_type -> broker.admin.ReadLogResponse
-	90,  // 122: broker.admin.Admin.RecordBackup:output_type -> broker.admin.RecordBackupResponse
-	92,  // 123: broker.admin.Admin.CheckStorage:output_type -> broker.admin.CheckStorageResponse
-	97,  // 124: broker.admin.Admin.DescribeSchema:output_type -> broker.admin.DescribeSchemaResponse
-	99,  // 125: broker.admin.Admin.SkipLostMessages:output_type -> broker.admin.SkipLostMessagesResponse
-	87,  // [87:126] is the sub-list for method output_type
-	48,  // [48:87] is the sub-list for method input_type
-	48,  // [48:48] is the sub-list for extension type_name
-	48,  // [48:48] is the sub-list for extension extendee
-	0,   // [0:48] is the sub-list for field type_name
+	10,  // 0: broker.admin.NodeDescription.members:type_name -> broker.admin.Member
+	11,  // 1: broker.admin.NodeDescription.replicas:type_name -> broker.admin.Replica
+	7,   // 2: broker.admin.NodeDescription.activity:type_name -> broker.admin.Activity
+	6,   // 3: broker.admin.NodeDescription.conditions:type_name -> broker.admin.NodeCondition
+	8,   // 4: broker.admin.Activity.publishes:type_name -> broker.admin.Durations
+	8,   // 5: broker.admin.Activity.fetches:type_name -> broker.admin.Durations
+	9,   // 6: broker.admin.Durations.buckets:type_name -> broker.admin.DurationBucket
+	1,   // 7: broker.admin.Member.state:type_name -> broker.admin.Member.State
+	2,   // 8: broker.admin.Replica.role:type_name -> broker.admin.Replica.Role
+	14,  // 9: broker.admin.ListSubscriptionsResponse.subscriptions:type_name -> broker.admin.SubscriptionDescription
+	17,  // 10: broker.admin.ClusterDescription.members:type_name -> broker.admin.ClusterMember
+	18,  // 11: broker.admin.ClusterDescription.shards:type_name -> broker.admin.ShardPlacement
+	3,   // 12: broker.admin.ClusterMember.state:type_name -> broker.admin.ClusterMember.State
+	20,  // 13: broker.admin.ChangeClusterRequest.move:type_name -> broker.admin.MoveReplica
+	23,  // 14: broker.admin.SubjectDescription.settings:type_name -> broker.admin.SubjectSettings
+	23,  // 15: broker.admin.CreateSubjectRequest.settings:type_name -> broker.admin.SubjectSettings
+	24,  // 16: broker.admin.ListSubjectsResponse.subjects:type_name -> broker.admin.SubjectDescription
+	23,  // 17: broker.admin.UpdateSubjectRequest.settings:type_name -> broker.admin.SubjectSettings
+	34,  // 18: broker.admin.GroupDescription.settings:type_name -> broker.admin.GroupSettings
+	39,  // 19: broker.admin.ListWorkersResponse.workers:type_name -> broker.admin.WorkerDescription
+	40,  // 20: broker.admin.WorkerDescription.held:type_name -> broker.admin.HeldMessage
+	43,  // 21: broker.admin.ListRetriesResponse.retries:type_name -> broker.admin.Retry
+	46,  // 22: broker.admin.ListPositionsResponse.positions:type_name -> broker.admin.Position
+	23,  // 23: broker.admin.RetentionPolicy.limits:type_name -> broker.admin.SubjectSettings
+	47,  // 24: broker.admin.SetRetentionRequest.policy:type_name -> broker.admin.RetentionPolicy
+	47,  // 25: broker.admin.ListRetentionResponse.policies:type_name -> broker.admin.RetentionPolicy
+	34,  // 26: broker.admin.CreateGroupRequest.settings:type_name -> broker.admin.GroupSettings
+	35,  // 27: broker.admin.CreateGroupRequest.start:type_name -> broker.admin.GroupStart
+	36,  // 28: broker.admin.ListGroupsResponse.groups:type_name -> broker.admin.GroupDescription
+	34,  // 29: broker.admin.UpdateGroupRequest.settings:type_name -> broker.admin.GroupSettings
+	35,  // 30: broker.admin.SeekGroupRequest.start:type_name -> broker.admin.GroupStart
+	62,  // 31: broker.admin.SeekGroupRequest.message:type_name -> broker.admin.SubjectId
+	101, // 32: broker.admin.DeadLetter.headers:type_name -> broker.admin.DeadLetter.HeadersEntry
+	65,  // 33: broker.admin.ListDeadLettersResponse.dead_letters:type_name -> broker.admin.DeadLetter
+	72,  // 34: broker.admin.AccessPolicy.keys:type_name -> broker.admin.ApiKey
+	73,  // 35: broker.admin.AccessPolicy.permissions:type_name -> broker.admin.Permission
+	74,  // 36: broker.admin.AccessPolicy.tenants:type_name -> broker.admin.Tenant
+	0,   // 37: broker.admin.Permission.actions:type_name -> broker.admin.Action
+	72,  // 38: broker.admin.ChangeAccessRequest.create_key:type_name -> broker.admin.ApiKey
+	73,  // 39: broker.admin.ChangeAccessRequest.grant:type_name -> broker.admin.Permission
+	73,  // 40: broker.admin.ChangeAccessRequest.revoke:type_name -> broker.admin.Permission
+	74,  // 41: broker.admin.ChangeAccessRequest.set_tenant:type_name -> broker.admin.Tenant
+	0,   // 42: broker.admin.CheckAccessRequest.action:type_name -> broker.admin.Action
+	82,  // 43: broker.admin.Checkpoint.files:type_name -> broker.admin.CheckpointFile
+	89,  // 44: broker.admin.ReadLogResponse.entries:type_name -> broker.admin.CommittedEntry
+	94,  // 45: broker.admin.CheckStorageResponse.checks:type_name -> broker.admin.StorageCheck
+	95,  // 46: broker.admin.CheckStorageResponse.shards:type_name -> broker.admin.ShardStorage
+	96,  // 47: broker.admin.ShardStorage.lost:type_name -> broker.admin.MessageIdRange
+	96,  // 48: broker.admin.SkipLostMessagesRequest.range:type_name -> broker.admin.MessageIdRange
+	4,   // 49: broker.admin.Admin.DescribeNode:input_type -> broker.admin.DescribeNodeRequest
+	21,  // 50: broker.admin.Admin.TransferLeadership:input_type -> broker.admin.TransferLeadershipRequest
+	12,  // 51: broker.admin.Admin.ListSubscriptions:input_type -> broker.admin.ListSubscriptionsRequest
+	15,  // 52: broker.admin.Admin.DescribeCluster:input_type -> broker.admin.DescribeClusterRequest
+	19,  // 53: broker.admin.Admin.ChangeCluster:input_type -> broker.admin.ChangeClusterRequest
+	25,  // 54: broker.admin.Admin.CreateSubject:input_type -> broker.admin.CreateSubjectRequest
+	26,  // 55: broker.admin.Admin.ListSubjects:input_type -> broker.admin.ListSubjectsRequest
+	28,  // 56: broker.admin.Admin.DescribeSubject:input_type -> broker.admin.DescribeSubjectRequest
+	29,  // 57: broker.admin.Admin.UpdateSubject:input_type -> broker.admin.UpdateSubjectRequest
+	30,  // 58: broker.admin.Admin.PurgeSubject:input_type -> broker.admin.PurgeSubjectRequest
+	32,  // 59: broker.admin.Admin.DeleteSubject:input_type -> broker.admin.DeleteSubjectRequest
+	56,  // 60: broker.admin.Admin.CreateGroup:input_type -> broker.admin.CreateGroupRequest
+	57,  // 61: broker.admin.Admin.ListGroups:input_type -> broker.admin.ListGroupsRequest
+	59,  // 62: broker.admin.Admin.DescribeGroup:input_type -> broker.admin.DescribeGroupRequest
+	60,  // 63: broker.admin.Admin.UpdateGroup:input_type -> broker.admin.UpdateGroupRequest
+	61,  // 64: broker.admin.Admin.SeekGroup:input_type -> broker.admin.SeekGroupRequest
+	63,  // 65: broker.admin.Admin.DeleteGroup:input_type -> broker.admin.DeleteGroupRequest
+	37,  // 66: broker.admin.Admin.ListWorkers:input_type -> broker.admin.ListWorkersRequest
+	41,  // 67: broker.admin.Admin.ListRetries:input_type -> broker.admin.ListRetriesRequest
+	66,  // 68: broker.admin.Admin.ListDeadLetters:input_type -> broker.admin.ListDeadLettersRequest
+	68,  // 69: broker.admin.Admin.ReadDeadLetter:input_type -> broker.admin.DeadLetterRequest
+	68,  // 70: broker.admin.Admin.ResendDeadLetter:input_type -> broker.admin.DeadLetterRequest
+	68,  // 71: broker.admin.Admin.DropDeadLetter:input_type -> broker.admin.DeadLetterRequest
+	44,  // 72: broker.admin.Admin.ListPositions:input_type -> broker.admin.ListPositionsRequest
+	48,  // 73: broker.admin.Admin.SetRetention:input_type -> broker.admin.SetRetentionRequest
+	50,  // 74: broker.admin.Admin.ListRetention:input_type -> broker.admin.ListRetentionRequest
+	52,  // 75: broker.admin.Admin.DeleteRetention:input_type -> broker.admin.DeleteRetentionRequest
+	54,  // 76: broker.admin.Admin.ResumeRetention:input_type -> broker.admin.ResumeRetentionRequest
+	75,  // 77: broker.admin.Admin.DescribeAccess:input_type -> broker.admin.DescribeAccessRequest
+	76,  // 78: broker.admin.Admin.ChangeAccess:input_type -> broker.admin.ChangeAccessRequest
+	78,  // 79: broker.admin.Admin.CheckAccess:input_type -> broker.admin.CheckAccessRequest
+	80,  // 80: broker.admin.Admin.CreateCheckpoint:input_type -> broker.admin.CreateCheckpointRequest
+	83,  // 81: broker.admin.Admin.ReadCheckpoint:input_type -> broker.admin.ReadCheckpointRequest
+	85,  // 82: broker.admin.Admin.DeleteCheckpoint:input_type -> broker.admin.DeleteCheckpointRequest
+	87,  // 83: broker.admin.Admin.ReadLog:input_type -> broker.admin.ReadLogRequest
+	90,  // 84: broker.admin.Admin.RecordBackup:input_type -> broker.admin.RecordBackupRequest
+	92,  // 85: broker.admin.Admin.CheckStorage:input_type -> broker.admin.CheckStorageRequest
+	97,  // 86: broker.admin.Admin.DescribeSchema:input_type -> broker.admin.DescribeSchemaRequest
+	99,  // 87: broker.admin.Admin.SkipLostMessages:input_type -> broker.admin.SkipLostMessagesRequest
+	5,   // 88: broker.admin.Admin.DescribeNode:output_type -> broker.admin.NodeDescription
+	22,  // 89: broker.admin.Admin.TransferLeadership:output_type -> broker.admin.TransferLeadershipResponse
+	13,  // 90: broker.admin.Admin.ListSubscriptions:output_type -> broker.admin.ListSubscriptionsResponse
+	16,  // 91: broker.admin.Admin.DescribeCluster:output_type -> broker.admin.ClusterDescription
+	16,  // 92: broker.admin.Admin.ChangeCluster:output_type -> broker.admin.ClusterDescription
+	24,  // 93: broker.admin.Admin.CreateSubject:output_type -> broker.admin.SubjectDescription
+	27,  // 94: broker.admin.Admin.ListSubjects:output_type -> broker.admin.ListSubjectsResponse
+	24,  // 95: broker.admin.Admin.DescribeSubject:output_type -> broker.admin.SubjectDescription
+	24,  // 96: broker.admin.Admin.UpdateSubject:output_type -> broker.admin.SubjectDescription
+	31,  // 97: broker.admin.Admin.PurgeSubject:output_type -> broker.admin.PurgeSubjectResponse
+	33,  // 98: broker.admin.Admin.DeleteSubject:output_type -> broker.admin.DeleteSubjectResponse
+	36,  // 99: broker.admin.Admin.CreateGroup:output_type -> broker.admin.GroupDescription
+	58,  // 100: broker.admin.Admin.ListGroups:output_type -> broker.admin.ListGroupsResponse
+	36,  // 101: broker.admin.Admin.DescribeGroup:output_type -> broker.admin.GroupDescription
+	36,  // 102: broker.admin.Admin.UpdateGroup:output_type -> broker.admin.GroupDescription
+	36,  // 103: broker.admin.Admin.SeekGroup:output_type -> broker.admin.GroupDescription
+	64,  // 104: broker.admin.Admin.DeleteGroup:output_type -> broker.admin.DeleteGroupResponse
+	38,  // 105: broker.admin.Admin.ListWorkers:output_type -> broker.admin.ListWorkersResponse
+	42,  // 106: broker.admin.Admin.ListRetries:output_type -> broker.admin.ListRetriesResponse
+	67,  // 107: broker.admin.Admin.ListDeadLetters:output_type -> broker.admin.ListDeadLettersResponse
+	65,  // 108: broker.admin.Admin.ReadDeadLetter:output_type -> broker.admin.DeadLetter
+	69,  // 109: broker.admin.Admin.ResendDeadLetter:output_type -> broker.admin.ResendDeadLetterResponse
+	70,  // 110: broker.admin.Admin.DropDeadLetter:output_type -> broker.admin.DropDeadLetterResponse
+	45,  // 111: broker.admin.Admin.ListPositions:output_type -> broker.admin.ListPositionsResponse
+	49,  // 112: broker.admin.Admin.SetRetention:output_type -> broker.admin.SetRetentionResponse
+	51,  // 113: broker.admin.Admin.ListRetention:output_type -> broker.admin.ListRetentionResponse
+	53,  // 114: broker.admin.Admin.DeleteRetention:output_type -> broker.admin.DeleteRetentionResponse
+	55,  // 115: broker.admin.Admin.ResumeRetention:output_type -> broker.admin.ResumeRetentionResponse
+	71,  // 116: broker.admin.Admin.DescribeAccess:output_type -> broker.admin.AccessPolicy
+	77,  // 117: broker.admin.Admin.ChangeAccess:output_type -> broker.admin.ChangeAccessResponse
+	79,  // 118: broker.admin.Admin.CheckAccess:output_type -> broker.admin.CheckAccessResponse
+	81,  // 119: broker.admin.Admin.CreateCheckpoint:output_type -> broker.admin.Checkpoint
+	84,  // 120: broker.admin.Admin.ReadCheckpoint:output_type -> broker.admin.ReadCheckpointResponse
+	86,  // 121: broker.admin.Admin.DeleteCheckpoint:output_type -> broker.admin.DeleteCheckpointResponse
+	88,  // 122: broker.admin.Admin.ReadLog:output_type -> broker.admin.ReadLogResponse
+	91,  // 123: broker.admin.Admin.RecordBackup:output_type -> broker.admin.RecordBackupResponse
+	93,  // 124: broker.admin.Admin.CheckStorage:output_type -> broker.admin.CheckStorageResponse
+	98,  // 125: broker.admin.Admin.DescribeSchema:output_type -> broker.admin.DescribeSchemaResponse
+	100, // 126: broker.admin.Admin.SkipLostMessages:output_type -> broker.admin.SkipLostMessagesResponse
+	88,  // [88:127] is the sub-list for method output_type
+	49,  // [49:88] is the sub-list for method input_type
+	49,  // [49:49] is the sub-list for extension type_name
+	49,  // [49:49] is the sub-list for extension extendee
+	0,   // [0:49] is the sub-list for field type_name
 }
 
 func init() { file_raftbroker_admin_proto_init() }
@@ -7395,7 +7476,7 @@ func file_raftbroker_admin_proto_init() {
 	if File_raftbroker_admin_proto != nil {
 		return
 	}
-	file_raftbroker_admin_proto_msgTypes[14].OneofWrappers = []any{
+	file_raftbroker_admin_proto_msgTypes[15].OneofWrappers = []any{
 		(*ChangeClusterRequest_Drain)(nil),
 		(*ChangeClusterRequest_Activate)(nil),
 		(*ChangeClusterRequest_Remove)(nil),
@@ -7405,19 +7486,19 @@ func file_raftbroker_admin_proto_init() {
 		(*ChangeClusterRequest_Split)(nil),
 		(*ChangeClusterRequest_Replicas)(nil),
 	}
-	file_raftbroker_admin_proto_msgTypes[18].OneofWrappers = []any{}
-	file_raftbroker_admin_proto_msgTypes[29].OneofWrappers = []any{}
-	file_raftbroker_admin_proto_msgTypes[30].OneofWrappers = []any{
+	file_raftbroker_admin_proto_msgTypes[19].OneofWrappers = []any{}
+	file_raftbroker_admin_proto_msgTypes[30].OneofWrappers = []any{}
+	file_raftbroker_admin_proto_msgTypes[31].OneofWrappers = []any{
 		(*GroupStart_Earliest)(nil),
 		(*GroupStart_Now)(nil),
 		(*GroupStart_TimeMillis)(nil),
 	}
-	file_raftbroker_admin_proto_msgTypes[56].OneofWrappers = []any{
+	file_raftbroker_admin_proto_msgTypes[57].OneofWrappers = []any{
 		(*SeekGroupRequest_Start)(nil),
 		(*SeekGroupRequest_Message)(nil),
 	}
-	file_raftbroker_admin_proto_msgTypes[69].OneofWrappers = []any{}
-	file_raftbroker_admin_proto_msgTypes[71].OneofWrappers = []any{
+	file_raftbroker_admin_proto_msgTypes[70].OneofWrappers = []any{}
+	file_raftbroker_admin_proto_msgTypes[72].OneofWrappers = []any{
 		(*ChangeAccessRequest_CreateKey)(nil),
 		(*ChangeAccessRequest_RevokeKey)(nil),
 		(*ChangeAccessRequest_Grant)(nil),
@@ -7431,7 +7512,7 @@ func file_raftbroker_admin_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftbroker_admin_proto_rawDesc), len(file_raftbroker_admin_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   97,
+			NumMessages:   98,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -115,6 +115,8 @@ final class ArchitectureTest {
 
   // --- broker-cluster
 
+  @ArchTest static final ArchRule nodeHealth = mayDependOn("cluster.health");
+
   @ArchTest
   static final ArchRule metadata =
       mayDependOn("cluster.metadata", PROTOBUF, "org.raftbroker.proto.cluster");
@@ -268,6 +270,7 @@ final class ArchitectureTest {
   static final ArchRule raft =
       mayDependOn(
           "raft",
+          LOG_FORMAT,
           ours("raft.command"),
           ours("raft.apply"),
           ours("storage"),
@@ -565,6 +568,7 @@ final class ArchitectureTest {
   static final ArchRule grpc =
       mayDependOn(
           "server.grpc..",
+          ours("cluster.health"),
           ours("raft.archive"),
           ours("server.access"),
           ours("engine.queue"),
@@ -598,6 +602,7 @@ final class ArchitectureTest {
   static final ArchRule http =
       mayDependOn(
           "server.http",
+          ours("cluster.health"),
           ours("server.access"),
           "org.raftbroker.proto.admin",
           ours("server.metrics"),
@@ -653,6 +658,7 @@ final class ArchitectureTest {
   static final ArchRule metrics =
       mayDependOn(
           "server.metrics",
+          ours("cluster.health"),
           ours("engine.subscription"),
           ours("engine.queue.dispatch"),
           ours("server.grpc.."),

@@ -6,16 +6,15 @@ import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
-import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.cluster.health.Condition;
+import org.raftbroker.cluster.health.NodeHealth;
 import org.raftbroker.config.Address;
 import org.raftbroker.engine.queue.GroupService;
 import org.raftbroker.engine.queue.LeaderRouter;
@@ -55,7 +54,6 @@ import org.raftbroker.server.http.HttpFront;
 import org.raftbroker.server.http.HttpLimits;
 import org.raftbroker.server.http.HttpSecurity;
 import org.raftbroker.server.http.Pages;
-import org.raftbroker.server.http.Readiness;
 import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.metrics.BrokerMetrics;
@@ -296,8 +294,7 @@ public final class BrokerNode {
             retention,
             security.quotas,
             delivery,
-            () -> readiness().ready(),
-            this::problems,
+            this::health,
             metrics::activity,
             ratis::spareDiskBytes);
     grpc =
@@ -318,7 +315,7 @@ public final class BrokerNode {
             config.listen().http(),
             HttpLimits.DEFAULT,
             metrics,
-            this::readiness,
+            this::health,
             console == null ? Pages.NONE : console,
             certificates == null
                 ? null
@@ -328,6 +325,7 @@ public final class BrokerNode {
     metrics.watch(dispatchers);
     metrics.watchPatterns(patterns::subscriptions);
     metrics.watch(membership);
+    metrics.watchHealth(this::health);
     metrics.watchForeignNodes(() -> own.foreignNodes().size());
     metrics.watch(scheduler.tasks());
     metrics.watch(config.node().dataDir(), budget.reserveBytes());
@@ -445,13 +443,13 @@ public final class BrokerNode {
 
   private synchronized boolean checkReadiness() {
     catchUp.check();
-    Readiness now = readiness();
-    if (now.reasons().contains(WarmUp.REASON)) {
+    NodeHealth now = health();
+    if (now.has(Condition.Type.WARMING_UP)) {
       warmUp.begin(maintenance);
     }
-    wasReady = now.ready();
-    grpc.serving(now.ready());
-    return now.ready();
+    wasReady = now.isReady();
+    grpc.serving(now.isReady());
+    return now.isReady();
   }
 
   /**
@@ -469,7 +467,7 @@ public final class BrokerNode {
    * steps without their usual delays, which add up to a second. For single-node clusters only,
    * because running without delays would flood peers with calls.
    */
-  Readiness expedite(Duration waitTime) throws InterruptedException {
+  NodeHealth expedite(Duration waitTime) throws InterruptedException {
     controlPlane.discovery().skipListening();
     clock.skipConfirmation();
     CountDownLatch ready = new CountDownLatch(1);
@@ -488,53 +486,66 @@ public final class BrokerNode {
             });
     var unused = ready.await(waitTime.toNanos(), TimeUnit.NANOSECONDS);
     steps.cancel();
-    return readiness();
+    return health();
   }
 
-  /**
-   * Returns all problems that an operator should check. Unlike {@code /readyz}, this list is
-   * restricted to authorized callers, because a task's error may contain a subject name.
-   * Thread-safe and non-blocking.
-   */
-  private List<String> problems() {
-    List<String> problems = new ArrayList<>(readiness().reasons());
-    problems.addAll(own.foreignNodes());
-    problems.addAll(scheduler.tasks().problems());
-    return problems;
-  }
-
-  /** Returns whether clients should use this node. Thread-safe and non-blocking. */
-  private Readiness readiness() {
-    List<String> reasons = new ArrayList<>();
-    if (stopping) {
-      reasons.add("the node is stopping");
-    }
-    if (!started) {
-      reasons.add("the node is starting");
-    }
-    String outside = controlPlane.waitsFor();
-    if (outside != null) {
-      reasons.add(outside);
-    }
-    if (sharedStorage == null && !map.map().archiveId().isEmpty()) {
-      reasons.add(
+  /** Collects the conditions of all components. Thread-safe and non-blocking. */
+  private NodeHealth health() {
+    List<Condition> all = shardConditions();
+    add(all, Condition.Type.STOPPING, stopping ? "the node is stopping" : null);
+    add(all, Condition.Type.STARTING, started ? null : "the node is starting");
+    add(all, Condition.Type.WARMING_UP, warmUp.isOver() ? null : "the node is warming up");
+    add(all, Condition.Type.NOT_JOINED, controlPlane.waitsFor());
+    add(all, Condition.Type.SECURITY, security.problem());
+    add(
+        all,
+        clock.isReady() ? Condition.Type.CLOCK_SKEW : Condition.Type.CLOCK_UNUSABLE,
+        clock.problem());
+    add(all, Condition.Type.UPGRADE, controlPlane.upgradeProblem());
+    if (sharedStorage != null) {
+      sharedStorage
+          .problems()
+          .forEach(problem -> add(all, Condition.Type.ARCHIVE_DEGRADED, problem));
+    } else if (!map.map().archiveId().isEmpty()) {
+      add(
+          all,
+          Condition.Type.ARCHIVE_DISABLED,
           "the cluster uses Cassandra and PostgreSQL; restart this node with archive.enabled");
     }
-    String unprotected = security.problem();
-    if (unprotected != null) {
-      reasons.add(unprotected);
+    own.foreignNodes().forEach(node -> add(all, Condition.Type.FOREIGN_NODE, node));
+    scheduler.tasks().problems().forEach(problem -> add(all, Condition.Type.TASK_FAILING, problem));
+    return new NodeHealth(all);
+  }
+
+  private static void add(List<Condition> all, Condition.Type type, @Nullable String message) {
+    if (message != null) {
+      all.add(new Condition(type, message));
     }
-    String wrongClock = clock.problem();
-    boolean isClockReady = clock.isReady();
-    if (wrongClock != null && !isClockReady) {
-      reasons.add(wrongClock);
-    }
-    List<String> ofLeaderlessShards = new ArrayList<>();
+  }
+
+  private List<Condition> shardConditions() {
+    List<Condition> all = new ArrayList<>();
+    List<Condition> leaderless = new ArrayList<>();
     boolean servesAnyShard = false;
     for (ReplicatedShard shard : ratis.shards().all()) {
-      List<String> problems = problemsOf(shard);
-      (shard.isLeaderless() ? ofLeaderlessShards : reasons).addAll(problems);
-      servesAnyShard |= problems.isEmpty();
+      String name = "shard " + shard.number() + " ";
+      String problem = problem(shard);
+      boolean isBehind = catchUp.isBehind(shard);
+      List<Condition> target = shard.isLeaderless() ? leaderless : all;
+      add(target, Condition.Type.SHARD_UNAVAILABLE, problem == null ? null : name + problem);
+      add(
+          target,
+          Condition.Type.CATCHING_UP,
+          isBehind ? name + "is catching up after startup" : null);
+      servesAnyShard |= problem == null && !isBehind;
+      // A node with a full disk stays ready, so that workers, readers and purges still reach it.
+      BrokerException error = shard.publishError();
+      if (error != null) {
+        add(
+            all,
+            Condition.Type.PUBLISHES_REJECTED,
+            name + "is rejecting publishes: " + error.getMessage());
+      }
     }
     if (!servesAnyShard) {
       servedNothingNanos = System.nanoTime();
@@ -545,42 +556,19 @@ public final class BrokerNode {
     if (!servesAnyShard
         || !own.foreignNodes().isEmpty()
         || !(wasReady || System.nanoTime() - servedNothingNanos > LEADER_WAIT.toNanos())) {
-      reasons.addAll(ofLeaderlessShards);
-      ofLeaderlessShards.clear();
+      all.addAll(leaderless);
+    } else {
+      leaderless.forEach(
+          condition -> add(all, Condition.Type.SHARD_LEADERLESS, condition.message()));
     }
-    if (reasons.isEmpty() && !warmUp.isOver()) {
-      reasons.add(WarmUp.REASON);
-    }
-    boolean ready = reasons.isEmpty();
-    reasons.addAll(ofLeaderlessShards);
-    if (wrongClock != null && isClockReady) {
-      reasons.add(wrongClock);
-    }
-    // A node with a full disk stays ready, so that workers, readers and purges still reach it.
-    for (ReplicatedShard shard : ratis.shards().all()) {
-      BrokerException error = shard.publishError();
-      if (error != null) {
-        reasons.add("shard " + shard.number() + " is rejecting publishes: " + error.getMessage());
-      }
-    }
-    if (sharedStorage != null) {
-      reasons.addAll(sharedStorage.problems());
-    }
-    Optional.ofNullable(controlPlane.upgradeProblem()).ifPresent(reasons::add);
-    return new Readiness(ready, reasons);
-  }
-
-  private List<String> problemsOf(ReplicatedShard shard) {
-    String impairment = shard.impairment(); // check before status(), which may block on the disk
-    return Stream.of(
-            impairment != null ? impairment : problem(shard),
-            catchUp.isBehind(shard) ? "is catching up after startup" : null)
-        .filter(Objects::nonNull)
-        .map(problem -> "shard " + shard.number() + " " + problem)
-        .toList();
+    return all;
   }
 
   private @Nullable String problem(ReplicatedShard shard) {
+    String impairment = shard.impairment(); // check before status(), which may block on the disk
+    if (impairment != null) {
+      return impairment;
+    }
     ReplicaStatus status = shard.status();
     if (status.problem() != null) {
       return "is out of service: " + status.problem();

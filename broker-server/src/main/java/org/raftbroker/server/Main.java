@@ -13,10 +13,10 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.cluster.health.NodeHealth;
 import org.raftbroker.server.config.ConfigException;
 import org.raftbroker.server.config.NodeConfig;
 import org.raftbroker.server.config.ShutdownConfig;
-import org.raftbroker.server.http.Readiness;
 import org.raftbroker.server.restore.RecoveryPlans;
 import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.postgres.PostgresCatalog;
@@ -230,13 +230,13 @@ public final class Main implements Callable<Integer> {
   }
 
   private void awaitReady(BrokerNode node) throws InterruptedException {
-    for (Readiness now = node.expedite(READY_TIMEOUT);
-        !now.ready();
+    for (NodeHealth now = node.expedite(READY_TIMEOUT);
+        !now.isReady();
         now = node.expedite(READY_TIMEOUT)) {
       // Do not allow shutdown before this point, because Ratis logs errors if it is closed while
       // adding a group.
       started.complete(node);
-      System.err.println("not ready yet: " + String.join("; ", now.reasons()));
+      System.err.println("not ready yet: " + String.join("; ", now.publicMessages()));
     }
   }
 

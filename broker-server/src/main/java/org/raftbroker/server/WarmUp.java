@@ -28,9 +28,6 @@ import org.slf4j.LoggerFactory;
 final class WarmUp {
   private static final Logger log = LoggerFactory.getLogger(WarmUp.class);
 
-  /** The not-ready reason that is reported during the warm-up, if there is no other problem. */
-  static final String REASON = "the node is warming up";
-
   /**
    * The number of warm-up rounds, chosen to exceed the JIT's compilation threshold of 200 calls.
    * Each round produces at least one log entry.

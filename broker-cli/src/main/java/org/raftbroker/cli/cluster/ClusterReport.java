@@ -195,6 +195,19 @@ final class ClusterReport {
       return json;
     }
     json.put("ready", node.getReady());
+    json.put(
+        "conditions",
+        node.getConditionsList().stream()
+            .map(
+                one ->
+                    Json.object(
+                        "type",
+                        one.getType(),
+                        "message",
+                        one.getMessage(),
+                        "blocksReadiness",
+                        one.getBlocksReadiness()))
+            .toList());
     json.put("version", node.getVersion());
     json.put("startedAtMillis", node.getStartedAtMillis());
     json.put("leads", view.count(member, Replica.Role.LEADER));

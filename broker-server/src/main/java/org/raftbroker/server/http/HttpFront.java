@@ -25,6 +25,7 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.cluster.health.NodeHealth;
 import org.raftbroker.config.Address;
 import org.raftbroker.server.metrics.BrokerMetrics;
 import org.raftbroker.server.transport.ConnectionLimit;
@@ -83,7 +84,7 @@ public final class HttpFront implements AutoCloseable {
       Address listen,
       HttpLimits limits,
       BrokerMetrics metrics,
-      Supplier<Readiness> readiness,
+      Supplier<NodeHealth> readiness,
       Pages console,
       @Nullable HttpSecurity security) {
     this.listen = listen;

@@ -1,5 +1,7 @@
 package org.raftbroker.server.http;
 
+import java.util.List;
+import org.raftbroker.cluster.health.NodeHealth;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
@@ -12,8 +14,12 @@ record Response(int status, String contentType, String body) {
     return new Response(status, "text/plain; charset=utf-8", text + "\n");
   }
 
-  static Response of(Readiness readiness) {
-    return json(readiness.ready() ? 200 : 503, readiness);
+  private record Readiness(boolean ready, List<String> reasons) {}
+
+  static Response of(NodeHealth health) {
+
+    return json(
+        health.isReady() ? 200 : 503, new Readiness(health.isReady(), health.publicMessages()));
   }
 
   static Response json(int status, Object value) {

@@ -22,6 +22,8 @@ import java.util.function.BooleanSupplier;
 import java.util.function.IntSupplier;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import org.raftbroker.cluster.health.Condition;
+import org.raftbroker.cluster.health.NodeHealth;
 import org.raftbroker.engine.queue.dispatch.Dispatchers;
 import org.raftbroker.engine.subscription.Delivery;
 import org.raftbroker.engine.subscription.DeliveryObserver;
@@ -228,6 +230,18 @@ public final class BrokerMetrics
         "broker.foreign.nodes",
         "Nodes with a different cluster ID that recently contacted this node",
         count::getAsInt);
+  }
+
+  /** Registers one series per condition type. Call once. */
+  public void watchHealth(Supplier<NodeHealth> health) {
+    for (Condition.Type type : Condition.Type.values()) {
+      gauge(
+          "broker.condition",
+          "1 if the node has a health condition of this type, else 0",
+          () -> health.get().has(type) ? 1 : 0,
+          "type",
+          type.name());
+    }
   }
 
   /** Registers the archive metrics. Call once. */

@@ -118,7 +118,10 @@ export class Overview {
     const silence = silenceOf(overview.nodes);
     setText(this.silence, silence);
     show(this.silence, silence !== "");
-    const problems = nodes.flatMap((each) => (each.problems ?? []).map((problem) => `${each.nodeId}: ${problem}`));
+    // Nodes older than 1.2 report only the messages.
+    const describe = (node) => node.conditions?.length
+      ? node.conditions.map(({type, message}) => `${message} (${type})`) : node.problems ?? [];
+    const problems = nodes.flatMap((each) => describe(each).map((problem) => `${each.nodeId}: ${problem}`));
     setText(this.problems, problems.sort().join("\n"));
     show(this.problems, problems.length > 0);
     this.set("Nodes", `${up} of ${expected}`, up < expected ? "not all are up" : "all are up", up < expected ? "bad" : "good");

@@ -28,13 +28,13 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.raftbroker.cluster.health.NodeHealth;
 import org.raftbroker.config.Address;
 import org.raftbroker.localservers.PortBlock;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.server.grpc.TestNode;
 import org.raftbroker.server.http.HttpFront;
 import org.raftbroker.server.http.HttpLimits;
-import org.raftbroker.server.http.Readiness;
 import org.raftbroker.server.metrics.BrokerMetrics;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -340,12 +340,7 @@ final class ConsoleTest {
             node.peers::ask);
     HttpFront front =
         new HttpFront(
-            listen,
-            HttpLimits.DEFAULT,
-            metrics,
-            () -> new Readiness(true, List.of()),
-            console,
-            null);
+            listen, HttpLimits.DEFAULT, metrics, () -> new NodeHealth(List.of()), console, null);
     front.start();
     opened.add(console);
     opened.add(front);

@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
+import org.raftbroker.cluster.health.NodeHealth;
 import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.config.Address;
 import org.raftbroker.engine.TestShard;
@@ -169,8 +170,7 @@ public final class TestNode implements AutoCloseable {
                 new RetentionPolicies(id, shards, leaders::ask, scheduler),
                 quotas,
                 delivery,
-                () -> true,
-                List::of,
+                () -> new NodeHealth(List.of()),
                 Activity::getDefaultInstance,
                 () -> 0),
             peerService,

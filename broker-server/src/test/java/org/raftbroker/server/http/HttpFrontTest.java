@@ -20,6 +20,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.raftbroker.cluster.health.Condition;
+import org.raftbroker.cluster.health.NodeHealth;
 import org.raftbroker.config.Address;
 import org.raftbroker.localservers.PortBlock;
 import org.raftbroker.server.metrics.BrokerMetrics;
@@ -35,7 +37,7 @@ class HttpFrontTest {
   private final HttpClient client =
       HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).connectTimeout(TIMEOUT).build();
 
-  private volatile Readiness readiness = new Readiness(true, List.of());
+  private volatile NodeHealth readiness = new NodeHealth(List.of());
   private Address address;
   private HttpFront front;
 
@@ -63,7 +65,11 @@ class HttpFrontTest {
   @Test
   void readinessIsEvaluatedPerRequestAndListsReasons() throws Exception {
     HttpResponse<String> before = get("/readyz");
-    readiness = new Readiness(false, List.of("shard 0 has no leader", "a \"quoted\" one"));
+    readiness =
+        new NodeHealth(
+            List.of(
+                new Condition(Condition.Type.SHARD_UNAVAILABLE, "shard 0 has no leader"),
+                new Condition(Condition.Type.UPGRADE, "a \"quoted\" one")));
     HttpResponse<String> after = get("/readyz");
 
     assertThat(before.statusCode()).isEqualTo(200);

@@ -14,6 +14,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.cluster.health.NodeHealth;
 import org.raftbroker.config.Address;
 import org.raftbroker.engine.TestShard;
 import org.raftbroker.engine.queue.dispatch.Dispatchers;
@@ -60,6 +61,7 @@ class MetricsPageTest {
       metrics.watch(StaticMembership.of(ALONE, List.of()));
       metrics.watch(Path.of("."), 1 << 20);
       metrics.watchForeignNodes(() -> 0);
+      metrics.watchHealth(() -> new NodeHealth(List.of()));
       metrics.watchClock(() -> 0);
       metrics.watchArchive(List::of, () -> false);
       metrics.watchBackup(() -> 0);

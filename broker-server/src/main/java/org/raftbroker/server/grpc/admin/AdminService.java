@@ -4,13 +4,13 @@ import static org.raftbroker.server.grpc.call.UnaryHandler.Method.requiring;
 
 import io.grpc.ServerServiceDefinition;
 import java.time.Instant;
-import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import org.raftbroker.cluster.health.Condition;
+import org.raftbroker.cluster.health.NodeHealth;
 import org.raftbroker.engine.queue.GroupService;
 import org.raftbroker.engine.quota.Quotas;
 import org.raftbroker.engine.retention.RetentionPolicies;
@@ -55,8 +55,7 @@ public record AdminService(
     RetentionPolicies retention,
     Quotas quotas,
     Delivery delivery,
-    BooleanSupplier ready,
-    Supplier<List<String>> problems,
+    Supplier<NodeHealth> health,
     Supplier<Activity> activity,
     LongSupplier spareDiskBytes) {
   static final int MAX_SUBSCRIPTIONS = 1000;
@@ -88,17 +87,24 @@ public record AdminService(
   }
 
   private CompletableFuture<NodeDescription> describe(DescribeNodeRequest request) {
+    NodeHealth now = health.get();
     NodeDescription.Builder node =
         NodeDescription.newBuilder()
             .setCluster(build.cluster())
             .setNodeId(membership.self().id())
             .setVersion(build.version())
             .setStartedAtMillis(build.startedAt().toEpochMilli())
-            .setReady(ready.getAsBoolean())
-            .addAllProblems(problems.get())
+            .setReady(now.isReady())
             .setSubscriptions(delivery.subscriptions())
             .setActivity(activity.get())
             .setSpareDiskBytes(spareDiskBytes.getAsLong());
+    for (Condition condition : now.conditions()) {
+      node.addProblems(condition.message())
+          .addConditionsBuilder()
+          .setType(condition.type().name())
+          .setMessage(condition.message())
+          .setBlocksReadiness(condition.type().blocksReadiness());
+    }
     for (MemberView view : membership.members()) {
       node.addMembers(
           org.raftbroker.proto.admin.Member.newBuilder()

@@ -54,7 +54,8 @@ class InitialMemberReplacedTest {
 
       await().atMost(TIMEOUT).until(() -> initialMember.httpStatus("/readyz") == 503);
       assertThat(initialMember.readiness()).contains("members of an earlier cluster");
-      assertThat(initialMember.httpBody("/metrics")).contains("broker_foreign_nodes 1");
+      assertThat(initialMember.httpBody("/metrics"))
+          .contains("broker_foreign_nodes 1", "broker_condition{type=\"FOREIGN_NODE\"} 1");
     }
   }
 
