@@ -39,11 +39,8 @@ import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.admin.GroupStart;
 import org.raftbroker.proto.admin.Tenant;
 import org.raftbroker.proto.log.LogDeadLetter;
+import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Command.AdvanceGroup;
-import org.raftbroker.raft.command.Command.ApplyRetention;
-import org.raftbroker.raft.command.Command.PruneSubjects;
-import org.raftbroker.raft.command.Command.RaiseLevel;
-import org.raftbroker.raft.command.Command.ReplaceRetention;
 import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.retention.RetentionPolicy;
 
@@ -74,7 +71,7 @@ final class TenantIsolationTest {
     leader.listen(
         changes ->
             maxUpdatesPerEntry.accumulateAndGet(changes.groups().pending().size(), Math::max));
-    leader.shard.submit(new RaiseLevel(FeatureLevel.ISOLATION)).join();
+    leader.shard.submit(Command.raiseLevel(FeatureLevel.ISOLATION)).join();
   }
 
   @AfterEach
@@ -123,7 +120,7 @@ final class TenantIsolationTest {
     maxUpdatesPerEntry.set(0);
 
     for (int step = 0; step < 20; step++) {
-      leader.shard.propose(new PruneSubjects()).join();
+      leader.shard.propose(Command.pruneSubjects()).join();
     }
 
     assertThat(maxUpdatesPerEntry).hasValueBetween(1, 2_200);
@@ -183,9 +180,12 @@ final class TenantIsolationTest {
     for (int i = 1; i <= 520; i++) {
       Subject subject = new Subject("acme." + i);
       leader.shard.reserve(subject, i).join();
-      leader.shard.propose(new ReplaceRetention(i, List.of(forgetting(subject.name())))).join();
+      leader
+          .shard
+          .propose(Command.replaceRetention(i, List.of(forgetting(subject.name())), false))
+          .join();
       leader.moveClock(Duration.ofSeconds(2));
-      leader.shard.propose(new ApplyRetention(List.of(subject))).join();
+      leader.shard.propose(Command.applyRetention(List.of(subject), List.of())).join();
     }
 
     assertThat(leader.shard.reader().retention().floors())

@@ -10,7 +10,6 @@ import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Command.AppendBatch;
-import org.raftbroker.raft.command.Command.ApplyRetention;
 import org.raftbroker.raft.command.Command.CommandBatch;
 import org.raftbroker.raft.command.Command.SubjectCommand;
 
@@ -69,8 +68,10 @@ record ApplyCost(ToIntFunction<Subject> fanOut, IntSupplier shards, BooleanSuppl
     if (command instanceof CommandBatch batch) {
       return batch.commands().stream().flatMap(one -> subjects(one).stream()).toList();
     }
-    if (command instanceof ApplyRetention retention) {
-      return retention.subjects();
+    if (command instanceof Command.LeaderCommand leader && leader.proto().hasApplyRetention()) {
+      return leader.proto().getApplyRetention().getSubjectsList().stream()
+          .map(Subject::accepted)
+          .toList();
     }
     return command instanceof SubjectCommand one ? List.of(one.subject()) : List.of();
   }

@@ -21,8 +21,6 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.message.Tenants;
 import org.raftbroker.raft.command.Command;
-import org.raftbroker.raft.command.Command.ReplaceClusterMap;
-import org.raftbroker.raft.command.Command.ReserveIds;
 import org.raftbroker.raft.command.Command.SingleCommand;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.ArchiveState;
@@ -257,9 +255,9 @@ public final class ReplicatedShard implements Shard {
       return CompletableFuture.failedFuture(tooNew);
     }
     BrokerException rejection =
-        command instanceof ReserveIds
+        command.proto().hasReserveIds()
             ? rejection()
-            : command instanceof ReplaceClusterMap ? null : notOpen();
+            : command.proto().hasReplaceClusterMap() ? null : notOpen();
     return rejection == null
         ? groupCommit.submit(command).thenApply(outcome -> outcome.id(0))
         : CompletableFuture.failedFuture(rejection);
@@ -347,7 +345,7 @@ public final class ReplicatedShard implements Shard {
   /** Writes a no-op entry. */
   public CompletableFuture<Long> writeEmptyEntry() {
     long noVersion = -1;
-    return submit(new ReplaceClusterMap(noVersion, ByteString.EMPTY));
+    return submit(Command.replaceClusterMap(noVersion, ByteString.EMPTY));
   }
 
   /**
@@ -445,7 +443,9 @@ public final class ReplicatedShard implements Shard {
    * shard's archive is initialized.
    */
   private static boolean areClusterMapChanges(List<Submission> submissions) {
-    return submissions.stream().allMatch(s -> s.command() instanceof ReplaceClusterMap);
+    return submissions.stream()
+        .allMatch(
+            s -> s.command() instanceof SingleCommand one && one.proto().hasReplaceClusterMap());
   }
 
   /**

@@ -9,13 +9,8 @@ import org.raftbroker.message.Reason;
 import org.raftbroker.message.SettingsChange;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.Tenants;
-import org.raftbroker.raft.command.Command.CreateSubject;
-import org.raftbroker.raft.command.Command.DeleteSubject;
-import org.raftbroker.raft.command.Command.PurgeSubject;
-import org.raftbroker.raft.command.Command.ReserveIds;
+import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Command.SingleCommand;
-import org.raftbroker.raft.command.Command.SkipLost;
-import org.raftbroker.raft.command.Command.UpdateSubject;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.Outcome;
@@ -58,7 +53,7 @@ public interface Shard extends ShardQueries {
   // Each of the following methods submits a command. The command's class documents the result.
 
   default CompletableFuture<Long> reserve(Subject subject, int count) {
-    return submit(new ReserveIds(subject, count))
+    return submit(Command.reserveIds(subject, count))
         .thenApply(
             lastId -> {
               if (lastId == 0) {
@@ -73,19 +68,19 @@ public interface Shard extends ShardQueries {
   }
 
   default CompletableFuture<Long> create(Subject subject, SettingsChange settings) {
-    return submit(new CreateSubject(subject, settings));
+    return submit(Command.createSubject(subject, settings));
   }
 
   default CompletableFuture<Long> update(Subject subject, SettingsChange settings) {
-    return submit(new UpdateSubject(subject, settings));
+    return submit(Command.updateSubject(subject, settings));
   }
 
   default CompletableFuture<Long> purge(Subject subject, long upToId) {
-    return submit(new PurgeSubject(subject, upToId));
+    return submit(Command.purgeSubject(subject, upToId));
   }
 
   default CompletableFuture<Long> delete(Subject subject) {
-    return submit(new DeleteSubject(subject));
+    return submit(Command.deleteSubject(subject));
   }
 
   /**
@@ -153,8 +148,11 @@ public interface Shard extends ShardQueries {
    */
   CompletableFuture<String> transferLeadership(@Nullable String toMemberId);
 
-  /** Skips messages that the archive has lost, and returns their count; see {@link SkipLost}. */
+  /**
+   * Skips messages that the archive has lost, and returns their count; see {@link
+   * Command#skipLost}.
+   */
   default CompletableFuture<Long> skipLost(Subject subject, long fromId, long toId) {
-    return submit(new SkipLost(subject, fromId, toId));
+    return submit(Command.skipLost(subject, fromId, toId));
   }
 }

@@ -6,7 +6,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Layout;
-import org.raftbroker.raft.command.Command.PruneSubjects;
+import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.storage.SplitState;
 
@@ -50,7 +50,7 @@ public record Splitter(ReplicatedShard shard, Shards shards) {
     CompletableFuture<Void> childWorks =
         before.isConfirmed() ? completedFuture(null) : shards.get(child).readBarrier();
     return childWorks
-        .thenCompose(works -> shard.propose(new PruneSubjects()))
+        .thenCompose(works -> shard.propose(Command.pruneSubjects()))
         .thenApply(done -> !shard.reader().split().equals(before));
   }
 }

@@ -35,7 +35,6 @@ import org.raftbroker.raft.apply.Applied;
 import org.raftbroker.raft.apply.Applier;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Command.AppendBatch;
-import org.raftbroker.raft.command.Command.ReserveIds;
 import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.command.Submission;
@@ -116,7 +115,7 @@ class GroupCommitTest {
         outcomes.add(
             i % 500 == 0
                 ? commit.publish(List.of(message("a")))
-                : commit.submit(new ReserveIds(ORDERS, 1)));
+                : commit.submit(Command.reserveIds(ORDERS, 1)));
       }
       log.restoreResponses();
 
@@ -138,7 +137,7 @@ class GroupCommitTest {
               log,
               SharedParts.of("n1", LONG_TIMEOUTS, NOBODY, shard -> List.of(), timer, 5_000),
               NO_GROUPS);
-      Submission any = new Submission(Submission.NO_ORIGIN, 0, new ReserveIds(ORDERS, 1));
+      Submission any = new Submission(Submission.NO_ORIGIN, 0, Command.reserveIds(ORDERS, 1));
       var unusedOwn = entries.add(any).exceptionallyCompose(deposed -> entries.add(any));
       var unusedForwarded = entries.add(any);
 
@@ -192,7 +191,7 @@ class GroupCommitTest {
               MANY_GROUPS);
       Command costly =
           new AppendBatch(IntStream.range(0, 3).mapToObj(i -> message("acme." + i, 0)).toList());
-      Command cheap = new ReserveIds(ORDERS, 1);
+      Command cheap = Command.reserveIds(ORDERS, 1);
       CompletableFuture<?>[] outcomes =
           Stream.of(
                   new Submission(1, 1, cheap),

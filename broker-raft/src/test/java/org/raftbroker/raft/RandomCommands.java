@@ -14,19 +14,8 @@ import org.raftbroker.message.SettingsChange;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.raft.command.Command;
-import org.raftbroker.raft.command.Command.AdoptSubjects;
 import org.raftbroker.raft.command.Command.AdoptedSubject;
 import org.raftbroker.raft.command.Command.AppendBatch;
-import org.raftbroker.raft.command.Command.CreateSubject;
-import org.raftbroker.raft.command.Command.DeleteSubject;
-import org.raftbroker.raft.command.Command.Expire;
-import org.raftbroker.raft.command.Command.MarkArchived;
-import org.raftbroker.raft.command.Command.MarkRemoved;
-import org.raftbroker.raft.command.Command.OpenArchive;
-import org.raftbroker.raft.command.Command.PurgeSubject;
-import org.raftbroker.raft.command.Command.ReplaceClusterMap;
-import org.raftbroker.raft.command.Command.ReserveIds;
-import org.raftbroker.raft.command.Command.UpdateSubject;
 import org.raftbroker.storage.Catalog.ArchivedSubject;
 import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.Incarnation;
@@ -56,12 +45,12 @@ public final class RandomCommands {
   /** Returns any command except those that occur only at the beginning of a log. */
   public Command command() {
     return switch (random.nextInt(14)) {
-      case 0, 1 -> new ReserveIds(subject(), 1 + random.nextInt(5));
-      case 2 -> new Expire(1 + random.nextInt(5));
-      case 3 -> new MarkArchived(random.nextInt(60));
+      case 0, 1 -> Command.reserveIds(subject(), 1 + random.nextInt(5));
+      case 2 -> Command.expire(1 + random.nextInt(5));
+      case 3 -> Command.markArchived(random.nextInt(60));
       case 4 -> administration();
       case 5 ->
-          new ReplaceClusterMap(
+          Command.replaceClusterMap(
               random.nextInt(5), ByteString.copyFromUtf8("map" + random.nextInt(9)));
       default -> append();
     };
@@ -69,11 +58,11 @@ public final class RandomCommands {
 
   private Command administration() {
     return switch (random.nextInt(9)) {
-      case 0, 1 -> new CreateSubject(subject(), settings());
-      case 2, 3, 4 -> new UpdateSubject(subject(), settings());
-      case 5, 6 -> new PurgeSubject(subject(), random.nextInt(60));
-      case 7 -> new DeleteSubject(subject());
-      default -> new MarkRemoved(subject(), random.nextInt(60));
+      case 0, 1 -> Command.createSubject(subject(), settings());
+      case 2, 3, 4 -> Command.updateSubject(subject(), settings());
+      case 5, 6 -> Command.purgeSubject(subject(), random.nextInt(60));
+      case 7 -> Command.deleteSubject(subject());
+      default -> Command.markRemoved(subject(), random.nextInt(60));
     };
   }
 
@@ -88,13 +77,13 @@ public final class RandomCommands {
 
   public Command anyCommand() {
     return switch (random.nextInt(8)) {
-      case 0 -> new OpenArchive(1 + random.nextInt(9));
+      case 0 -> Command.openArchive(1 + random.nextInt(9));
       case 1 -> adopt();
       default -> command();
     };
   }
 
-  private AdoptSubjects adopt() {
+  private Command adopt() {
     List<AdoptedSubject> adopted = new ArrayList<>();
     for (Subject subject : SUBJECTS.subList(0, random.nextInt(SUBJECTS.size() + 1))) {
       List<ReservedRange> reserved = new ArrayList<>();
@@ -117,7 +106,7 @@ public final class RandomCommands {
               reserved,
               random.nextBoolean()));
     }
-    return new AdoptSubjects(new Incarnation(random.nextLong(), random.nextLong()), adopted);
+    return Command.adoptSubjects(new Incarnation(random.nextLong(), random.nextLong()), adopted);
   }
 
   private AppendBatch append() {

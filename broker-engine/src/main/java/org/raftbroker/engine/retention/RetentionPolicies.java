@@ -17,7 +17,7 @@ import org.raftbroker.proto.admin.SetRetentionResponse;
 import org.raftbroker.proto.peer.GroupRequest;
 import org.raftbroker.proto.peer.GroupResponse;
 import org.raftbroker.raft.Shards;
-import org.raftbroker.raft.command.Command.ReplaceRetention;
+import org.raftbroker.raft.command.Command;
 import org.raftbroker.retention.Retention;
 import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.time.BackgroundTask;
@@ -134,7 +134,8 @@ public record RetentionPolicies(
     return shards
         .get(shard)
         .submit(
-            new ReplaceRetention(retention.version(), retention.policies(), retention.isPaused()))
+            Command.replaceRetention(
+                retention.version(), retention.policies(), retention.isPaused()))
         .thenApply(done -> done != 0);
   }
 

@@ -20,7 +20,7 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.message.Tenants;
 import org.raftbroker.raft.ReplicatedShard;
-import org.raftbroker.raft.command.Command.ApplyRetention;
+import org.raftbroker.raft.command.Command;
 import org.raftbroker.retention.Retention;
 import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.storage.Changes;
@@ -183,7 +183,7 @@ final class Sweeper {
             .distinct()
             .toList();
     return shard
-        .propose(new ApplyRetention(first, prefixes))
+        .propose(Command.applyRetention(first, prefixes))
         .thenComposeAsync(
             outcome -> {
               // Retry the same subjects if the command was rejected. Groups created in the meantime

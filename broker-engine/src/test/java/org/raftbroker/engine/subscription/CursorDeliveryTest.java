@@ -30,7 +30,7 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
-import org.raftbroker.raft.command.Command.Expire;
+import org.raftbroker.raft.command.Command;
 import org.raftbroker.time.SystemScheduler;
 
 @Timeout(120)
@@ -224,7 +224,7 @@ final class CursorDeliveryTest {
         ReceivingClient.fast(loop).subscribe(delivery, ORDERS, new Start.Earliest());
     slow.awaitReceived(2);
     fromStore.awaitReceived(2);
-    replica.apply(new Expire(100));
+    replica.apply(Command.expire(100));
     ReceivingClient afterRemoval =
         ReceivingClient.fast(loop).subscribe(delivery, ORDERS, new Start.Earliest());
     afterRemoval.awaitReceived(2);

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.proto.log.LogSubmission;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.command.Submission;
@@ -82,57 +83,44 @@ public final class Applier {
   private Outcome apply(Command command) {
     if (command instanceof Command.AppendBatch batch) {
       return publishes.append(batch);
-    } else if (command instanceof Command.ReserveIds reserve) {
-      return publishes.reserve(reserve);
     } else if (command instanceof Command.CommandBatch batch) {
       return Outcome.joined(batch.commands().stream().map(this::apply).toList());
     } else if (command instanceof Command.AdvanceGroup advance) {
       return new Outcome(groups.advance(advance), new int[0]);
     } else if (command instanceof Command.ReplaceGroup replace) {
       return Outcome.of(groups.replace(replace) ? 1 : 0);
-    } else if (command instanceof Command.RegisterWorker register) {
-      groups.register(register);
-      return Outcome.NO_IDS;
-    } else if (command instanceof Command.CreateSubject create) {
-      return subjects.create(create);
-    } else if (command instanceof Command.UpdateSubject update) {
-      return subjects.update(update);
-    } else if (command instanceof Command.PurgeSubject purge) {
-      return subjects.purge(purge);
-    } else if (command instanceof Command.DeleteSubject delete) {
-      return subjects.delete(delete);
-    } else if (command instanceof Command.ApplyRetention apply) {
-      return retention.schedule(apply);
-    } else if (command instanceof Command.ReplaceRetention replace) {
-      return retention.replace(replace);
-    } else if (command instanceof Command.SkipIds) {
-      return retention.skipIds();
-    } else if (command instanceof Command.Expire expire) {
-      return expiry.expire(expire);
-    } else if (command instanceof Command.AdoptSubjects adopt) {
-      return archive.adopt(adopt);
-    } else if (command instanceof Command.OpenArchive open) {
-      return archive.open(open);
-    } else if (command instanceof Command.MarkArchived mark) {
-      return archive.markArchived(mark);
-    } else if (command instanceof Command.MarkRemoved mark) {
-      return archive.markRemoved(mark);
-    } else if (command instanceof Command.Evict evict) {
-      return archive.evict(evict);
-    } else if (command instanceof Command.SkipLost skip) {
-      return archive.skipLost(skip);
     } else if (command instanceof Command.SplitShard) {
       return Outcome.NO_IDS; // takes effect at the end of the entry
-    } else if (command instanceof Command.PruneSubjects) {
-      return splits.schedulePruning();
-    } else if (command instanceof Command.ReplaceClusterMap replace) {
-      return cluster.replace(replace);
-    } else if (command instanceof Command.RaiseLevel raise) {
-      return cluster.raise(raise);
     }
-    // Java 17 cannot check this chain for exhaustiveness; ApplierTest walks Command's permitted
-    // subclasses instead.
-    throw new IllegalStateException("unhandled command type " + command.getClass().getName());
+    LogSubmission proto = ((Command.ProtoCommand) command).proto();
+    return switch (proto.getCommandCase()) {
+      case REPLACE_CLUSTER_MAP -> cluster.replace(proto.getReplaceClusterMap());
+      case RAISE_LEVEL -> cluster.raise(proto.getRaiseLevel());
+      case REPLACE_RETENTION -> retention.replace(proto.getReplaceRetention());
+      case RESERVE_IDS -> publishes.reserve(proto.getReserveIds());
+      case CREATE_SUBJECT -> subjects.create(proto.getCreateSubject());
+      case UPDATE_SUBJECT -> subjects.update(proto.getUpdateSubject());
+      case PURGE_SUBJECT -> subjects.purge(proto.getPurgeSubject());
+      case DELETE_SUBJECT -> subjects.delete(proto.getDeleteSubject());
+      case SKIP_LOST -> archive.skipLost(proto.getSkipLost());
+      case PRUNE_SUBJECTS -> splits.schedulePruning();
+      case REGISTER_WORKER -> groups.register(proto.getRegisterWorker());
+      case APPLY_RETENTION -> retention.schedule(proto.getApplyRetention());
+      case EXPIRE -> expiry.expire(proto.getExpire());
+      case SKIP_IDS -> retention.skipIds();
+      case ADOPT_SUBJECTS -> archive.adopt(proto.getAdoptSubjects());
+      case OPEN_ARCHIVE -> archive.open(proto.getOpenArchive());
+      case MARK_REMOVED -> archive.markRemoved(proto.getMarkRemoved());
+      case MARK_ARCHIVED -> archive.markArchived(proto.getMarkArchived());
+      case EVICT -> archive.evict(proto.getEvict());
+      case APPEND_BATCH,
+          COMMAND_BATCH,
+          ADVANCE_GROUP,
+          REPLACE_GROUP,
+          SPLIT_SHARD,
+          COMMAND_NOT_SET ->
+          throw new IllegalArgumentException(proto.getCommandCase() + " is not a ProtoCommand");
+    };
   }
 
   private Changes changes(@Nullable SplitState split) {

@@ -2,17 +2,19 @@ package org.raftbroker.raft.apply;
 
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Subject;
-import org.raftbroker.raft.command.Command.AdoptSubjects;
+import org.raftbroker.proto.log.LogAdoptSubjects;
+import org.raftbroker.proto.log.LogEvict;
+import org.raftbroker.proto.log.LogMarkArchived;
+import org.raftbroker.proto.log.LogMarkRemoved;
+import org.raftbroker.proto.log.LogOpenArchive;
+import org.raftbroker.proto.log.LogSkipLost;
 import org.raftbroker.raft.command.Command.AdoptedSubject;
-import org.raftbroker.raft.command.Command.Evict;
-import org.raftbroker.raft.command.Command.MarkArchived;
-import org.raftbroker.raft.command.Command.MarkRemoved;
-import org.raftbroker.raft.command.Command.OpenArchive;
-import org.raftbroker.raft.command.Command.SkipLost;
+import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.Catalog.ArchivedSubject;
 import org.raftbroker.storage.Changes.RemovedRange;
 import org.raftbroker.storage.Changes.ReservedRange;
+import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.SubjectState;
 
@@ -27,12 +29,13 @@ final class ArchiveRules {
     this.tier = tier;
   }
 
-  Outcome adopt(AdoptSubjects adopt) {
+  Outcome adopt(LogAdoptSubjects adopt) {
+    Incarnation incarnation = new Incarnation(adopt.getIncarnation(), adopt.getLogId());
     if (isEmbedded()) {
-      edits.backlog.adopt(adopt.incarnation());
+      edits.backlog.adopt(incarnation);
     } else if (isUntouched()) {
-      edits.backlog.adopt(adopt.incarnation());
-      adopt.subjects().forEach(this::adopt);
+      edits.backlog.adopt(incarnation);
+      adopt.getSubjectsList().stream().map(CommandCodec::adoptedSubject).forEach(this::adopt);
     }
     return Outcome.NO_IDS;
   }
@@ -66,13 +69,13 @@ final class ArchiveRules {
     }
   }
 
-  Outcome open(OpenArchive open) {
+  Outcome open(LogOpenArchive open) {
     if (isEmbedded()) {
       // Enable archiving only at the end of the entry, so that all commands in the entry follow the
       // same rules.
       enablesArchive = edits.backlog.hasIncarnation();
     } else if (isUntouched()) {
-      edits.backlog.open(open.incarnation());
+      edits.backlog.open(open.getIncarnation());
     }
     return Outcome.NO_IDS;
   }
@@ -100,8 +103,8 @@ final class ArchiveRules {
     return !edits.backlog.isOpen() && (!edits.hasHadSubjects() || edits.backlog.hasIncarnation());
   }
 
-  Outcome markArchived(MarkArchived mark) {
-    for (BacklogRange run : edits.backlog.archivedUpTo(mark.upToIndex())) {
+  Outcome markArchived(LogMarkArchived mark) {
+    for (BacklogRange run : edits.backlog.archivedUpTo(mark.getUpToIndex())) {
       if (!run.isForgotten()) {
         edits.put(run.subject(), edits.subject(run.subject()).withArchived(run));
       }
@@ -109,35 +112,37 @@ final class ArchiveRules {
     return Outcome.NO_IDS;
   }
 
-  Outcome markRemoved(MarkRemoved mark) {
-    SubjectState state = edits.known(mark.subject());
-    if (state == null || !edits.backlog.isOpen() || !edits.range.contains(mark.subject())) {
+  Outcome markRemoved(LogMarkRemoved mark) {
+    Subject subject = Subject.accepted(mark.getSubject());
+    SubjectState state = edits.known(subject);
+    if (state == null || !edits.backlog.isOpen() || !edits.range.contains(subject)) {
       return Outcome.NO_IDS;
     }
     long fromId = state.kept().removedId() + 1;
-    long toId = Math.min(mark.upToId(), state.firstId() - 1);
+    long toId = Math.min(mark.getUpToId(), state.firstId() - 1);
     if (edits.isTiered) {
-      tier.remove(mark.subject(), state, toId);
-      edits.removals.add(mark.subject());
+      tier.remove(subject, state, toId);
+      edits.removals.add(subject);
     } else if (toId >= fromId) {
-      edits.put(mark.subject(), state.removedUpTo(toId));
-      edits.removed.add(new RemovedRange(mark.subject(), state.number(), fromId, toId, 0, 0));
-      edits.removals.add(mark.subject());
+      edits.put(subject, state.removedUpTo(toId));
+      edits.removed.add(new RemovedRange(subject, state.number(), fromId, toId, 0, 0));
+      edits.removals.add(subject);
     }
     return Outcome.NO_IDS;
   }
 
-  Outcome evict(Evict evict) {
-    SubjectState state = edits.known(evict.subject());
-    if (state != null && edits.isTiered && edits.range.contains(evict.subject())) {
+  Outcome evict(LogEvict evict) {
+    Subject subject = Subject.accepted(evict.getSubject());
+    SubjectState state = edits.known(subject);
+    if (state != null && edits.isTiered && edits.range.contains(subject)) {
       tier.evict(evict, state);
-      edits.removals.add(evict.subject());
+      edits.removals.add(subject);
     }
     return Outcome.NO_IDS;
   }
 
-  Outcome skipLost(SkipLost skip) {
-    SubjectState state = edits.known(skip.subject());
+  Outcome skipLost(LogSkipLost skip) {
+    SubjectState state = edits.known(Subject.accepted(skip.getSubject()));
     return state == null || !edits.isTiered ? Outcome.NOT_DONE : Outcome.of(tier.skip(skip, state));
   }
 }

@@ -1,8 +1,8 @@
 package org.raftbroker.raft.apply;
 
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.raft.command.Command.RaiseLevel;
-import org.raftbroker.raft.command.Command.ReplaceClusterMap;
+import org.raftbroker.proto.log.LogRaiseLevel;
+import org.raftbroker.proto.log.LogReplaceClusterMap;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.VersionedMap;
@@ -19,17 +19,17 @@ final class ClusterRules {
     this.nextLevel = view.level();
   }
 
-  Outcome replace(ReplaceClusterMap replace) {
+  Outcome replace(LogReplaceClusterMap replace) {
     long version = clusterMap == null ? view.clusterMap().version() : clusterMap.version();
-    if (replace.basedOnVersion() != version) {
+    if (replace.getBasedOnVersion() != version) {
       return Outcome.NOT_DONE;
     }
-    clusterMap = new VersionedMap(version + 1, replace.map().asReadOnlyByteBuffer());
+    clusterMap = new VersionedMap(version + 1, replace.getMap().asReadOnlyByteBuffer());
     return Outcome.of(version + 1);
   }
 
-  Outcome raise(RaiseLevel raise) {
-    nextLevel = Math.max(nextLevel, raise.level());
+  Outcome raise(LogRaiseLevel raise) {
+    nextLevel = Math.max(nextLevel, raise.getLevel());
     return Outcome.of(nextLevel);
   }
 }

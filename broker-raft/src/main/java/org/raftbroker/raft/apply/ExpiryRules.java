@@ -8,7 +8,7 @@ import java.util.stream.Collectors;
 import org.raftbroker.group.Group;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Subject;
-import org.raftbroker.raft.command.Command.Expire;
+import org.raftbroker.proto.log.LogExpire;
 import org.raftbroker.storage.Changes.RemovedRange;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.ShardView.ExpiringKeys;
@@ -43,13 +43,13 @@ final class ExpiryRules {
     this.edits = edits;
   }
 
-  Outcome expire(Expire expire) {
+  Outcome expire(LogExpire expire) {
     if (expired) {
       // Expire only once per entry, because the view would return the same rows again.
       return Outcome.NO_IDS;
     }
     expired = true;
-    expiredMessages = edits.view.expiredMessages(edits.nowMillis, expire.maxRows());
+    expiredMessages = edits.view.expiredMessages(edits.nowMillis, expire.getMaxRows());
     for (ExpiringMessage message : expiredMessages) {
       // Update the subject's totals only if the message still exists. Messages removed by a purge
       // or a limit remain in the expiry index.
@@ -60,9 +60,9 @@ final class ExpiryRules {
         edits.put(subject, edits.subject(subject).without(1, message.frameBytes()));
       }
     }
-    expiredKeys = edits.view.expiredKeys(edits.nowMillis, expire.maxRows());
+    expiredKeys = edits.view.expiredKeys(edits.nowMillis, expire.getMaxRows());
     if (edits.removesLocally()) {
-      removeUnreadable(expire.maxRows());
+      removeUnreadable(expire.getMaxRows());
     }
     continueGroupScans();
     return Outcome.NO_IDS;

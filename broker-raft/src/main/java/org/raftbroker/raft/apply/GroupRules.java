@@ -17,12 +17,14 @@ import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogDeadLetter;
+import org.raftbroker.proto.log.LogRegisterWorker;
+import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Command.AdvanceGroup;
-import org.raftbroker.raft.command.Command.RegisterWorker;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
 import org.raftbroker.storage.GroupChanges.CursorKey;
 import org.raftbroker.storage.GroupChanges.Resent;
 import org.raftbroker.storage.GroupChanges.WorkerKey;
+import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.SubjectState;
 
 /** Computes the effects of group commands for one entry. */
@@ -73,12 +75,13 @@ final class GroupRules {
     return true;
   }
 
-  void register(RegisterWorker register) {
-    if (group(register.name(), register.epoch()) != null) {
+  Outcome register(LogRegisterWorker register) {
+    if (group(register.getName(), register.getEpoch()) != null) {
       groups.workers.put(
-          new WorkerKey(register.epoch(), register.session()),
-          Optional.of(register.generation()).filter(given -> given != RegisterWorker.LEFT));
+          new WorkerKey(register.getEpoch(), register.getSession()),
+          Optional.of(register.getGeneration()).filter(given -> given != Command.WORKER_LEFT));
     }
+    return Outcome.NO_IDS;
   }
 
   long[] advance(AdvanceGroup advance) {

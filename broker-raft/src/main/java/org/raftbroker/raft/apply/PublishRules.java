@@ -12,8 +12,8 @@ import org.raftbroker.message.NewMessage.Idempotency;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
+import org.raftbroker.proto.log.LogReserveIds;
 import org.raftbroker.raft.command.Command.AppendBatch;
-import org.raftbroker.raft.command.Command.ReserveIds;
 import org.raftbroker.storage.Changes.NewKey;
 import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.KeyState;
@@ -111,12 +111,12 @@ final class PublishRules {
     return id;
   }
 
-  Outcome reserve(ReserveIds reserve) {
+  Outcome reserve(LogReserveIds reserve) {
     // Enforce the limit on unarchived IDs here as well as on the submitting node. Otherwise, many
     // concurrent reservations could together exceed the number of IDs that a recovery skips.
     return edits.backlog.state().hasTooManyIds()
         ? Outcome.NOT_DONE
-        : Outcome.of(reserve(reserve.subject(), reserve.count()));
+        : Outcome.of(reserve(Subject.accepted(reserve.getSubject()), reserve.getCount()));
   }
 
   /** Reserves {@code count} IDs and returns the last reserved ID. */

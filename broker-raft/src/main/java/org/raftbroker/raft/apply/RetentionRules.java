@@ -9,8 +9,8 @@ import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.message.SubjectSettings;
-import org.raftbroker.raft.command.Command.ApplyRetention;
-import org.raftbroker.raft.command.Command.ReplaceRetention;
+import org.raftbroker.proto.log.LogApplyRetention;
+import org.raftbroker.proto.log.LogRetention;
 import org.raftbroker.retention.Retention;
 import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.storage.KnownSubject;
@@ -34,13 +34,16 @@ final class RetentionRules {
     this.edits = edits;
   }
 
-  Outcome replace(ReplaceRetention replace) {
-    if (replace.version() <= edits.retention.version()) {
+  Outcome replace(LogRetention replace) {
+    if (replace.getVersion() <= edits.retention.version()) {
       return Outcome.NOT_DONE;
     }
     edits.retention =
         edits.retention.withPolicies(
-            replace.version(), replace.policies(), replace.isPaused(), edits.nowMillis);
+            replace.getVersion(),
+            Retention.of(replace).policies(),
+            replace.getPaused(),
+            edits.nowMillis);
     return Outcome.of(1);
   }
 
@@ -51,9 +54,9 @@ final class RetentionRules {
   }
 
   /** Selects subjects for {@link #finish}. */
-  Outcome schedule(ApplyRetention apply) {
-    retained.addAll(apply.subjects());
-    tenantPrefixes.addAll(apply.tenantPrefixes());
+  Outcome schedule(LogApplyRetention apply) {
+    retained.addAll(apply.getSubjectsList().stream().map(Subject::accepted).toList());
+    tenantPrefixes.addAll(apply.getTenantPrefixesList());
     return Outcome.NO_IDS;
   }
 

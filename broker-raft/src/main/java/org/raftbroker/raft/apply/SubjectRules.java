@@ -2,33 +2,35 @@ package org.raftbroker.raft.apply;
 
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
-import org.raftbroker.raft.command.Command.CreateSubject;
-import org.raftbroker.raft.command.Command.DeleteSubject;
-import org.raftbroker.raft.command.Command.PurgeSubject;
-import org.raftbroker.raft.command.Command.UpdateSubject;
+import org.raftbroker.proto.log.LogCreateSubject;
+import org.raftbroker.proto.log.LogDeleteSubject;
+import org.raftbroker.proto.log.LogPurgeSubject;
+import org.raftbroker.proto.log.LogUpdateSubject;
+import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.SubjectState;
 
 /** Creates, updates, purges and deletes subjects for one entry. */
 record SubjectRules(EntryEdits edits) {
-  Outcome create(CreateSubject create) {
-    Subject subject = create.subject();
+  Outcome create(LogCreateSubject create) {
+    Subject subject = Subject.accepted(create.getSubject());
     SubjectState known = edits.known(subject);
     if (known != null && !known.isDeleted()) {
       return Outcome.NOT_DONE;
     }
     edits.put(subject, edits.subject(subject).createdAt(edits.nowMillis));
-    return set(subject, create.settings().appliedTo(SubjectSettings.DEFAULT));
+    return set(
+        subject, CommandCodec.settings(create.getSettings()).appliedTo(SubjectSettings.DEFAULT));
   }
 
-  Outcome update(UpdateSubject update) {
-    Subject subject = update.subject();
+  Outcome update(LogUpdateSubject update) {
+    Subject subject = Subject.accepted(update.getSubject());
     SubjectState state = edits.known(subject);
     if (state == null || state.isDeleted()) {
       return Outcome.NOT_DONE;
     }
     SubjectSettings before = edits.settings(subject);
-    SubjectSettings after = update.settings().appliedTo(before);
+    SubjectSettings after = CommandCodec.settings(update.getSettings()).appliedTo(before);
     SubjectSettings effective = edits.retention.limits(subject, after);
     int maxAge = (edits.sweepsMaxAge() ? effective : after).maxAgeSeconds();
     if (maxAge == 0) {
@@ -40,20 +42,20 @@ record SubjectRules(EntryEdits edits) {
     return set(subject, after);
   }
 
-  Outcome purge(PurgeSubject purge) {
-    Subject subject = purge.subject();
+  Outcome purge(LogPurgeSubject purge) {
+    Subject subject = Subject.accepted(purge.getSubject());
     SubjectState state = edits.known(subject);
     if (state == null || state.isDeleted()) {
       return Outcome.NOT_DONE;
     }
-    SubjectState purged = edits.limits.purged(subject, state, purge.upToId());
+    SubjectState purged = edits.limits.purged(subject, state, purge.getUpToId());
     edits.keep(subject, state, edits.backlog.addSubject(subject, purged));
     edits.endAging(subject, purged);
     return Outcome.of(purged.firstId());
   }
 
-  Outcome delete(DeleteSubject delete) {
-    Subject subject = delete.subject();
+  Outcome delete(LogDeleteSubject delete) {
+    Subject subject = Subject.accepted(delete.getSubject());
     SubjectState state = edits.known(subject);
     if (state == null || state.isDeleted()) {
       return Outcome.NOT_DONE;

@@ -5,8 +5,9 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import org.raftbroker.message.Subject;
-import org.raftbroker.raft.command.Command.Evict;
-import org.raftbroker.raft.command.Command.SkipLost;
+import org.raftbroker.proto.log.LogEvict;
+import org.raftbroker.proto.log.LogEvictedRange;
+import org.raftbroker.proto.log.LogSkipLost;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.Changes.RemovedRange;
 import org.raftbroker.storage.EvictedRange;
@@ -31,18 +32,18 @@ final class TierRules {
     this.edits = edits;
   }
 
-  void evict(Evict evict, SubjectState state) {
-    Subject subject = evict.subject();
-    boolean isUnchecked = evict.fromId() <= state.uncheckedToId();
+  void evict(LogEvict evict, SubjectState state) {
+    Subject subject = Subject.accepted(evict.getSubject());
+    boolean isUnchecked = evict.getFromId() <= state.uncheckedToId();
     long lastId = isUnchecked ? state.uncheckedToId() : state.archivedId();
     long nextId = isUnchecked ? state.uncheckedFromId() : state.removableId() + 1;
     // An eviction must start where the previous eviction ended, unless a purge has since advanced
     // the first ID. Any other mismatch indicates a duplicate command.
     boolean continues =
-        evict.fromId() == nextId || (evict.fromId() < nextId && nextId == state.firstId());
+        evict.getFromId() == nextId || (evict.getFromId() < nextId && nextId == state.firstId());
     if (!continues
-        || evict.toId() < nextId
-        || evict.toId() > lastId
+        || evict.getToId() < nextId
+        || evict.getToId() > lastId
         || evicted.containsKey(subject)) {
       return;
     }
@@ -50,20 +51,21 @@ final class TierRules {
     edits.view.evictedRanges(subject, nextId - 1, 1).stream()
         .filter(previous -> previous.toId() == nextId - 1 && previous.mayExistAt(edits.nowMillis))
         .forEach(ranges::add);
-    evict.ranges().stream()
+    evict.getRangesList().stream()
+        .map(TierRules::range)
         .filter(range -> range.toId() >= nextId && range.mayExistAt(edits.nowMillis))
         .forEach(
             range ->
                 range.between(Math.max(nextId, range.fromId()), range.toId()).appendTo(ranges));
     evicted.put(subject, ranges);
     long expiresBy = ranges.stream().mapToLong(EvictedRange::expiresByMillis).max().orElse(0);
-    edits.put(subject, state.evictedUpTo(evict.toId(), expiresBy));
+    edits.put(subject, state.evictedUpTo(evict.getToId(), expiresBy));
   }
 
   /** Skips messages that the archive has lost, and returns their count. */
-  long skip(SkipLost skip, SubjectState state) {
-    Subject subject = skip.subject();
-    long fromId = Math.max(skip.fromId(), state.firstId());
+  long skip(LogSkipLost skip, SubjectState state) {
+    Subject subject = Subject.accepted(skip.getSubject());
+    long fromId = Math.max(skip.getFromId(), state.firstId());
     if (evicted.containsKey(subject)) {
       return 0;
     }
@@ -71,7 +73,7 @@ final class TierRules {
     long skipped = 0;
     for (EvictedRange range : edits.view.evictedRanges(subject, fromId, MAX_SKIPPED_RANGES)) {
       long from = Math.max(fromId, range.fromId());
-      long to = Math.min(skip.toId(), range.toId());
+      long to = Math.min(skip.getToId(), range.toId());
       if (from <= to && range.mustExistAt(edits.nowMillis)) {
         parts.add(range.between(range.fromId(), from - 1));
         parts.add(range.between(from, to).skipped());
@@ -101,5 +103,14 @@ final class TierRules {
     return edits.isTiered
         ? new Changes.Tier(evicted, edits.removals(SubjectState::isArchiveRemovalDue), removed)
         : Changes.Tier.NONE;
+  }
+
+  private static EvictedRange range(LogEvictedRange range) {
+    return new EvictedRange(
+        range.getFromId(),
+        range.getToId(),
+        range.getExpiresFromMillis(),
+        range.getExpiresByMillis(),
+        false);
   }
 }

@@ -5,7 +5,7 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ReplicatedShard;
-import org.raftbroker.raft.command.Command.Evict;
+import org.raftbroker.raft.command.Command;
 import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.KnownSubject;
 import org.raftbroker.storage.RetentionPlan;
@@ -78,11 +78,11 @@ final class Evictor {
   }
 
   /** Builds the eviction command. Excludes expired messages, which were not verified. */
-  private Evict eviction(LocalBatch.Run run) {
+  private Command eviction(LocalBatch.Run run) {
     long nowMillis = context.nowMillis();
     List<StoredMessage> verified =
         run.messages().stream().filter(message -> !message.isExpiredAt(nowMillis)).toList();
-    return new Evict(run.subject(), run.fromId(), run.toId(), EvictedRange.of(verified));
+    return Command.evict(run.subject(), run.fromId(), run.toId(), EvictedRange.of(verified));
   }
 
   private LocalBatch nextBatch(SubjectCursor cursor) {

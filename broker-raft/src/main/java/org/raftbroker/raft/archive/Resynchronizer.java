@@ -14,7 +14,7 @@ import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ReplicatedShard;
-import org.raftbroker.raft.command.Command.Evict;
+import org.raftbroker.raft.command.Command;
 import org.raftbroker.storage.Archive;
 import org.raftbroker.storage.Archive.Durability;
 import org.raftbroker.storage.Archive.Receipt;
@@ -323,7 +323,7 @@ final class Resynchronizer {
               ArchiveQuery.from(reader, subject, Math.max(id, reader.firstId(subject)), nowMillis);
           reads.put(query, read(query));
         });
-    List<Evict> records = new ArrayList<>();
+    List<Command> records = new ArrayList<>();
     Map<ArchiveQuery, MessageRange> responses = new LinkedHashMap<>();
     reads.forEach((query, read) -> responses.put(query, ArchiveException.join(read)));
     responses.forEach(
@@ -352,7 +352,7 @@ final class Resynchronizer {
    * Returns a command that records which of the queried IDs exist in the archive. A missing message
    * may have expired or been lost. Its ID stays readable, in case a repair restores the message.
    */
-  private static Evict record(ArchiveQuery query, MessageRange response) {
+  private static Command record(ArchiveQuery query, MessageRange response) {
     List<EvictedRange> ranges = new ArrayList<>();
     long id = query.fromId();
     for (StoredMessage message : response.messages()) {
@@ -365,7 +365,7 @@ final class Resynchronizer {
     if (id <= response.completeTo()) {
       EvictedRange.unknown(id, response.completeTo()).appendTo(ranges);
     }
-    return new Evict(query.subject(), query.fromId(), response.completeTo(), ranges);
+    return Command.evict(query.subject(), query.fromId(), response.completeTo(), ranges);
   }
 
   private void continueAfter(ArchiveQuery query, MessageRange response) {

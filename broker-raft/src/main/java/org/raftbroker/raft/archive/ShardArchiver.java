@@ -19,8 +19,7 @@ import org.raftbroker.message.Reason;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ReplicatedShard;
-import org.raftbroker.raft.command.Command.MarkArchived;
-import org.raftbroker.raft.command.Command.MarkRemoved;
+import org.raftbroker.raft.command.Command;
 import org.raftbroker.storage.Archive;
 import org.raftbroker.storage.Archive.Durability;
 import org.raftbroker.storage.Archive.Receipt;
@@ -303,7 +302,7 @@ final class ShardArchiver {
         context.nanoTime(); // the check stays due if the catalog rejects the batch
     catalog.record(recorded);
     nextCatalogCheckNanos += CATALOG_CHECK_NANOS;
-    context.proposals(shard).propose(new MarkArchived(step.upToIndex));
+    context.proposals(shard).propose(Command.markArchived(step.upToIndex));
     written.remove();
     context
         .observer()
@@ -351,7 +350,7 @@ final class ShardArchiver {
             .filter(known -> known.state().archiveRemovedId() < lastRemovableId(known))
             .toList();
     List<CompletableFuture<Long>> removals = new ArrayList<>();
-    List<MarkRemoved> marks = new ArrayList<>();
+    List<Command> marks = new ArrayList<>();
 
     boolean hasMore = page.size() == MAX_REMOVALS;
     SubjectState nextCursor = hasMore ? page.get(MAX_REMOVALS - 1).state() : null;
@@ -360,7 +359,7 @@ final class ShardArchiver {
     for (int i = 0; i < removals.size(); i++) {
 
       long upToId = ArchiveException.join(removals.get(i));
-      marks.add(new MarkRemoved(due.get(i).subject(), upToId));
+      marks.add(Command.markRemoved(due.get(i).subject(), upToId));
       hasMore |= upToId < lastRemovableId(due.get(i));
       if (removals.size() < due.size() && context.nanoTime() - deadlineNanos < 0) {
         removals.add(startRemoval(due.get(removals.size())));

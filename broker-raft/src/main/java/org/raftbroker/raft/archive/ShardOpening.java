@@ -4,8 +4,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.ThreadLocalRandom;
 import org.raftbroker.raft.ReplicatedShard;
-import org.raftbroker.raft.command.Command.AdoptSubjects;
-import org.raftbroker.raft.command.Command.OpenArchive;
+import org.raftbroker.raft.command.Command;
 import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.Catalog.ArchivedShard;
 import org.raftbroker.storage.Incarnation;
@@ -31,7 +30,7 @@ record ShardOpening(ReplicatedShard shard, ArchiveContext context) {
     if (incarnation.number() == 0) {
       requireUnknown();
       long logId = ThreadLocalRandom.current().nextLong();
-      context.proposals(shard).propose(new AdoptSubjects(new Incarnation(1, logId), List.of()));
+      context.proposals(shard).propose(Command.adoptSubjects(new Incarnation(1, logId), List.of()));
       incarnation = shard.reader().archive().incarnation();
       if (incarnation.number() == 0) {
         throw new ArchiveException(
@@ -51,7 +50,7 @@ record ShardOpening(ReplicatedShard shard, ArchiveContext context) {
       return;
     }
     context.catalog().open(shard.number(), incarnation);
-    context.proposals(shard).propose(new OpenArchive(incarnation.number()));
+    context.proposals(shard).propose(Command.openArchive(incarnation.number()));
 
     log.atInfo()
         .addKeyValue("shard", shard.number())
@@ -71,7 +70,8 @@ record ShardOpening(ReplicatedShard shard, ArchiveContext context) {
         .proposals(shard)
         .proposeAll(
             List.of(
-                new AdoptSubjects(incarnation, List.of()), new OpenArchive(incarnation.number())));
+                Command.adoptSubjects(incarnation, List.of()),
+                Command.openArchive(incarnation.number())));
     log.atInfo().addKeyValue("shard", shard.number()).log("archive enabled");
   }
 

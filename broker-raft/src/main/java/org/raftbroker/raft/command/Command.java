@@ -3,7 +3,6 @@ package org.raftbroker.raft.command;
 import com.google.protobuf.ByteString;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Step;
@@ -12,6 +11,9 @@ import org.raftbroker.message.HashRange;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.SettingsChange;
 import org.raftbroker.message.Subject;
+import org.raftbroker.proto.log.LogPruneSubjects;
+import org.raftbroker.proto.log.LogSkipIds;
+import org.raftbroker.proto.log.LogSubmission;
 import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.storage.Catalog.ArchivedSubject;
 import org.raftbroker.storage.Changes.ReservedRange;
@@ -23,8 +25,8 @@ public sealed interface Command {
   /** Maximum encoded size of a submission, excluding its command payload. */
   int OVERHEAD_BYTES = 64;
 
-  /** The encoded size of an ID range, in bytes. */
-  int ID_RUN_BYTES = 24;
+  /** The generation of a worker that no longer holds leases. */
+  long WORKER_LEFT = -1;
 
   /**
    * Returns an upper bound on the command's size in the log. The estimate is also accurate enough
@@ -96,25 +98,58 @@ public sealed interface Command {
     }
   }
 
+  /** A command that is kept as its protobuf message. Create it with a factory method below. */
+  sealed interface ProtoCommand extends Command {
+    /** Returns the command, without an origin or sequence number. */
+    LogSubmission proto();
+
+    @Override
+    default int estimatedBytes() {
+      return 2 * OVERHEAD_BYTES + proto().getSerializedSize();
+    }
+
+    @Override
+    default int minLevel() {
+      return switch (proto().getCommandCase()) {
+        case PRUNE_SUBJECTS -> FeatureLevel.SPLITS;
+        case EVICT, SKIP_LOST -> FeatureLevel.ISOLATION;
+        case APPLY_RETENTION ->
+            proto().getApplyRetention().getTenantPrefixesCount() == 0
+                ? FeatureLevel.FIRST
+                : FeatureLevel.ISOLATION;
+        default -> FeatureLevel.FIRST;
+      };
+    }
+  }
+
+  /** A command that only the shard's leader proposes. */
+  record LeaderCommand(LogSubmission proto) implements ProtoCommand {}
+
   /** A command that any node can submit, and whose result is a single number. */
-  sealed interface SingleCommand extends Command {}
+  sealed interface SingleCommand extends ProtoCommand {}
+
+  /** A command that changes a shard's copy of cluster-wide state. */
+  record ClusterCommand(LogSubmission proto) implements SingleCommand {}
 
   /**
    * Replaces the cluster map if its version is {@code basedOnVersion}. Returns the new version, or
    * 0 on a version conflict.
    */
-  record ReplaceClusterMap(long basedOnVersion, ByteString map) implements SingleCommand {
-    @Override
-    public int estimatedBytes() {
-      return OVERHEAD_BYTES + map.size();
-    }
+  static ClusterCommand replaceClusterMap(long basedOnVersion, ByteString map) {
+    var proto = LogSubmission.newBuilder();
+    proto.getReplaceClusterMapBuilder().setBasedOnVersion(basedOnVersion).setMap(map);
+    return new ClusterCommand(proto.build());
   }
 
   /**
    * Raises the shard's feature level for all later entries. Returns the level, which never
    * decreases.
    */
-  record RaiseLevel(int level) implements SingleCommand {}
+  static ClusterCommand raiseLevel(int level) {
+    var proto = LogSubmission.newBuilder();
+    proto.getRaiseLevelBuilder().setLevel(level);
+    return new ClusterCommand(proto.build());
+  }
 
   /**
    * Splits the shard after this entry, unless it has already been split. Each voter creates its
@@ -148,24 +183,20 @@ public sealed interface Command {
    * Confirms that the child shard of the last split is running, and deletes a batch of the subjects
    * that now belong to another shard.
    */
-  record PruneSubjects() implements Command {
-    @Override
-    public int minLevel() {
-      return FeatureLevel.SPLITS;
-    }
+  static LeaderCommand pruneSubjects() {
+    var proto = LogSubmission.newBuilder().setPruneSubjects(LogPruneSubjects.getDefaultInstance());
+    return new LeaderCommand(proto.build());
   }
 
   /** A command that changes one subject and returns a message ID. */
-  sealed interface SubjectCommand extends SingleCommand {
-    Subject subject();
-
+  record SubjectCommand(Subject subject, LogSubmission proto) implements SingleCommand {
     @Override
-    default int estimatedBytes() {
+    public int estimatedBytes() {
       return NewMessage.UTF8_BYTES_PER_CHAR * subject().name().length() + 2 * OVERHEAD_BYTES;
     }
 
     @Override
-    default boolean isWithin(HashRange range) {
+    public boolean isWithin(HashRange range) {
       return range.contains(subject());
     }
   }
@@ -174,32 +205,54 @@ public sealed interface Command {
    * Reserves the next {@code count} IDs of a subject. Returns the last reserved ID, or 0 if too
    * many IDs are unarchived.
    */
-  record ReserveIds(Subject subject, int count) implements SubjectCommand {
-    public ReserveIds {
-      if (count < 1) {
-        throw new IllegalArgumentException(
-            "cannot reserve " + count + " IDs for subject " + subject);
-      }
+  static SubjectCommand reserveIds(Subject subject, int count) {
+    if (count < 1) {
+      throw new IllegalArgumentException("cannot reserve " + count + " IDs for subject " + subject);
     }
+    var proto = LogSubmission.newBuilder();
+    proto.getReserveIdsBuilder().setSubject(subject.name()).setCount(count);
+    return new SubjectCommand(subject, proto.build());
   }
 
   /** Creates a subject. Returns its next ID, or 0 if it already exists. */
-  record CreateSubject(Subject subject, SettingsChange settings) implements SubjectCommand {}
+  static SubjectCommand createSubject(Subject subject, SettingsChange settings) {
+    var proto = LogSubmission.newBuilder();
+    proto
+        .getCreateSubjectBuilder()
+        .setSubject(subject.name())
+        .setSettings(CommandCodec.toProto(settings));
+    return new SubjectCommand(subject, proto.build());
+  }
 
   /** Updates a subject's settings. Returns its next ID, or 0 if the subject is unknown. */
-  record UpdateSubject(Subject subject, SettingsChange settings) implements SubjectCommand {}
+  static SubjectCommand updateSubject(Subject subject, SettingsChange settings) {
+    var proto = LogSubmission.newBuilder();
+    proto
+        .getUpdateSubjectBuilder()
+        .setSubject(subject.name())
+        .setSettings(CommandCodec.toProto(settings));
+    return new SubjectCommand(subject, proto.build());
+  }
 
   /**
    * Logically deletes the messages up to the given ID, or all existing messages if the ID is above
    * the head. Returns the first ID that can still be read, or 0 if the subject does not exist.
    */
-  record PurgeSubject(Subject subject, long upToId) implements SubjectCommand {}
+  static SubjectCommand purgeSubject(Subject subject, long upToId) {
+    var proto = LogSubmission.newBuilder();
+    proto.getPurgeSubjectBuilder().setSubject(subject.name()).setUpToId(upToId);
+    return new SubjectCommand(subject, proto.build());
+  }
 
   /**
    * Deletes a subject. Its IDs are never reused. Returns the next ID, or 0 if the subject does not
    * exist.
    */
-  record DeleteSubject(Subject subject) implements SubjectCommand {}
+  static SubjectCommand deleteSubject(Subject subject) {
+    var proto = LogSubmission.newBuilder();
+    proto.getDeleteSubjectBuilder().setSubject(subject.name());
+    return new SubjectCommand(subject, proto.build());
+  }
 
   /**
    * Creates, updates or deletes a group, provided that its current revision is {@code
@@ -232,37 +285,33 @@ public sealed interface Command {
    * Records that a worker may hold leases in a group, so that the next leader waits for the worker
    * to reconnect. Has no effect if the group's epoch has changed.
    *
-   * @param generation increases each time the worker connects; {@link #LEFT} if the worker no
-   *     longer holds leases
+   * @param generation increases each time the worker connects; {@link #WORKER_LEFT} if the worker
+   *     no longer holds leases
    */
-  record RegisterWorker(String name, long epoch, long session, long generation) implements Command {
-    public static final long LEFT = -1;
-
-    @Override
-    public int estimatedBytes() {
-      return 3 * OVERHEAD_BYTES;
-    }
+  static LeaderCommand registerWorker(String name, long epoch, long session, long generation) {
+    var proto = LogSubmission.newBuilder();
+    proto
+        .getRegisterWorkerBuilder()
+        .setName(name)
+        .setEpoch(epoch)
+        .setSession(session)
+        .setGeneration(generation);
+    return new LeaderCommand(proto.build());
   }
 
   /**
    * Replaces the retention policies with a newer version. Returns 1 on success, or 0 if the version
    * is not newer.
    */
-  record ReplaceRetention(long version, List<RetentionPolicy> policies, boolean isPaused)
-      implements SingleCommand {
-    public ReplaceRetention {
-      policies = List.copyOf(policies);
-    }
-
-    public ReplaceRetention(long version, List<RetentionPolicy> policies) {
-      this(version, policies, false);
-    }
-
-    @Override
-    public int estimatedBytes() {
-      return OVERHEAD_BYTES
-          + policies.stream().mapToInt(policy -> 4 + policy.toProto().getSerializedSize()).sum();
-    }
+  static ClusterCommand replaceRetention(
+      long version, List<RetentionPolicy> policies, boolean isPaused) {
+    var proto = LogSubmission.newBuilder();
+    proto
+        .getReplaceRetentionBuilder()
+        .setVersion(version)
+        .setPaused(isPaused)
+        .addAllPolicies(policies.stream().map(RetentionPolicy::toProto).toList());
+    return new ClusterCommand(proto.build());
   }
 
   /**
@@ -271,65 +320,46 @@ public sealed interface Command {
    * @param tenantPrefixes the subject prefixes of the tenants that own these subjects, used to keep
    *     each tenant's ID floors separate
    */
-  record ApplyRetention(List<Subject> subjects, List<String> tenantPrefixes) implements Command {
-    public ApplyRetention {
-      subjects = List.copyOf(subjects);
-      tenantPrefixes = List.copyOf(tenantPrefixes);
-    }
-
-    public ApplyRetention(List<Subject> subjects) {
-      this(subjects, List.of());
-    }
-
-    @Override
-    public int minLevel() {
-      return tenantPrefixes.isEmpty() ? FeatureLevel.FIRST : FeatureLevel.ISOLATION;
-    }
-
-    @Override
-    public int estimatedBytes() {
-      return OVERHEAD_BYTES
-          + Stream.concat(subjects.stream().map(Subject::name), tenantPrefixes.stream())
-              .mapToInt(name -> 4 + NewMessage.UTF8_BYTES_PER_CHAR * name.length())
-              .sum();
-    }
+  static LeaderCommand applyRetention(List<Subject> subjects, List<String> tenantPrefixes) {
+    var proto = LogSubmission.newBuilder();
+    proto
+        .getApplyRetentionBuilder()
+        .addAllSubjects(subjects.stream().map(Subject::name).toList())
+        .addAllTenantPrefixes(tenantPrefixes);
+    return new LeaderCommand(proto.build());
   }
 
   /**
    * Removes expired messages, expired idempotency keys and logically deleted messages, up to {@code
    * maxRows} of each kind. Also continues the groups' scans for pre-existing work.
    */
-  record Expire(int maxRows) implements Command {}
+  static LeaderCommand expire(int maxRows) {
+    var proto = LogSubmission.newBuilder();
+    proto.getExpireBuilder().setMaxRows(maxRows);
+    return new LeaderCommand(proto.build());
+  }
 
   /**
    * Skips every ID that a restored shard may have assigned after its backup. New IDs start above
    * the next entry's timestamp in microseconds. A fixed offset would reuse IDs if the same backup
    * were restored twice.
    */
-  record SkipIds() implements Command {}
+  static LeaderCommand skipIds() {
+    var proto = LogSubmission.newBuilder().setSkipIds(LogSkipIds.getDefaultInstance());
+    return new LeaderCommand(proto.build());
+  }
 
   /**
    * Imports subjects from the archive before the shard's archive is marked as initialized. Subjects
-   * that already exist are reimported. Has an effect only if {@link OpenArchive} would take effect.
+   * that already exist are reimported. Has an effect only if {@link #openArchive} would take
+   * effect.
    *
    * @param incarnation the log's incarnation; only the value in the first such command is used
    */
-  record AdoptSubjects(Incarnation incarnation, List<AdoptedSubject> subjects) implements Command {
-    public AdoptSubjects {
-      subjects = List.copyOf(subjects);
-    }
-
-    @Override
-    public int estimatedBytes() {
-      int estimatedBytes = OVERHEAD_BYTES;
-      for (AdoptedSubject adopted : subjects) {
-        estimatedBytes +=
-            3 * OVERHEAD_BYTES
-                + NewMessage.UTF8_BYTES_PER_CHAR * adopted.known.subject().name().length()
-                + ID_RUN_BYTES * adopted.reserved.size();
-      }
-      return estimatedBytes;
-    }
+  static LeaderCommand adoptSubjects(Incarnation incarnation, List<AdoptedSubject> subjects) {
+    var proto =
+        LogSubmission.newBuilder().setAdoptSubjects(CommandCodec.toProto(incarnation, subjects));
+    return new LeaderCommand(proto.build());
   }
 
   /**
@@ -352,24 +382,31 @@ public sealed interface Command {
    * an ID must be archived. Takes effect once per log. Below feature level 3, the log must not have
    * assigned any ID yet.
    */
-  record OpenArchive(long incarnation) implements Command {}
+  static LeaderCommand openArchive(long incarnation) {
+    var proto = LogSubmission.newBuilder();
+    proto.getOpenArchiveBuilder().setIncarnation(incarnation);
+    return new LeaderCommand(proto.build());
+  }
 
   /**
    * Records that the logically deleted messages up to the given ID have also been removed from the
    * archive.
    */
-  record MarkRemoved(Subject subject, long upToId) implements Command {
-    @Override
-    public int estimatedBytes() {
-      return NewMessage.UTF8_BYTES_PER_CHAR * subject.name().length() + OVERHEAD_BYTES;
-    }
+  static LeaderCommand markRemoved(Subject subject, long upToId) {
+    var proto = LogSubmission.newBuilder();
+    proto.getMarkRemovedBuilder().setSubject(subject.name()).setUpToId(upToId);
+    return new LeaderCommand(proto.build());
   }
 
   /**
    * Marks all entries up to the given log index as archived, which removes them from the archive
    * backlog.
    */
-  record MarkArchived(long upToIndex) implements Command {}
+  static LeaderCommand markArchived(long upToIndex) {
+    var proto = LogSubmission.newBuilder();
+    proto.getMarkArchivedBuilder().setUpToIndex(upToIndex);
+    return new LeaderCommand(proto.build());
+  }
 
   /**
    * Lets replicas delete their copies of a subject's oldest local messages, which the leader has
@@ -379,33 +416,28 @@ public sealed interface Command {
    *
    * @param ranges the subranges that contain messages, in ID order
    */
-  record Evict(Subject subject, long fromId, long toId, List<EvictedRange> ranges)
-      implements Command {
-    public Evict {
-      ranges = List.copyOf(ranges);
+  static LeaderCommand evict(Subject subject, long fromId, long toId, List<EvictedRange> ranges) {
+    var proto = LogSubmission.newBuilder();
+    proto.getEvictBuilder().setSubject(subject.name()).setFromId(fromId).setToId(toId);
+    for (EvictedRange range : ranges) {
+      proto
+          .getEvictBuilder()
+          .addRangesBuilder()
+          .setFromId(range.fromId())
+          .setToId(range.toId())
+          .setExpiresFromMillis(range.expiresFromMillis())
+          .setExpiresByMillis(range.expiresByMillis());
     }
-
-    @Override
-    public int estimatedBytes() {
-      return OVERHEAD_BYTES
-          + NewMessage.UTF8_BYTES_PER_CHAR * subject.name().length()
-          + 2 * ID_RUN_BYTES * ranges.size();
-    }
-
-    @Override
-    public int minLevel() {
-      return FeatureLevel.ISOLATION;
-    }
+    return new LeaderCommand(proto.build());
   }
 
   /**
    * Skips evicted messages that the archive has lost, so that readers continue after them. Returns
    * how many messages it has skipped; one command skips a limited number of ranges.
    */
-  record SkipLost(Subject subject, long fromId, long toId) implements SubjectCommand {
-    @Override
-    public int minLevel() {
-      return FeatureLevel.ISOLATION;
-    }
+  static SubjectCommand skipLost(Subject subject, long fromId, long toId) {
+    var proto = LogSubmission.newBuilder();
+    proto.getSkipLostBuilder().setSubject(subject.name()).setFromId(fromId).setToId(toId);
+    return new SubjectCommand(subject, proto.build());
   }
 }

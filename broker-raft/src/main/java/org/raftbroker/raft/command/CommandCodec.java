@@ -29,44 +29,25 @@ import org.raftbroker.proto.log.LogIdRange;
 import org.raftbroker.proto.log.LogMessage;
 import org.raftbroker.proto.log.LogOutcome;
 import org.raftbroker.proto.log.LogOutcomes;
-import org.raftbroker.proto.log.LogPruneSubjects;
 import org.raftbroker.proto.log.LogReplaceGroup;
 import org.raftbroker.proto.log.LogSettings;
-import org.raftbroker.proto.log.LogSkipIds;
 import org.raftbroker.proto.log.LogStep;
 import org.raftbroker.proto.log.LogSubmission;
 import org.raftbroker.proto.log.LogSubmissions;
-import org.raftbroker.raft.command.Command.AdoptSubjects;
 import org.raftbroker.raft.command.Command.AdoptedSubject;
 import org.raftbroker.raft.command.Command.AdvanceGroup;
 import org.raftbroker.raft.command.Command.AppendBatch;
-import org.raftbroker.raft.command.Command.ApplyRetention;
+import org.raftbroker.raft.command.Command.ClusterCommand;
 import org.raftbroker.raft.command.Command.CommandBatch;
-import org.raftbroker.raft.command.Command.CreateSubject;
-import org.raftbroker.raft.command.Command.DeleteSubject;
-import org.raftbroker.raft.command.Command.Evict;
-import org.raftbroker.raft.command.Command.Expire;
-import org.raftbroker.raft.command.Command.MarkArchived;
-import org.raftbroker.raft.command.Command.MarkRemoved;
-import org.raftbroker.raft.command.Command.OpenArchive;
-import org.raftbroker.raft.command.Command.PruneSubjects;
-import org.raftbroker.raft.command.Command.PurgeSubject;
-import org.raftbroker.raft.command.Command.RaiseLevel;
-import org.raftbroker.raft.command.Command.RegisterWorker;
-import org.raftbroker.raft.command.Command.ReplaceClusterMap;
+import org.raftbroker.raft.command.Command.LeaderCommand;
+import org.raftbroker.raft.command.Command.ProtoCommand;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
-import org.raftbroker.raft.command.Command.ReplaceRetention;
-import org.raftbroker.raft.command.Command.ReserveIds;
 import org.raftbroker.raft.command.Command.SingleCommand;
-import org.raftbroker.raft.command.Command.SkipIds;
-import org.raftbroker.raft.command.Command.SkipLost;
 import org.raftbroker.raft.command.Command.SplitShard;
-import org.raftbroker.raft.command.Command.UpdateSubject;
+import org.raftbroker.raft.command.Command.SubjectCommand;
 import org.raftbroker.retention.Retention;
-import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.storage.Catalog.ArchivedSubject;
 import org.raftbroker.storage.Changes.ReservedRange;
-import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.Outcome;
 
@@ -163,70 +144,12 @@ public final class CommandCodec {
               batch.commands().stream()
                   .map(one -> new Submission(Submission.NO_ORIGIN, 0, one))
                   .toList()));
-    } else if (command instanceof ReserveIds reserve) {
-      proto.getReserveIdsBuilder().setSubject(reserve.subject().name()).setCount(reserve.count());
-    } else if (command instanceof Expire expire) {
-      proto.getExpireBuilder().setMaxRows(expire.maxRows());
-    } else if (command instanceof SkipIds) {
-      proto.setSkipIds(LogSkipIds.getDefaultInstance());
     } else if (command instanceof SplitShard split) {
       proto
           .getSplitShardBuilder()
           .setShard(split.range().number())
           .setModulus(split.range().modulus())
           .putAllVoters(new TreeMap<>(split.voters()));
-    } else if (command instanceof PruneSubjects) {
-      proto.setPruneSubjects(LogPruneSubjects.getDefaultInstance());
-    } else if (command instanceof AdoptSubjects adopt) {
-      proto.setAdoptSubjects(toProto(adopt));
-    } else if (command instanceof OpenArchive open) {
-      proto.getOpenArchiveBuilder().setIncarnation(open.incarnation());
-    } else if (command instanceof CreateSubject create) {
-      proto
-          .getCreateSubjectBuilder()
-          .setSubject(create.subject().name())
-          .setSettings(toProto(create.settings()));
-    } else if (command instanceof UpdateSubject update) {
-      proto
-          .getUpdateSubjectBuilder()
-          .setSubject(update.subject().name())
-          .setSettings(toProto(update.settings()));
-    } else if (command instanceof PurgeSubject purge) {
-      proto.getPurgeSubjectBuilder().setSubject(purge.subject().name()).setUpToId(purge.upToId());
-    } else if (command instanceof DeleteSubject delete) {
-      proto.getDeleteSubjectBuilder().setSubject(delete.subject().name());
-    } else if (command instanceof MarkRemoved mark) {
-      proto.getMarkRemovedBuilder().setSubject(mark.subject().name()).setUpToId(mark.upToId());
-    } else if (command instanceof Evict evict) {
-      var builder =
-          proto
-              .getEvictBuilder()
-              .setSubject(evict.subject().name())
-              .setFromId(evict.fromId())
-              .setToId(evict.toId());
-      for (EvictedRange range : evict.ranges()) {
-        builder
-            .addRangesBuilder()
-            .setFromId(range.fromId())
-            .setToId(range.toId())
-            .setExpiresFromMillis(range.expiresFromMillis())
-            .setExpiresByMillis(range.expiresByMillis());
-      }
-    } else if (command instanceof SkipLost skip) {
-      proto
-          .getSkipLostBuilder()
-          .setSubject(skip.subject().name())
-          .setFromId(skip.fromId())
-          .setToId(skip.toId());
-    } else if (command instanceof MarkArchived mark) {
-      proto.getMarkArchivedBuilder().setUpToIndex(mark.upToIndex());
-    } else if (command instanceof ReplaceClusterMap replace) {
-      proto
-          .getReplaceClusterMapBuilder()
-          .setBasedOnVersion(replace.basedOnVersion())
-          .setMap(replace.map());
-    } else if (command instanceof RaiseLevel raise) {
-      proto.getRaiseLevelBuilder().setLevel(raise.level());
     } else if (command instanceof ReplaceGroup replace) {
       proto.setReplaceGroup(toProto(replace));
     } else if (command instanceof AdvanceGroup advance) {
@@ -235,26 +158,8 @@ public final class CommandCodec {
           .setName(advance.name())
           .setEpoch(advance.epoch())
           .addAllSteps(advance.steps().stream().map(CommandCodec::toProto).toList());
-    } else if (command instanceof RegisterWorker register) {
-      proto
-          .getRegisterWorkerBuilder()
-          .setName(register.name())
-          .setEpoch(register.epoch())
-          .setSession(register.session())
-          .setGeneration(register.generation());
-    } else if (command instanceof ReplaceRetention replace) {
-      proto
-          .getReplaceRetentionBuilder()
-          .setPaused(replace.isPaused())
-          .setVersion(replace.version())
-          .addAllPolicies(replace.policies().stream().map(RetentionPolicy::toProto).toList());
-    } else if (command instanceof ApplyRetention apply) {
-      proto
-          .getApplyRetentionBuilder()
-          .addAllTenantPrefixes(apply.tenantPrefixes())
-          .addAllSubjects(apply.subjects().stream().map(Subject::name).toList());
     } else {
-      throw new IllegalStateException("cannot encode command type " + command.getClass().getName());
+      proto.mergeFrom(((ProtoCommand) command).proto());
     }
     return proto.build();
   }
@@ -267,74 +172,11 @@ public final class CommandCodec {
     return switch (proto.getCommandCase()) {
       case APPEND_BATCH -> appendBatch(known(proto.getAppendBatch()), subjects);
       case COMMAND_BATCH -> commandBatch(known(proto.getCommandBatch()), subjects);
-      case RESERVE_IDS -> {
-        var reserve = known(proto.getReserveIds());
-        yield new ReserveIds(subject(reserve.getSubject(), subjects), reserve.getCount());
-      }
-      case EXPIRE -> new Expire(known(proto.getExpire()).getMaxRows());
-      case SKIP_IDS -> {
-        var unused = known(proto.getSkipIds());
-        yield new SkipIds();
-      }
       case SPLIT_SHARD -> {
         var split = known(proto.getSplitShard());
         yield new SplitShard(
             new HashRange(split.getShard(), split.getModulus()), split.getVotersMap());
       }
-      case PRUNE_SUBJECTS -> {
-        var unused = known(proto.getPruneSubjects());
-        yield new PruneSubjects();
-      }
-      case ADOPT_SUBJECTS -> adoptSubjects(known(proto.getAdoptSubjects()), subjects);
-      case OPEN_ARCHIVE -> new OpenArchive(known(proto.getOpenArchive()).getIncarnation());
-      case MARK_ARCHIVED -> new MarkArchived(known(proto.getMarkArchived()).getUpToIndex());
-      case CREATE_SUBJECT -> {
-        var create = known(proto.getCreateSubject());
-        yield new CreateSubject(
-            subject(create.getSubject(), subjects), settings(known(create.getSettings())));
-      }
-      case UPDATE_SUBJECT -> {
-        var update = known(proto.getUpdateSubject());
-        yield new UpdateSubject(
-            subject(update.getSubject(), subjects), settings(known(update.getSettings())));
-      }
-      case PURGE_SUBJECT -> {
-        var purge = known(proto.getPurgeSubject());
-        yield new PurgeSubject(subject(purge.getSubject(), subjects), purge.getUpToId());
-      }
-      case DELETE_SUBJECT ->
-          new DeleteSubject(subject(known(proto.getDeleteSubject()).getSubject(), subjects));
-      case EVICT -> {
-        var evict = known(proto.getEvict());
-        yield new Evict(
-            subject(evict.getSubject(), subjects),
-            evict.getFromId(),
-            evict.getToId(),
-            evict.getRangesList().stream()
-                .map(CommandCodec::known)
-                .map(
-                    range ->
-                        new EvictedRange(
-                            range.getFromId(),
-                            range.getToId(),
-                            range.getExpiresFromMillis(),
-                            range.getExpiresByMillis(),
-                            false))
-                .toList());
-      }
-      case SKIP_LOST -> {
-        var skip = known(proto.getSkipLost());
-        yield new SkipLost(subject(skip.getSubject(), subjects), skip.getFromId(), skip.getToId());
-      }
-      case MARK_REMOVED -> {
-        var mark = known(proto.getMarkRemoved());
-        yield new MarkRemoved(subject(mark.getSubject(), subjects), mark.getUpToId());
-      }
-      case REPLACE_CLUSTER_MAP -> {
-        var replace = known(proto.getReplaceClusterMap());
-        yield new ReplaceClusterMap(replace.getBasedOnVersion(), replace.getMap());
-      }
-      case RAISE_LEVEL -> raiseLevel(known(proto.getRaiseLevel()).getLevel());
       case REPLACE_GROUP -> replaceGroup(proto.getReplaceGroup());
       case ADVANCE_GROUP -> {
         var advance = known(proto.getAdvanceGroup());
@@ -343,35 +185,58 @@ public final class CommandCodec {
             advance.getEpoch(),
             advance.getStepsList().stream().map(step -> step(known(step), subjects)).toList());
       }
-      case REGISTER_WORKER -> {
-        var register = known(proto.getRegisterWorker());
-        yield new RegisterWorker(
-            register.getName(),
-            register.getEpoch(),
-            register.getSession(),
-            register.getGeneration());
+      case RESERVE_IDS -> {
+        var reserve = known(proto.getReserveIds());
+        yield Command.reserveIds(subject(reserve.getSubject(), subjects), reserve.getCount());
       }
+      case CREATE_SUBJECT -> subjectCommand(proto.getCreateSubject().getSubject(), proto);
+      case UPDATE_SUBJECT -> subjectCommand(proto.getUpdateSubject().getSubject(), proto);
+      case PURGE_SUBJECT -> subjectCommand(proto.getPurgeSubject().getSubject(), proto);
+      case DELETE_SUBJECT -> subjectCommand(proto.getDeleteSubject().getSubject(), proto);
+      case SKIP_LOST -> subjectCommand(proto.getSkipLost().getSubject(), proto);
+      case REPLACE_CLUSTER_MAP -> new ClusterCommand(payload(proto));
       case REPLACE_RETENTION -> {
-        var replace = known(proto.getReplaceRetention());
-        replace.getPoliciesList().forEach(policy -> known(known(policy).getLimits()));
-        yield new ReplaceRetention(
-            replace.getVersion(), Retention.of(replace).policies(), replace.getPaused());
+        var unused = Retention.of(proto.getReplaceRetention()); // rejects invalid policies
+        yield new ClusterCommand(payload(proto));
       }
-      case APPLY_RETENTION ->
-          new ApplyRetention(
-              known(proto.getApplyRetention()).getSubjectsList().stream()
-                  .map(name -> subject(name, subjects))
-                  .toList(),
-              proto.getApplyRetention().getTenantPrefixesList());
+      case RAISE_LEVEL -> {
+        int level = proto.getRaiseLevel().getLevel();
+        if (level > FeatureLevel.supported()) {
+          throw new IllegalStateException(FeatureLevel.tooHigh("the log", level));
+        }
+        yield new ClusterCommand(payload(proto));
+      }
+      case PRUNE_SUBJECTS,
+          REGISTER_WORKER,
+          APPLY_RETENTION,
+          EXPIRE,
+          SKIP_IDS,
+          ADOPT_SUBJECTS,
+          OPEN_ARCHIVE,
+          MARK_REMOVED,
+          MARK_ARCHIVED,
+          EVICT ->
+          new LeaderCommand(payload(proto));
       case COMMAND_NOT_SET -> throw ofNewerVersion();
     };
   }
 
-  private static RaiseLevel raiseLevel(int level) {
-    if (level > FeatureLevel.supported()) {
-      throw new IllegalStateException(FeatureLevel.tooHigh("the log", level));
+  private static SubjectCommand subjectCommand(String name, LogSubmission proto) {
+    return new SubjectCommand(Subject.accepted(name), payload(proto));
+  }
+
+  private static LogSubmission payload(LogSubmission proto) {
+    requireKnown(proto);
+    return proto.toBuilder().clearOrigin().clearSequence().build();
+  }
+
+  /** Rejects unknown fields at any depth. Publishes and steps use the cheaper {@link #known}. */
+  private static void requireKnown(Object value) {
+    if (value instanceof Message message) {
+      known(message).getAllFields().values().forEach(CommandCodec::requireKnown);
+    } else if (value instanceof List<?> repeated) {
+      repeated.forEach(CommandCodec::requireKnown);
     }
-    return new RaiseLevel(level);
   }
 
   public static LogReplaceGroup toProto(ReplaceGroup replace) {
@@ -385,7 +250,7 @@ public final class CommandCodec {
 
   /** Decodes the command; throws if a newer version wrote it. */
   public static ReplaceGroup replaceGroup(LogReplaceGroup proto) {
-    known(known(known(proto).getGroup()).getSettings());
+    requireKnown(proto);
     return new ReplaceGroup(
         proto.getName(),
         proto.getBasedOnRevision(),
@@ -449,12 +314,12 @@ public final class CommandCodec {
     return new AppendBatch(messages);
   }
 
-  private static LogAdoptSubjects toProto(AdoptSubjects adopt) {
+  static LogAdoptSubjects toProto(Incarnation incarnation, List<AdoptedSubject> subjects) {
     LogAdoptSubjects.Builder proto =
         LogAdoptSubjects.newBuilder()
-            .setIncarnation(adopt.incarnation().number())
-            .setLogId(adopt.incarnation().logId());
-    for (AdoptedSubject adopted : adopt.subjects()) {
+            .setIncarnation(incarnation.number())
+            .setLogId(incarnation.logId());
+    for (AdoptedSubject adopted : subjects) {
       ArchivedSubject known = adopted.known();
       LogAdoptedSubject.Builder subject =
           LogAdoptedSubject.newBuilder()
@@ -477,31 +342,24 @@ public final class CommandCodec {
     return proto.build();
   }
 
-  private static AdoptSubjects adoptSubjects(
-      LogAdoptSubjects proto, Map<String, Subject> subjects) {
-    List<AdoptedSubject> adopted = new ArrayList<>(proto.getSubjectsCount());
-    for (LogAdoptedSubject encoded : proto.getSubjectsList()) {
-      LogAdoptedSubject subject = known(encoded);
-      Subject name = subject(subject.getSubject(), subjects);
-      adopted.add(
-          new AdoptedSubject(
-              new ArchivedSubject(
-                  name,
-                  subject.getLastId(),
-                  subject.getArchivedId(),
-                  subject.getArchivedMessageId(),
-                  subject.getArchivedChecksum(),
-                  subject.getMessages(),
-                  subject.getBytes(),
-                  subject.getFirstId(),
-                  subject.getCreatedAtMillis(),
-                  settings(known(subject.getSettings())).appliedTo(SubjectSettings.DEFAULT)),
-              subject.getReservedList().stream()
-                  .map(run -> new ReservedRange(name, run.getFromId(), run.getToId()))
-                  .toList(),
-              subject.getContinued()));
-    }
-    return new AdoptSubjects(new Incarnation(proto.getIncarnation(), proto.getLogId()), adopted);
+  public static AdoptedSubject adoptedSubject(LogAdoptedSubject subject) {
+    Subject name = Subject.accepted(subject.getSubject());
+    return new AdoptedSubject(
+        new ArchivedSubject(
+            name,
+            subject.getLastId(),
+            subject.getArchivedId(),
+            subject.getArchivedMessageId(),
+            subject.getArchivedChecksum(),
+            subject.getMessages(),
+            subject.getBytes(),
+            subject.getFirstId(),
+            subject.getCreatedAtMillis(),
+            settings(subject.getSettings()).appliedTo(SubjectSettings.DEFAULT)),
+        subject.getReservedList().stream()
+            .map(run -> new ReservedRange(name, run.getFromId(), run.getToId()))
+            .toList(),
+        subject.getContinued());
   }
 
   private static LogSettings toProto(SubjectSettings settings) {
@@ -514,7 +372,7 @@ public final class CommandCodec {
         .build();
   }
 
-  private static LogSettings toProto(SettingsChange change) {
+  static LogSettings toProto(SettingsChange change) {
     LogSettings.Builder proto = LogSettings.newBuilder();
     ifGiven(change.defaultExpirationSeconds(), proto::setDefaultExpirationSeconds);
     ifGiven(change.maxBodyBytes(), proto::setMaxBodyBytes);
@@ -530,7 +388,7 @@ public final class CommandCodec {
     }
   }
 
-  private static SettingsChange settings(LogSettings proto) {
+  public static SettingsChange settings(LogSettings proto) {
     return new SettingsChange(
         proto.hasDefaultExpirationSeconds() ? proto.getDefaultExpirationSeconds() : null,
         proto.hasMaxBodyBytes() ? proto.getMaxBodyBytes() : null,

@@ -5,7 +5,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
 import org.raftbroker.raft.ReplicatedShard;
-import org.raftbroker.raft.command.Command.Expire;
+import org.raftbroker.raft.command.Command;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.StoreException;
 
@@ -60,7 +60,7 @@ public final class ExpiryTask {
     }
     publishedRows.set(0);
     removedRows.set(0);
-    shard.propose(new Expire(rows)).get(ENTRY_SECONDS, TimeUnit.SECONDS);
+    shard.propose(Command.expire(rows)).get(ENTRY_SECONDS, TimeUnit.SECONDS);
     rows = (int) Math.min(MIN_ROWS + 2 * publishedRows.get(), MAX_ROWS);
     return removedRows.get() >= MIN_ROWS || !shard.reader().searchingGroups().isEmpty();
   }

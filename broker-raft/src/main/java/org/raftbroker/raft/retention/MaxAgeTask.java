@@ -13,7 +13,7 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ReplicatedShard;
-import org.raftbroker.raft.command.Command.PurgeSubject;
+import org.raftbroker.raft.command.Command;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.SubjectReader.AgingSubject;
 import org.raftbroker.storage.SubjectState;
@@ -108,7 +108,7 @@ public final class MaxAgeTask {
    * searches. Returns false if searches are still running.
    */
   private boolean sweep() throws InterruptedException, ExecutionException, TimeoutException {
-    List<PurgeSubject> purges = new ArrayList<>();
+    List<Command> purges = new ArrayList<>();
     while (!page.isEmpty() && searches.size() < CONCURRENT_SEARCHES) {
       examine(page.remove().subject(), purges);
     }
@@ -118,7 +118,7 @@ public final class MaxAgeTask {
     return searches.isEmpty();
   }
 
-  private void examine(Subject subject, List<PurgeSubject> purges) {
+  private void examine(Subject subject, List<Command> purges) {
     pauseNanos += PAUSE_PER_SUBJECT.toNanos();
     SubjectState state = reader.split().range().contains(subject) ? reader.subject(subject) : null;
     if (state == null) {
@@ -126,14 +126,14 @@ public final class MaxAgeTask {
     }
     int maxAgeSeconds = reader.limits(subject).maxAgeSeconds();
     if (maxAgeSeconds == 0 || state.firstId() > state.lastId()) {
-      purges.add(new PurgeSubject(subject, 0)); // only removes the subject from the index
+      purges.add(Command.purgeSubject(subject, 0)); // only removes the subject from the index
       return;
     }
     long maxAgeMillis = TimeUnit.SECONDS.toMillis(maxAgeSeconds);
     long stepMillis = Math.min(maxAgeMillis / STEPS_PER_MAX_AGE, MAX_STEP_MILLIS);
     long cutoffMillis = (clockMillis.getAsLong() - maxAgeMillis) / stepMillis * stepMillis;
     if (state.head().millis() < cutoffMillis) {
-      purges.add(new PurgeSubject(subject, state.lastId()));
+      purges.add(Command.purgeSubject(subject, state.lastId()));
     } else if (state.createdAtMillis() < cutoffMillis) {
       pauseNanos += PAUSE_PER_SEARCH.toNanos();
       searches.add(
@@ -146,14 +146,14 @@ public final class MaxAgeTask {
     }
   }
 
-  private void collectSearches(List<PurgeSubject> purges) throws InterruptedException {
+  private void collectSearches(List<Command> purges) throws InterruptedException {
     while (!searches.isEmpty()) {
       Search search = searches.remove();
       try {
         long firstId = search.firstId.get(SEARCH_WAIT_MILLIS, TimeUnit.MILLISECONDS);
         if (firstId > reader.firstId(search.subject)
             && reader.limits(search.subject).maxAgeSeconds() == search.maxAgeSeconds) {
-          purges.add(new PurgeSubject(search.subject, firstId - 1));
+          purges.add(Command.purgeSubject(search.subject, firstId - 1));
         }
       } catch (TimeoutException stillRunning) {
         searches.add(search);

@@ -7,9 +7,8 @@ import static org.assertj.core.api.Assertions.tuple;
 import com.google.protobuf.ByteString;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Collections;
-import java.util.HashSet;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -34,33 +33,14 @@ import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.proto.log.LogGroupSettings;
+import org.raftbroker.proto.log.LogSubmission.CommandCase;
 import org.raftbroker.raft.command.Command;
-import org.raftbroker.raft.command.Command.AdoptSubjects;
 import org.raftbroker.raft.command.Command.AdoptedSubject;
 import org.raftbroker.raft.command.Command.AdvanceGroup;
 import org.raftbroker.raft.command.Command.AppendBatch;
-import org.raftbroker.raft.command.Command.ApplyRetention;
 import org.raftbroker.raft.command.Command.CommandBatch;
-import org.raftbroker.raft.command.Command.CreateSubject;
-import org.raftbroker.raft.command.Command.DeleteSubject;
-import org.raftbroker.raft.command.Command.Evict;
-import org.raftbroker.raft.command.Command.Expire;
-import org.raftbroker.raft.command.Command.MarkArchived;
-import org.raftbroker.raft.command.Command.MarkRemoved;
-import org.raftbroker.raft.command.Command.OpenArchive;
-import org.raftbroker.raft.command.Command.PruneSubjects;
-import org.raftbroker.raft.command.Command.PurgeSubject;
-import org.raftbroker.raft.command.Command.RaiseLevel;
-import org.raftbroker.raft.command.Command.RegisterWorker;
-import org.raftbroker.raft.command.Command.ReplaceClusterMap;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
-import org.raftbroker.raft.command.Command.ReplaceRetention;
-import org.raftbroker.raft.command.Command.ReserveIds;
-import org.raftbroker.raft.command.Command.SingleCommand;
-import org.raftbroker.raft.command.Command.SkipLost;
 import org.raftbroker.raft.command.Command.SplitShard;
-import org.raftbroker.raft.command.Command.SubjectCommand;
-import org.raftbroker.raft.command.Command.UpdateSubject;
 import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.command.Submission;
@@ -106,18 +86,18 @@ final class ApplierTest {
     List<Command> oneOfEach =
         List.of(
             append(message(ORDERS, "a")),
-            new CommandBatch(List.of(new ReserveIds(ORDERS, 2), new DeleteSubject(ORDERS))),
-            new ReserveIds(ORDERS, 1),
-            new CreateSubject(ORDERS, SettingsChange.NONE),
-            new UpdateSubject(ORDERS, new SettingsChange(1, 2, 3L, 4, 5L)),
-            new PurgeSubject(ORDERS, 1),
-            new DeleteSubject(ORDERS),
-            new MarkRemoved(ORDERS, 1),
-            new Expire(1),
-            new Command.SkipIds(),
-            new AdoptSubjects(new Incarnation(1, 7), List.of()),
-            new OpenArchive(1),
-            new MarkArchived(1),
+            new CommandBatch(List.of(Command.reserveIds(ORDERS, 2), Command.deleteSubject(ORDERS))),
+            Command.reserveIds(ORDERS, 1),
+            Command.createSubject(ORDERS, SettingsChange.NONE),
+            Command.updateSubject(ORDERS, new SettingsChange(1, 2, 3L, 4, 5L)),
+            Command.purgeSubject(ORDERS, 1),
+            Command.deleteSubject(ORDERS),
+            Command.markRemoved(ORDERS, 1),
+            Command.expire(1),
+            Command.skipIds(),
+            Command.adoptSubjects(new Incarnation(1, 7), List.of()),
+            Command.openArchive(1),
+            Command.markArchived(1),
             new ReplaceGroup(
                 "billing",
                 0,
@@ -130,13 +110,14 @@ final class ApplierTest {
                     4,
                     5,
                     Progress.NONE)),
-            new RegisterWorker("billing", 2, 3, 4),
-            new ReplaceRetention(
+            Command.registerWorker("billing", 2, 3, 4),
+            Command.replaceRetention(
                 1,
                 List.of(
                     new RetentionPolicy(
-                        SubjectPattern.ALL, new SubjectSettings(1, 2, 3, 4, 5), true, 6))),
-            new ApplyRetention(List.of(ORDERS)),
+                        SubjectPattern.ALL, new SubjectSettings(1, 2, 3, 4, 5), true, 6)),
+                false),
+            Command.applyRetention(List.of(ORDERS), List.of()),
             new AdvanceGroup(
                 "billing",
                 2,
@@ -149,45 +130,40 @@ final class ApplierTest {
                             .setId(1)
                             .setAttempts(2)
                             .build()))),
-            new RaiseLevel(FeatureLevel.FIRST),
-            new Evict(ORDERS, 1, 2, List.of(new EvictedRange(1, 2, 3, 4, false))),
-            new SkipLost(ORDERS, 1, 2),
-            new PruneSubjects(),
-            new ReplaceClusterMap(0, ByteString.copyFromUtf8("map")),
+            Command.raiseLevel(FeatureLevel.FIRST),
+            Command.evict(ORDERS, 1, 2, List.of(new EvictedRange(1, 2, 3, 4, false))),
+            Command.skipLost(ORDERS, 1, 2),
+            Command.pruneSubjects(),
+            Command.replaceClusterMap(0, ByteString.copyFromUtf8("map")),
             new SplitShard(HashRange.ALL, Map.of("n1", "host:1")));
-    Set<Class<?>> kinds = new HashSet<>();
-    oneOfEach.forEach(command -> kinds.add(command.getClass()));
-
-    // If this fails, add the new command type above, so that its rule and encoding are tested.
-    Set<Class<?>> all = new HashSet<>(Arrays.asList(Command.class.getPermittedSubclasses()));
-    all.remove(SingleCommand.class);
-    all.addAll(Arrays.asList(SingleCommand.class.getPermittedSubclasses()));
-    all.remove(SubjectCommand.class);
-    all.addAll(Arrays.asList(SubjectCommand.class.getPermittedSubclasses()));
-    assertThat(kinds).isEqualTo(all);
+    Set<CommandCase> untested = EnumSet.allOf(CommandCase.class);
     for (Command command : oneOfEach) {
       List<Submission> submissions = List.of(new Submission(0, 0, command));
       assertThat(CommandCodec.fromProto(CommandCodec.toProto(submissions).getSubmissionsList()))
           .isEqualTo(submissions);
       assertThat(apply(1_000, command)).isNotNull();
+      untested.remove(CommandCodec.toProto(submissions).getSubmissions(0).getCommandCase());
     }
+    assertThat(untested).containsExactly(CommandCase.COMMAND_NOT_SET);
   }
 
   @Test
   void featureLevelNeverDecreases() {
-    assertThat(apply(1, new RaiseLevel(2))).isEqualTo(ids(2));
-    assertThat(apply(2, new RaiseLevel(1))).isEqualTo(ids(2));
+    assertThat(apply(1, Command.raiseLevel(2))).isEqualTo(ids(2));
+    assertThat(apply(2, Command.raiseLevel(1))).isEqualTo(ids(2));
   }
 
   @Test
   void replacesClusterMapOnlyIfBaseVersionMatches() {
-    assertThat(apply(1, new ReplaceClusterMap(0, ByteString.copyFromUtf8("a")))).isEqualTo(ids(1));
-    assertThat(apply(2, new ReplaceClusterMap(0, ByteString.copyFromUtf8("b")))).isEqualTo(ids(0));
+    assertThat(apply(1, Command.replaceClusterMap(0, ByteString.copyFromUtf8("a"))))
+        .isEqualTo(ids(1));
+    assertThat(apply(2, Command.replaceClusterMap(0, ByteString.copyFromUtf8("b"))))
+        .isEqualTo(ids(0));
     assertThat(
             applyEntry(
                     3,
-                    unremembered(new ReplaceClusterMap(1, ByteString.copyFromUtf8("c"))),
-                    unremembered(new ReplaceClusterMap(2, ByteString.copyFromUtf8("d"))))
+                    unremembered(Command.replaceClusterMap(1, ByteString.copyFromUtf8("c"))),
+                    unremembered(Command.replaceClusterMap(2, ByteString.copyFromUtf8("d"))))
                 .outcomes())
         .containsExactly(ids(2), ids(3));
     assertThat(ByteString.copyFrom(store.reader().clusterMap().content()).toStringUtf8())
@@ -197,7 +173,7 @@ final class ApplierTest {
   @Test
   void idsAfterRestoreStartAboveTimestampBasedFloor() {
     apply(1_000, append(message(ORDERS, "a"), message(ORDERS, "b")));
-    apply(0, new Command.SkipIds());
+    apply(0, Command.skipIds());
 
     assertThat(apply(5_000, append(message(INVOICES, "x")))).isEqualTo(ids(5_000_001));
     assertThat(store.reader().head(ORDERS)).as("until its next id").isEqualTo(2);
@@ -212,12 +188,12 @@ final class ApplierTest {
     var settings = LogGroupSettings.newBuilder().addSubjects("orders").build();
     apply(1, new ReplaceGroup("g", 0, new Group("g", settings, 1, 1, 1, 0, 0, Progress.NONE)));
     apply(2, append(message(ORDERS, "a"), message(ORDERS, "b")));
-    apply(0, new Command.SkipIds());
+    apply(0, Command.skipIds());
 
     apply(1_800_000_000_000L, append(message(ORDERS, "c"), message(ORDERS, "d")));
     assertThat(Objects.requireNonNull(store.reader().group("g")).progress().backlog()).isEqualTo(4);
 
-    apply(0, new PurgeSubject(ORDERS, Long.MAX_VALUE));
+    apply(0, Command.purgeSubject(ORDERS, Long.MAX_VALUE));
     assertThat(Objects.requireNonNull(store.reader().group("g")).progress().backlog()).isZero();
   }
 
@@ -234,7 +210,7 @@ final class ApplierTest {
         applyEntry(
             1_000,
             unremembered(append(message(ORDERS, "a"), message(ORDERS, "b"))),
-            unremembered(new ReserveIds(ORDERS, 2)),
+            unremembered(Command.reserveIds(ORDERS, 2)),
             unremembered(append(message(ORDERS, "c"), message(INVOICES, "x"))));
 
     assertThat(applied.outcomes()).containsExactly(ids(1, 2), ids(4), ids(5, 1));
@@ -263,17 +239,17 @@ final class ApplierTest {
   @Test
   void mergesAdjacentReservedRanges() {
     apply(1, append(message(ORDERS, "a")));
-    assertThat(apply(2, new ReserveIds(ORDERS, 3))).isEqualTo(ids(4));
-    Applied applied = applyEntry(3, unremembered(new ReserveIds(ORDERS, 2)));
+    assertThat(apply(2, Command.reserveIds(ORDERS, 3))).isEqualTo(ids(4));
+    Applied applied = applyEntry(3, unremembered(Command.reserveIds(ORDERS, 2)));
     assertThat(applied.changes().reserved()).containsExactly(new ReservedRange(ORDERS, 2, 6));
 
     Applied split =
         applyEntry(
             4,
-            unremembered(new ReserveIds(ORDERS, 1)),
-            unremembered(new ReserveIds(ORDERS, 1)),
+            unremembered(Command.reserveIds(ORDERS, 1)),
+            unremembered(Command.reserveIds(ORDERS, 1)),
             unremembered(append(message(ORDERS, "b"))),
-            unremembered(new ReserveIds(ORDERS, 1)));
+            unremembered(Command.reserveIds(ORDERS, 1)));
 
     assertThat(split.changes().reserved())
         .containsExactly(new ReservedRange(ORDERS, 2, 8), new ReservedRange(ORDERS, 10, 10));
@@ -286,7 +262,7 @@ final class ApplierTest {
         changesWith(
             Map.of(ORDERS, SubjectState.first(1, 1).withReserved(1, Long.MAX_VALUE - 1, 1))));
 
-    assertThatThrownBy(() -> apply(2, new ReserveIds(ORDERS, 2)))
+    assertThatThrownBy(() -> apply(2, Command.reserveIds(ORDERS, 2)))
         .isInstanceOf(ArithmeticException.class);
     assertThat(apply(2, append(message(ORDERS, "last")))).isEqualTo(ids(Long.MAX_VALUE));
     assertThatThrownBy(() -> apply(3, append(message(ORDERS, "one more"))))
@@ -305,10 +281,11 @@ final class ApplierTest {
             tuple(0L, 0L),
             tuple(10_000 + 1_000L * Integer.MAX_VALUE, 10_000 + 1_000L * Integer.MAX_VALUE));
 
-    Applied early = applyEntry(14_999, unremembered(new Expire(10)));
+    Applied early = applyEntry(14_999, unremembered(Command.expire(10)));
     assertThat(early.changes().expiredMessages()).isEmpty();
     // The second Expire is a no-op, because the first Expire has already removed the rows.
-    Applied due = applyEntry(15_000, unremembered(new Expire(10)), unremembered(new Expire(10)));
+    Applied due =
+        applyEntry(15_000, unremembered(Command.expire(10)), unremembered(Command.expire(10)));
     assertThat(due.outcomes()).containsExactly(Outcome.NO_IDS, Outcome.NO_IDS);
     assertThat(due.changes().expiredMessages()).hasSize(1);
     SubjectState state = store.view().subject(ORDERS);
@@ -327,7 +304,7 @@ final class ApplierTest {
 
     assertThat(apply(11_000, append(keyed("other", "k", 10)))).isEqualTo(ids(2));
     // Expiring the first use of the idempotency key must not remove its second use.
-    apply(11_000, new Expire(10));
+    apply(11_000, Command.expire(10));
     assertThat(apply(20_999, append(keyed("other", "k", 10)))).isEqualTo(ids(2));
   }
 
@@ -429,8 +406,8 @@ final class ApplierTest {
    */
   @Test
   void retiredSessionNeverAppliesSubmissionTwice() {
-    apply(1, new RaiseLevel(FeatureLevel.ISOLATION));
-    Command large = new CommandBatch(Collections.nCopies(100_000, new ReserveIds(ORDERS, 1)));
+    apply(1, Command.raiseLevel(FeatureLevel.ISOLATION));
+    Command large = new CommandBatch(Collections.nCopies(100_000, Command.reserveIds(ORDERS, 1)));
     for (long origin = 1; origin <= 8; origin++) {
       submit(origin, origin, 1, large);
     }
@@ -449,15 +426,16 @@ final class ApplierTest {
    */
   @Test
   void deletingSubjectWithHighIdsDoesNotRaiseOtherIdFloors() {
-    apply(1, new RaiseLevel(FeatureLevel.ISOLATION));
+    apply(1, Command.raiseLevel(FeatureLevel.ISOLATION));
     apply(
         2,
-        new ReplaceRetention(
+        Command.replaceRetention(
             1,
-            List.of(new RetentionPolicy(SubjectPattern.ALL, SubjectSettings.DEFAULT, false, 1))));
-    apply(3, new ReserveIds(ORDERS, 1_000_000));
+            List.of(new RetentionPolicy(SubjectPattern.ALL, SubjectSettings.DEFAULT, false, 1)),
+            false));
+    apply(3, Command.reserveIds(ORDERS, 1_000_000));
 
-    apply(HOUR, new ApplyRetention(List.of(ORDERS)));
+    apply(HOUR, Command.applyRetention(List.of(ORDERS), List.of()));
 
     assertThat(store.reader().subject(ORDERS)).isNull();
     assertThat(apply(HOUR, append(message(ORDERS, "a"), message(INVOICES, "a"))))
@@ -505,7 +483,7 @@ final class ApplierTest {
             2_000,
             List.of(
                 new Submission(5, 1, append(keyed("b", "k", 9), message(INVOICES, "c", 3))),
-                unremembered(new ReserveIds(ORDERS, 2))));
+                unremembered(Command.reserveIds(ORDERS, 2))));
 
     Applied one = Applier.apply(store.view(), entry);
     Applied other = Applier.apply(store.view(), entry);
@@ -519,12 +497,12 @@ final class ApplierTest {
 
   @Test
   void removesArchivedMessagesFromBacklogAndStore() {
-    apply(1, new OpenArchive(1));
+    apply(1, Command.openArchive(1));
     apply(2, append(message(ORDERS, "a"), message(INVOICES, "x"), message(ORDERS, "b", 60)));
-    apply(3, new ReserveIds(ORDERS, 2));
+    apply(3, Command.reserveIds(ORDERS, 2));
     apply(4, append(message(ORDERS, "c")));
 
-    apply(5, new MarkArchived(2));
+    apply(5, Command.markArchived(2));
 
     assertThat(store.reader().read(ORDERS, 1, 1_000).stream().map(StoredMessage::id))
         .containsExactly(5L);
@@ -544,17 +522,17 @@ final class ApplierTest {
         .containsExactly(2L, 1L, 5L);
 
     // A deposed leader repeats the same command, or an older command.
-    assertThat(applyEntry(6, unremembered(new MarkArchived(2))).changes().archived()).isEmpty();
-    assertThat(applyEntry(7, unremembered(new MarkArchived(1))).changes().archived()).isEmpty();
+    assertThat(applyEntry(6, unremembered(Command.markArchived(2))).changes().archived()).isEmpty();
+    assertThat(applyEntry(7, unremembered(Command.markArchived(1))).changes().archived()).isEmpty();
   }
 
   @Test
   void doesNotExpireUnarchivedMessagesLocally() {
-    apply(1, new OpenArchive(1));
+    apply(1, Command.openArchive(1));
     apply(2, append(message(ORDERS, "a", 1)));
 
     assertThat(store.reader().hasRemovable(HOUR)).isFalse();
-    assertThat(applyEntry(HOUR, unremembered(new Expire(10))).changes().expiredMessages())
+    assertThat(applyEntry(HOUR, unremembered(Command.expire(10))).changes().expiredMessages())
         .isEmpty();
   }
 
@@ -564,13 +542,13 @@ final class ApplierTest {
         new ArchivedSubject(ORDERS, 120, 120, 17, 99, 15, 1_500, 1, 1, SubjectSettings.DEFAULT);
     ReservedRange skipped = new ReservedRange(ORDERS, 21, 120);
     Command adopt =
-        new AdoptSubjects(
+        Command.adoptSubjects(
             new Incarnation(2, 7), List.of(new AdoptedSubject(known, List.of(skipped), false)));
 
     apply(1, adopt);
     apply(2, adopt); // another leader repeats the command
-    apply(3, new OpenArchive(2));
-    assertThat(apply(4, new ReserveIds(ORDERS, 1))).isEqualTo(ids(121));
+    apply(3, Command.openArchive(2));
+    assertThat(apply(4, Command.reserveIds(ORDERS, 1))).isEqualTo(ids(121));
     Applied applied = applyEntry(5, unremembered(append(message(ORDERS, "a"))));
 
     byte[] frame = applied.changes().messages().get(0).frame();
@@ -611,15 +589,15 @@ final class ApplierTest {
   }
 
   private static Command adopt(AdoptedSubject subject) {
-    return new AdoptSubjects(new Incarnation(2, 7), List.of(subject));
+    return Command.adoptSubjects(new Incarnation(2, 7), List.of(subject));
   }
 
   @Test
   void cannotOpenArchiveAfterIdsWereAssigned() {
     apply(1, append(message(ORDERS, "a")));
 
-    apply(2, new OpenArchive(1));
-    apply(3, new AdoptSubjects(new Incarnation(1, 7), List.of()));
+    apply(2, Command.openArchive(1));
+    apply(3, Command.adoptSubjects(new Incarnation(1, 7), List.of()));
 
     assertThat(store.reader().archive()).isEqualTo(ArchiveState.NONE);
   }
@@ -689,7 +667,7 @@ final class ApplierTest {
 
   @Test
   void enforcesByteLimitApproximately() {
-    apply(1, new CreateSubject(ORDERS, new SettingsChange(null, null, null, null, 1L << 20)));
+    apply(1, Command.createSubject(ORDERS, new SettingsChange(null, null, null, null, 1L << 20)));
     String body = "x".repeat(10_000);
     for (int i = 1; i <= 300; i++) {
       apply(1 + i, append(message(ORDERS, body)));
@@ -700,11 +678,11 @@ final class ApplierTest {
     assertThat(state.kept().messages()).isEqualTo(300 - state.firstId() + 1);
 
     // A lower limit applies immediately.
-    apply(400, new UpdateSubject(ORDERS, new SettingsChange(null, null, null, null, 1L << 19)));
+    apply(400, Command.updateSubject(ORDERS, new SettingsChange(null, null, null, null, 1L << 19)));
     assertThat(keptBytes()).isBetween(1L << 19, (1L << 19) + 2 * Changes.SizeMark.BYTES);
 
     while (store.reader().hasRemovable(500)) {
-      apply(500, new Expire(7));
+      apply(500, Command.expire(7));
     }
     state = known(ORDERS);
     assertThat(state.stored().messages()).isEqualTo(state.kept().messages());
@@ -731,9 +709,9 @@ final class ApplierTest {
     ReservedRange skipped = new ReservedRange(ORDERS, 21, 1_020);
     apply(
         1,
-        new AdoptSubjects(
+        Command.adoptSubjects(
             new Incarnation(2, 7), List.of(new AdoptedSubject(archived, List.of(skipped), false))));
-    apply(2, new OpenArchive(2));
+    apply(2, Command.openArchive(2));
 
     assertThat(apply(3, append(message(ORDERS, "a")))).isEqualTo(ids(1_021));
 
@@ -751,11 +729,11 @@ final class ApplierTest {
   @Test
   void newSubjectDoesNotReuseIdsAfterRecoveries() {
     long floor = 2 * ArchiveState.SKIPPED_IDS;
-    apply(1, new AdoptSubjects(new Incarnation(3, 7), List.of()));
-    apply(2, new OpenArchive(3));
+    apply(1, Command.adoptSubjects(new Incarnation(3, 7), List.of()));
+    apply(2, Command.openArchive(3));
 
     assertThat(apply(3, append(message(ORDERS, "a")))).isEqualTo(ids(floor + 1));
-    assertThat(apply(4, new ReserveIds(INVOICES, 2))).isEqualTo(ids(floor + 2));
+    assertThat(apply(4, Command.reserveIds(INVOICES, 2))).isEqualTo(ids(floor + 2));
 
     assertThat(store.reader().subject(ORDERS))
         .extracting(
@@ -767,8 +745,8 @@ final class ApplierTest {
   @Test
   void acceptsExpectedLastIdZeroForNewSubjectDespiteIdFloor() {
     long first = ArchiveState.SKIPPED_IDS + 1;
-    apply(1, new OpenArchive(2));
-    apply(2, new CreateSubject(ORDERS, new SettingsChange(null, null, null, null, null)));
+    apply(1, Command.openArchive(2));
+    apply(2, Command.createSubject(ORDERS, new SettingsChange(null, null, null, null, null)));
     NewMessage message = new NewMessage(ORDERS, ByteString.EMPTY, 0, Map.of(), null, 0, 0);
 
     assertThat(apply(3, append(message, message))).isEqualTo(ids(first, Outcome.unexpected(first)));
@@ -780,10 +758,10 @@ final class ApplierTest {
    */
   @Test
   void capsReservationsAtNumberOfIdsThatRecoverySkips() {
-    apply(1, new OpenArchive(1));
+    apply(1, Command.openArchive(1));
 
     Outcome outcome =
-        apply(2, new CommandBatch(Collections.nCopies(200, new ReserveIds(ORDERS, 1_000_000))));
+        apply(2, new CommandBatch(Collections.nCopies(200, Command.reserveIds(ORDERS, 1_000_000))));
 
     assertThat(outcome.id(199)).isZero();
     assertThat(store.reader().head(ORDERS)).isEqualTo(ArchiveState.MAX_BACKLOG_IDS);
@@ -791,9 +769,9 @@ final class ApplierTest {
 
   @Test
   void firstLeaderDeterminesLogId() {
-    apply(1, new AdoptSubjects(new Incarnation(2, 5), List.of()));
-    apply(2, new AdoptSubjects(new Incarnation(2, 6), List.of())); // from an outdated leader
-    apply(3, new OpenArchive(2));
+    apply(1, Command.adoptSubjects(new Incarnation(2, 5), List.of()));
+    apply(2, Command.adoptSubjects(new Incarnation(2, 6), List.of())); // from an outdated leader
+    apply(3, Command.openArchive(2));
 
     assertThat(store.view().archive().incarnation()).isEqualTo(new Incarnation(2, 5));
   }

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.io.TempDirFactory;
 import org.raftbroker.raft.RandomCommands;
-import org.raftbroker.raft.command.Command.OpenArchive;
+import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.command.Submission;
@@ -199,7 +199,7 @@ final class ApplyPropertyTest {
             responses,
             rule,
             clock,
-            List.of(new Submission(Submission.NO_ORIGIN, 0, new OpenArchive(1))));
+            List.of(new Submission(Submission.NO_ORIGIN, 0, Command.openArchive(1))));
       }
       for (int step = 0; step < 60; step++) {
         switch (random.nextInt(25)) {

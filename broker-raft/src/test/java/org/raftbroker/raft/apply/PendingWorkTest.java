@@ -37,18 +37,7 @@ import org.raftbroker.raft.RandomCommands;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Command.AdvanceGroup;
 import org.raftbroker.raft.command.Command.AppendBatch;
-import org.raftbroker.raft.command.Command.ApplyRetention;
-import org.raftbroker.raft.command.Command.CreateSubject;
-import org.raftbroker.raft.command.Command.DeleteSubject;
-import org.raftbroker.raft.command.Command.Evict;
-import org.raftbroker.raft.command.Command.Expire;
-import org.raftbroker.raft.command.Command.MarkArchived;
-import org.raftbroker.raft.command.Command.OpenArchive;
-import org.raftbroker.raft.command.Command.PurgeSubject;
-import org.raftbroker.raft.command.Command.RaiseLevel;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
-import org.raftbroker.raft.command.Command.ReplaceRetention;
-import org.raftbroker.raft.command.Command.ReserveIds;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.retention.RetentionPolicy;
@@ -90,7 +79,7 @@ final class PendingWorkTest {
 
   @Test
   void indexAndCountersStayConsistentAfterEveryCommand() {
-    apply(new ReplaceRetention(1, List.of(CLEANS_UP)));
+    apply(Command.replaceRetention(1, List.of(CLEANS_UP), false));
     RandomCommands.forEachSeed(
         20,
         random -> {
@@ -108,7 +97,7 @@ final class PendingWorkTest {
 
   @Test
   void removesOnlyMessagesSettledByAllGroups() {
-    apply(new ReplaceRetention(1, List.of(CLEANS_UP)));
+    apply(Command.replaceRetention(1, List.of(CLEANS_UP), false));
     RandomCommands.forEachSeed(
         20,
         random -> {
@@ -126,7 +115,7 @@ final class PendingWorkTest {
                 .filter(this::isWanted)
                 .forEach(message -> wanted.add(message.subject() + "#" + message.id()));
 
-            apply(new ApplyRetention(SUBJECTS));
+            apply(Command.applyRetention(SUBJECTS, List.of()));
 
             SUBJECTS.forEach(
                 subject ->
@@ -151,20 +140,20 @@ final class PendingWorkTest {
   @Test
   void deletesFullySettledSubjectWithoutReusingItsIds() {
     Group group = group("g", false, 0);
-    apply(new ReplaceRetention(1, List.of(CLEANS_UP)), new ReplaceGroup("g", 0, group));
-    apply(publish(JOB, 60), new ReserveIds(JOB, 2));
+    apply(Command.replaceRetention(1, List.of(CLEANS_UP), false), new ReplaceGroup("g", 0, group));
+    apply(publish(JOB, 60), Command.reserveIds(JOB, 2));
     apply(new AdvanceGroup("g", group.epoch(), List.of(Step.ack(JOB, 1, 1))));
-    apply(new ApplyRetention(SUBJECTS));
+    apply(Command.applyRetention(SUBJECTS, List.of()));
     assertThat(reader.stored(JOB, 1, 99)).isEmpty();
 
     nowMillis += 5_000;
-    apply(new ApplyRetention(SUBJECTS));
+    apply(Command.applyRetention(SUBJECTS, List.of()));
 
     assertThat(reader.subjects("", "", 9)).isEmpty();
     assertThat(store.subjects()).isZero();
     assertThat(reader.cursor(group, JOB).isEmpty()).isTrue();
     nowMillis += 60_000;
-    apply(new ReplaceRetention(2, List.of()), new Expire(9));
+    apply(Command.replaceRetention(2, List.of(), false), Command.expire(9));
     assertThat(apply(publish(JOB, 0)).get(0).id(0)).as("also without the policy").isEqualTo(4);
     assertThat(apply(publish(new Subject("other"), 0)).get(0).id(0)).isEqualTo(1);
   }
@@ -177,11 +166,11 @@ final class PendingWorkTest {
   void resendDoesNotAffectOtherGroups() {
     Group first = group("g", false, 0);
     apply(
-        new ReplaceRetention(1, List.of(CLEANS_UP)),
+        Command.replaceRetention(1, List.of(CLEANS_UP), false),
         new ReplaceGroup("g", 0, first),
         publish(JOB, 0));
     nowMillis++;
-    apply(new ReplaceGroup("late", 0, group("late", false, nowMillis)), new ReserveIds(JOB, 9));
+    apply(new ReplaceGroup("late", 0, group("late", false, nowMillis)), Command.reserveIds(JOB, 9));
     var letter = LogDeadLetter.newBuilder().setSubject(JOB.name()).setId(1).setAttempts(1).build();
 
     for (Step step :
@@ -192,7 +181,7 @@ final class PendingWorkTest {
             Step.ack(JOB, 11, 1))) {
       apply(new AdvanceGroup("g", first.epoch(), List.of(step)));
     }
-    apply(new ApplyRetention(SUBJECTS));
+    apply(Command.applyRetention(SUBJECTS, List.of()));
 
     assertThat(reader.groups("", 1).get(0).progress()).isEqualTo(new Progress(0, 2, 0, 0, 0, null));
     assertThat(reader.stored(JOB, 1, 99)).isEmpty();
@@ -201,21 +190,21 @@ final class PendingWorkTest {
   @Test
   void resentDeadLetterPreventsDeletionOfIdleArchivedSubject() {
     Group group = group("g", false, 0);
-    apply(new OpenArchive(1));
-    apply(new RaiseLevel(FeatureLevel.ISOLATION));
+    apply(Command.openArchive(1));
+    apply(Command.raiseLevel(FeatureLevel.ISOLATION));
     apply(
-        new ReplaceRetention(1, List.of(CLEANS_UP)),
+        Command.replaceRetention(1, List.of(CLEANS_UP), false),
         new ReplaceGroup("g", 0, group),
         publish(JOB, 0));
     var letter = LogDeadLetter.newBuilder().setSubject(JOB.name()).setId(1).setAttempts(1).build();
     apply(new AdvanceGroup("g", group.epoch(), List.of(Step.deadLetter(letter))));
-    apply(new MarkArchived(store.appliedIndex()));
-    apply(new Evict(JOB, 1, 1, EvictedRange.of(reader.stored(JOB, 1, 99))));
-    apply(new ApplyRetention(SUBJECTS));
+    apply(Command.markArchived(store.appliedIndex()));
+    apply(Command.evict(JOB, 1, 1, EvictedRange.of(reader.stored(JOB, 1, 99))));
+    apply(Command.applyRetention(SUBJECTS, List.of()));
     apply(new AdvanceGroup("g", group.epoch(), List.of(Step.resend(JOB, 1, 0))));
 
     nowMillis += 60_000;
-    apply(new ApplyRetention(SUBJECTS));
+    apply(Command.applyRetention(SUBJECTS, List.of()));
 
     assertThat(reader.resent(group, JOB, 2, 2)).isNotNull();
   }
@@ -223,13 +212,15 @@ final class PendingWorkTest {
   @Test
   void policyLimitAppliesUnlessSubjectOverridesIt() {
     Subject own = SUBJECTS.get(1);
-    apply(new CreateSubject(own, new SettingsChange(null, null, 3L, null, null)));
+    apply(Command.createSubject(own, new SettingsChange(null, null, 3L, null, null)));
     IntStream.range(0, 5).forEach(i -> apply(publish(JOB, 0), publish(own, 0)));
 
     apply(
-        new ReplaceRetention(
-            1, List.of(new RetentionPolicy(JOBS, new SubjectSettings(0, 0, 2, 60, 0), false, 0))));
-    apply(new ApplyRetention(SUBJECTS));
+        Command.replaceRetention(
+            1,
+            List.of(new RetentionPolicy(JOBS, new SubjectSettings(0, 0, 2, 60, 0), false, 0)),
+            false));
+    apply(Command.applyRetention(SUBJECTS, List.of()));
     assertThat(List.of(reader.firstId(JOB), reader.firstId(own))).containsExactly(4L, 3L);
     apply(publish(JOB, 0));
 
@@ -252,8 +243,8 @@ final class PendingWorkTest {
     apply(publish(last, 0));
     assertThat(reader.pending(group, last)).isNotNull();
     assertThat(reader.searchingGroups()).hasSize(1);
-    apply(new Expire(1));
-    apply(new Expire(1));
+    apply(Command.expire(1));
+    apply(Command.expire(1));
 
     assertThat(reader.groups("", 1).get(0).progress())
         .isEqualTo(new Progress(count + 1, 0, 0, 0, 0, null));
@@ -305,7 +296,7 @@ final class PendingWorkTest {
                 Submission.NO_ORIGIN,
                 0,
                 new AdvanceGroup("g", group.epoch(), failures.subList(50, 100))),
-            new Submission(Submission.NO_ORIGIN, 0, new PurgeSubject(JOB, 98)));
+            new Submission(Submission.NO_ORIGIN, 0, Command.purgeSubject(JOB, 98)));
 
     Applied applied =
         Applier.apply(store.view(), new Entry(1, store.appliedIndex() + 1, nowMillis, submissions));
@@ -340,10 +331,11 @@ final class PendingWorkTest {
                   ? null
                   : group.withSeek(
                       random.nextBoolean() ? 0 : nowMillis - random.nextInt(200), ++identity));
-      case 1 -> new PurgeSubject(subject, reader.firstId(subject) + random.nextInt(3));
-      case 2 -> random.nextBoolean() ? new DeleteSubject(subject) : new ReserveIds(subject, 2);
-      case 3, 4 -> new Expire(3);
-      case 5, 6, 7, 8, 9, 10 -> new ApplyRetention(SUBJECTS);
+      case 1 -> Command.purgeSubject(subject, reader.firstId(subject) + random.nextInt(3));
+      case 2 ->
+          random.nextBoolean() ? Command.deleteSubject(subject) : Command.reserveIds(subject, 2);
+      case 3, 4 -> Command.expire(3);
+      case 5, 6, 7, 8, 9, 10 -> Command.applyRetention(SUBJECTS, List.of());
       case 11, 12, 13, 14, 15, 16 -> publish(subject, random.nextInt(5) == 0 ? 1 : 0);
       default ->
           new AdvanceGroup(

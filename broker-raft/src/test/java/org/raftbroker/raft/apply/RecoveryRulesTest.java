@@ -78,7 +78,7 @@ final class RecoveryRulesTest {
   @Test
   void skipsAdditionalIdsOnlyForHighThroughputSubjects() {
     publish(INVOICES);
-    apply(new Command.ReserveIds(ORDERS, 3_600_000));
+    apply(Command.reserveIds(ORDERS, 3_600_000));
     nowMillis += 100 * HOUR;
 
     recover(DEFAULT);
@@ -109,15 +109,16 @@ final class RecoveryRulesTest {
   @Test
   void skipsIdsEvenIfRetentionDeletesSubjectBeforeNextPublish() {
     apply(
-        new Command.ReplaceRetention(
+        Command.replaceRetention(
             1,
-            List.of(new RetentionPolicy(SubjectPattern.ALL, SubjectSettings.DEFAULT, false, 1))));
-    apply(new Command.ReserveIds(ORDERS, 7));
+            List.of(new RetentionPolicy(SubjectPattern.ALL, SubjectSettings.DEFAULT, false, 1)),
+            false));
+    apply(Command.reserveIds(ORDERS, 7));
     nowMillis += HOUR;
     recover(DEFAULT);
     resumeRetention();
 
-    apply(new Command.ApplyRetention(List.of(ORDERS), List.of()));
+    apply(Command.applyRetention(List.of(ORDERS), List.of()));
 
     assertThat(store.reader().subject(ORDERS)).isNull();
     assertThat(publish(ORDERS)).isEqualTo(SKIP + 8);
@@ -125,23 +126,23 @@ final class RecoveryRulesTest {
 
   @Test
   void retentionStaysPausedAfterRecoveryUntilResumed() {
-    apply(new Command.RaiseLevel(FeatureLevel.ISOLATION));
+    apply(Command.raiseLevel(FeatureLevel.ISOLATION));
     var limits = new SubjectSettings(0, 0, 1, 60, 0);
     apply(
-        new Command.ReplaceRetention(
-            1, List.of(new RetentionPolicy(SubjectPattern.ALL, limits, false, 0))));
+        Command.replaceRetention(
+            1, List.of(new RetentionPolicy(SubjectPattern.ALL, limits, false, 0)), false));
     publish(ORDERS);
     recover(DEFAULT);
     long id = publish(ORDERS);
     nowMillis += HOUR;
 
-    apply(new Command.ApplyRetention(List.of(ORDERS)));
-    apply(new Command.Expire(100));
+    apply(Command.applyRetention(List.of(ORDERS), List.of()));
+    apply(Command.expire(100));
 
     assertThat(store.reader().read(ORDERS, 1, 1 << 20)).hasSize(2);
 
     resumeRetention();
-    apply(new Command.ApplyRetention(List.of(ORDERS)));
+    apply(Command.applyRetention(List.of(ORDERS), List.of()));
 
     assertThat(store.reader().firstId(ORDERS)).isEqualTo(id + 1);
     assertThat(store.reader().aging(0, 1)).isEmpty();
@@ -149,7 +150,7 @@ final class RecoveryRulesTest {
 
   private void resumeRetention() {
     Retention resumed = store.reader().retention().resumed();
-    apply(new Command.ReplaceRetention(resumed.version(), resumed.policies(), resumed.isPaused()));
+    apply(Command.replaceRetention(resumed.version(), resumed.policies(), resumed.isPaused()));
   }
 
   @Test
@@ -163,7 +164,7 @@ final class RecoveryRulesTest {
     }
     assertThat(group().progress().backlog()).isEqualTo(6);
 
-    apply(new Command.PurgeSubject(ORDERS, SKIP + 3));
+    apply(Command.purgeSubject(ORDERS, SKIP + 3));
 
     assertThat(group().progress().backlog()).isEqualTo(3);
     assertThat(group().settings().getPaused()).isTrue();
@@ -171,14 +172,13 @@ final class RecoveryRulesTest {
 
   @Test
   void archiveQueriesExcludeIdsLostInRecovery() {
-    apply(new Command.OpenArchive(1));
+    apply(Command.openArchive(1));
     publish(ORDERS);
     recover(DEFAULT);
     long id = publish(ORDERS);
     assertThat(store.reader().archive().hasTooManyIds()).isFalse();
-    apply(new Command.MarkArchived(store.appliedIndex()));
-    apply(
-        new Command.Evict(ORDERS, 1, id, EvictedRange.of(store.reader().read(ORDERS, 1, 1 << 20))));
+    apply(Command.markArchived(store.appliedIndex()));
+    apply(Command.evict(ORDERS, 1, id, EvictedRange.of(store.reader().read(ORDERS, 1, 1 << 20))));
     reopen();
 
     assertThat(ArchiveQuery.from(store.reader(), ORDERS, 1, nowMillis).toId()).isLessThan(2);
@@ -190,7 +190,7 @@ final class RecoveryRulesTest {
   @Test
   void reportsRollbackOnlyForLostIds() {
     publish(ORDERS);
-    apply(new Command.ReserveIds(ORDERS, 5_000));
+    apply(Command.reserveIds(ORDERS, 5_000));
     long point = recoverAnHourLater();
 
     for (int i = 0; i < 2; i++) {
@@ -233,7 +233,7 @@ final class RecoveryRulesTest {
     long point = recoverAnHourLater();
     long id = publish(ORDERS);
 
-    apply(new Command.PurgeSubject(ORDERS, id));
+    apply(Command.purgeSubject(ORDERS, id));
 
     assertThat(bounds().rollbackOf(1, null)).isEmpty();
     assertThat(bounds().rollbackOf(id, nowMillis)).isEmpty();
@@ -243,13 +243,14 @@ final class RecoveryRulesTest {
   @Test
   void distinguishesSubjectDeletedByRetentionFromLostSubject() {
     apply(
-        new Command.ReplaceRetention(
+        Command.replaceRetention(
             1,
-            List.of(new RetentionPolicy(SubjectPattern.ALL, SubjectSettings.DEFAULT, false, 1))));
-    apply(new Command.PurgeSubject(ORDERS, publish(ORDERS)));
+            List.of(new RetentionPolicy(SubjectPattern.ALL, SubjectSettings.DEFAULT, false, 1)),
+            false));
+    apply(Command.purgeSubject(ORDERS, publish(ORDERS)));
     nowMillis += HOUR;
-    apply(new Command.ApplyRetention(List.of(ORDERS), List.of()));
-    apply(new Command.ApplyRetention(List.of(ORDERS), List.of()));
+    apply(Command.applyRetention(List.of(ORDERS), List.of()));
+    apply(Command.applyRetention(List.of(ORDERS), List.of()));
     assertThat(store.reader().subject(ORDERS)).isNull();
 
     long point = recoverAnHourLater();
@@ -264,7 +265,7 @@ final class RecoveryRulesTest {
   void reportsRollbackIfReceivedMessageWasRestoredAsReservedId() {
     publish(ORDERS);
     nowMillis += HOUR;
-    apply(new Command.ReserveIds(ORDERS, 1));
+    apply(Command.reserveIds(ORDERS, 1));
 
     long point = recoverAnHourLater();
 
@@ -293,7 +294,7 @@ final class RecoveryRulesTest {
             .build();
 
     apply(
-        new Command.AdoptSubjects(
+        Command.adoptSubjects(
             Incarnation.ofRecovery(nowMillis),
             RecoveryRules.missingStoppedSubjects(store.view(), page, HashRange.ALL)));
     store.write(

@@ -22,18 +22,11 @@ import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.proto.MessageResponse;
+import org.raftbroker.proto.log.LogSubmission;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Command.AppendBatch;
-import org.raftbroker.raft.command.Command.CreateSubject;
-import org.raftbroker.raft.command.Command.Expire;
-import org.raftbroker.raft.command.Command.MarkArchived;
-import org.raftbroker.raft.command.Command.MarkRemoved;
-import org.raftbroker.raft.command.Command.OpenArchive;
-import org.raftbroker.raft.command.Command.PurgeSubject;
-import org.raftbroker.raft.command.Command.ReplaceClusterMap;
-import org.raftbroker.raft.command.Command.ReserveIds;
 import org.raftbroker.raft.command.Command.SubjectCommand;
-import org.raftbroker.raft.command.Command.UpdateSubject;
+import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.ArchiveState;
@@ -155,7 +148,7 @@ final class ShardModel {
         }
       }
       Outcome outcome = apply(submission.command(), swept);
-      swept |= submission.command() instanceof Expire;
+      swept |= proto(submission.command()).hasExpire();
       outcomes.add(outcome);
       if (id != Submission.NO_ORIGIN) {
         OriginModel origin = origins.computeIfAbsent(id, o -> new OriginModel());
@@ -185,9 +178,9 @@ final class ShardModel {
       }
       return new Outcome(ids, reused.stream().mapToInt(Integer::intValue).toArray());
     }
-    if (command instanceof ReserveIds reserve) {
-      SubjectModel subject = living(reserve.subject());
-      for (int i = 0; i < reserve.count(); i++) {
+    if (proto(command).hasReserveIds()) {
+      SubjectModel subject = living(Subject.accepted(proto(command).getReserveIds().getSubject()));
+      for (int i = 0; i < proto(command).getReserveIds().getCount(); i++) {
         subject.reserved.add(++subject.head);
         subject.indexById.put(subject.head, logIndex);
       }
@@ -196,46 +189,59 @@ final class ShardModel {
     if (command instanceof SubjectCommand administration) {
       return new Outcome(new long[] {administer(administration)}, new int[0]);
     }
-    if (command instanceof ReplaceClusterMap replace) {
-      boolean fits = replace.basedOnVersion() == mapVersions.size();
+    if (proto(command).hasReplaceClusterMap()) {
+      boolean fits =
+          proto(command).getReplaceClusterMap().getBasedOnVersion() == mapVersions.size();
       if (fits) {
-        mapVersions.add(replace.map());
+        mapVersions.add(proto(command).getReplaceClusterMap().getMap());
       }
       return new Outcome(new long[] {fits ? mapVersions.size() : 0}, new int[0]);
     }
-    if (command instanceof OpenArchive) {
+    if (proto(command).hasOpenArchive()) {
       archiving |= subjects.isEmpty();
-    } else if (command instanceof MarkArchived mark) {
-      markArchived(mark.upToIndex());
-    } else if (command instanceof MarkRemoved mark) {
-      SubjectModel subject = subjects.get(mark.subject());
+    } else if (proto(command).hasMarkArchived()) {
+      markArchived(proto(command).getMarkArchived().getUpToIndex());
+    } else if (proto(command).hasMarkRemoved()) {
+      SubjectModel subject =
+          subjects.get(Subject.accepted(proto(command).getMarkRemoved().getSubject()));
       if (subject != null && archiving) {
-        long toId = Math.min(mark.upToId(), subject.firstId - 1);
+        long toId = Math.min(proto(command).getMarkRemoved().getUpToId(), subject.firstId - 1);
         subject.removedId = Math.max(subject.removedId, toId);
       }
     } else if (!swept && !archiving) {
-      expire(((Expire) command).maxRows());
+      expire(proto(command).getExpire().getMaxRows());
     }
     return Outcome.NO_IDS;
+  }
+
+  private static LogSubmission proto(Command command) {
+    return command instanceof Command.ProtoCommand one
+        ? one.proto()
+        : LogSubmission.getDefaultInstance();
   }
 
   private long administer(SubjectCommand command) {
     SubjectModel known = subjects.get(command.subject());
     boolean exists = known != null && known.exists;
-    if (command instanceof CreateSubject create) {
+    if (proto(command).hasCreateSubject()) {
       if (exists) {
         return 0;
       }
-      SubjectModel created = living(create.subject());
-      created.settings = create.settings().appliedTo(SubjectSettings.DEFAULT);
+      SubjectModel created =
+          living(Subject.accepted(proto(command).getCreateSubject().getSubject()));
+      created.settings =
+          CommandCodec.settings(proto(command).getCreateSubject().getSettings())
+              .appliedTo(SubjectSettings.DEFAULT);
       return created.head + 1;
     }
     if (known == null || !exists) {
       return 0;
     }
-    if (command instanceof UpdateSubject update) {
+    if (proto(command).hasUpdateSubject()) {
       int maxAge = known.settings.maxAgeSeconds();
-      known.settings = update.settings().appliedTo(known.settings);
+      known.settings =
+          CommandCodec.settings(proto(command).getUpdateSubject().getSettings())
+              .appliedTo(known.settings);
       int newMaxAge = known.settings.maxAgeSeconds();
       if (newMaxAge == 0) {
         known.agingId = 0;
@@ -245,8 +251,8 @@ final class ShardModel {
       known.obeyMaxMessages();
       return known.head + 1;
     }
-    if (command instanceof PurgeSubject purge) {
-      known.keepFrom(Math.min(purge.upToId(), known.head) + 1);
+    if (proto(command).hasPurgeSubject()) {
+      known.keepFrom(Math.min(proto(command).getPurgeSubject().getUpToId(), known.head) + 1);
       if (known.agingId < known.firstId) {
         known.agingId = 0;
       }

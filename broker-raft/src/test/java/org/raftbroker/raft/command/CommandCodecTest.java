@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.UnknownFieldSet;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -18,7 +19,6 @@ import org.raftbroker.proto.log.LogEntry;
 import org.raftbroker.proto.log.LogSubmission;
 import org.raftbroker.raft.RandomCommands;
 import org.raftbroker.raft.command.Command.AppendBatch;
-import org.raftbroker.raft.command.Command.Expire;
 import org.raftbroker.storage.Outcome;
 
 final class CommandCodecTest {
@@ -118,8 +118,22 @@ final class CommandCodecTest {
   }
 
   @Test
+  void rejectsUnknownFieldNestedInCommand() {
+    var field = UnknownFieldSet.Field.newBuilder().addVarint(1).build();
+    var proto = LogSubmission.newBuilder();
+    proto
+        .getEvictBuilder()
+        .setSubject("a")
+        .addRangesBuilder()
+        .setUnknownFields(UnknownFieldSet.newBuilder().addField(99, field).build());
+
+    assertThatThrownBy(() -> CommandCodec.fromProto(List.of(proto.build())))
+        .hasMessageContaining("newer version");
+  }
+
+  @Test
   void rejectsMalformedEntryAndReportsItsLogPosition() {
-    byte[] whole = CommandCodec.encodeEntry(7, List.of(new Submission(1, 1, new Expire(100))));
+    byte[] whole = CommandCodec.encodeEntry(7, List.of(new Submission(1, 1, Command.expire(100))));
     ByteBuffer torn = ByteBuffer.wrap(whole, 0, whole.length - 1);
 
     assertThatThrownBy(() -> CommandCodec.decodeEntry(1, 42, torn))

@@ -72,14 +72,9 @@ import org.raftbroker.raft.archive.ArchiveObserver;
 import org.raftbroker.raft.archive.Archiver;
 import org.raftbroker.raft.archive.Ownership;
 import org.raftbroker.raft.archive.Waiter;
+import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Command.AdvanceGroup;
-import org.raftbroker.raft.command.Command.ApplyRetention;
-import org.raftbroker.raft.command.Command.DeleteSubject;
-import org.raftbroker.raft.command.Command.PurgeSubject;
-import org.raftbroker.raft.command.Command.RaiseLevel;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
-import org.raftbroker.raft.command.Command.ReplaceRetention;
-import org.raftbroker.raft.command.Command.UpdateSubject;
 import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.storage.Archive;
 import org.raftbroker.storage.Archive.Durability;
@@ -331,7 +326,7 @@ final class ArchivingTest {
       awaitAllArchived(cluster);
       crashAt.set(point);
 
-      assertThat(node.shard(0).submit(new PurgeSubject(orders, 1_500)).join()).isEqualTo(1_501);
+      assertThat(node.shard(0).submit(Command.purgeSubject(orders, 1_500)).join()).isEqualTo(1_501);
       await().atMost(ThreeReplicas.TIMEOUT).until(() -> crashAt.get() == null);
       awaitRemoved(cluster);
 
@@ -345,7 +340,7 @@ final class ArchivingTest {
       assertThat(archive.message(orders, 1_500).get()).isNull();
       assertThat(archive.message(orders, 1_501).get()).isNotNull();
 
-      assertThat(node.shard(0).submit(new DeleteSubject(orders)).join()).isEqualTo(2_101);
+      assertThat(node.shard(0).submit(Command.deleteSubject(orders)).join()).isEqualTo(2_101);
       awaitRemoved(cluster);
       awaitAllArchived(cluster);
 
@@ -368,19 +363,19 @@ final class ArchivingTest {
       var policy =
           new RetentionPolicy(SubjectPattern.ALL, new SubjectSettings(0, 0, 0, 1, 0), false, 1);
       publish(node, orders, 1, 50);
-      node.shard(0).submit(new ReplaceRetention(1, List.of(policy))).join();
+      node.shard(0).submit(Command.replaceRetention(1, List.of(policy), false)).join();
 
       await()
           .atMost(ThreeReplicas.TIMEOUT)
           .until(
               () -> {
-                cluster.propose(0, new ApplyRetention(List.of(orders)));
+                cluster.propose(0, Command.applyRetention(List.of(orders), List.of()));
                 return node.shard(0).describe(orders).join() == null;
               });
 
       assertThat(archive.read(orders, 1, 50, 1 << 20).get().messages()).isEmpty();
       await().atMost(ThreeReplicas.TIMEOUT).until(() -> catalog.subjects(0, "", 1).isEmpty());
-      node.shard(0).submit(new ReplaceRetention(2, List.of())).join();
+      node.shard(0).submit(Command.replaceRetention(2, List.of(), false)).join();
       assertThat(node.publish(orders, "anew").id(0)).isEqualTo(51);
       awaitAllArchived(cluster);
       assertThat(node.body(orders, 51)).isEqualTo("anew");
@@ -397,7 +392,7 @@ final class ArchivingTest {
       var policy = new RetentionPolicy(SubjectPattern.ALL, SubjectSettings.DEFAULT, true, 0);
       var settings = LogGroupSettings.newBuilder().addSubjects(">").build();
       var group = new Group("billing", settings, 1, 1, 1, 1, 0, Progress.NONE);
-      node.shard(0).submit(new ReplaceRetention(1, List.of(policy))).join();
+      node.shard(0).submit(Command.replaceRetention(1, List.of(policy), false)).join();
       publish(node, orders, 1, 50);
       awaitAllArchived(cluster);
 
@@ -406,7 +401,7 @@ final class ArchivingTest {
           id -> {
             var ack = List.of(Step.ack(orders, id, 1));
             cluster.propose(0, new AdvanceGroup(group.name(), group.epoch(), ack));
-            cluster.propose(0, new ApplyRetention(List.of(orders)));
+            cluster.propose(0, Command.applyRetention(List.of(orders), List.of()));
           };
       LongStream.rangeClosed(1, 15).forEach(settle);
       changeLeader(cluster);
@@ -441,7 +436,7 @@ final class ArchivingTest {
       awaitAllArchived(cluster);
       stopArchivers();
       jobs.stream()
-          .map(job -> shard.submit(new PurgeSubject(job, 1)))
+          .map(job -> shard.submit(Command.purgeSubject(job, 1)))
           .toList()
           .forEach(CompletableFuture::join);
       shard.readBarrier().join();
@@ -499,7 +494,7 @@ final class ArchivingTest {
       searchMillis = 1_500;
 
       node.shard(0)
-          .submit(new UpdateSubject(orders, new SettingsChange(null, null, null, 1, null)))
+          .submit(Command.updateSubject(orders, new SettingsChange(null, null, null, 1, null)))
           .join();
 
       for (ThreeReplicas.Node each : cluster.running()) {
@@ -564,7 +559,7 @@ final class ArchivingTest {
       publish(cluster.node("n1"), orders, 1, 100);
       awaitAllArchived(cluster);
       List<StoredMessage> snapshot = archive.read(orders, 1, 100, 1 << 20).get().messages();
-      shard.submit(new PurgeSubject(orders, 98)).join();
+      shard.submit(Command.purgeSubject(orders, 98)).join();
       awaitAllArchived(cluster);
       awaitRemoved(cluster);
       stopArchivers();
@@ -699,10 +694,10 @@ final class ArchivingTest {
       publish(node, orders, 1, 100);
       awaitEvicted(cluster, orders);
       stopArchivers();
-      node.shard(0).submit(new PurgeSubject(orders, 10)).join();
+      node.shard(0).submit(Command.purgeSubject(orders, 10)).join();
       publish(node, orders, 101, 110);
 
-      cluster.propose(0, new RaiseLevel(FeatureLevel.ISOLATION));
+      cluster.propose(0, Command.raiseLevel(FeatureLevel.ISOLATION));
       startArchivers(cluster);
       awaitEvicted(cluster, orders);
       awaitRemoved(cluster);
@@ -722,7 +717,7 @@ final class ArchivingTest {
   void backfillsNewlyEnabledArchive() throws Exception {
     try (ThreeReplicas cluster =
         new ThreeReplicas(directory, 1, QUICK, new SharedArchive(archive, Long.MAX_VALUE))) {
-      cluster.propose(0, new RaiseLevel(FeatureLevel.ISOLATION));
+      cluster.propose(0, Command.raiseLevel(FeatureLevel.ISOLATION));
       cluster.node("n1").shard(0).readBarrier().join();
       publish(cluster.node("n1"), orders, 1, 210);
 
@@ -906,8 +901,8 @@ final class ArchivingTest {
       publish(cluster.node("n1"), invoices, 1, 3);
       awaitAllArchived(cluster);
 
-      cluster.propose(0, new PurgeSubject(orders, 3));
-      cluster.propose(0, new PurgeSubject(invoices, 3));
+      cluster.propose(0, Command.purgeSubject(orders, 3));
+      cluster.propose(0, Command.purgeSubject(invoices, 3));
 
       await()
           .atMost(ThreeReplicas.TIMEOUT)
@@ -1003,7 +998,7 @@ final class ArchivingTest {
           .until(() -> node.shard(0).reader().archive().open());
     }
     if (level > FeatureLevel.FIRST) {
-      cluster.propose(0, new RaiseLevel(level));
+      cluster.propose(0, Command.raiseLevel(level));
     }
   }
 

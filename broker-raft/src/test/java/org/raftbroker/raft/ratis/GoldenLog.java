@@ -1,5 +1,7 @@
 package org.raftbroker.raft.ratis;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import com.google.protobuf.TextFormat;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -8,7 +10,10 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Locale;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 import org.raftbroker.group.Group;
 import org.raftbroker.message.StoredMessage;
@@ -49,8 +54,12 @@ record GoldenLog(Path file) {
   List<Entry> entries() throws IOException {
     List<Entry> entries = new ArrayList<>();
     for (LogEntry proto : protos()) {
-      entries.add(
-          CommandCodec.decodeEntry(1, entries.size(), proto.toByteString().asReadOnlyByteBuffer()));
+      Entry entry =
+          CommandCodec.decodeEntry(1, entries.size(), proto.toByteString().asReadOnlyByteBuffer());
+      assertThat(CommandCodec.encodeEntry(entry.leaderTimeMillis(), entry.submissions()))
+          .as("re-encoded entry %s", entries.size())
+          .isEqualTo(proto.toByteArray());
+      entries.add(entry);
     }
     return entries;
   }
@@ -67,11 +76,19 @@ record GoldenLog(Path file) {
           "%s %s %s, rows %08x"
               .formatted(
                   entry.logIndex(),
-                  entry.submissions().get(0).command().getClass().getSimpleName(),
+                  firstCommandName(entry),
                   applied.outcomes().stream().map(GoldenLog::ids).toList(),
                   digest.getValue()));
     }
     return lines;
+  }
+
+  private static String firstCommandName(Entry entry) {
+    String name =
+        CommandCodec.toProto(entry.submissions()).getSubmissions(0).getCommandCase().name();
+    return Stream.of(name.split("_"))
+        .map(word -> word.charAt(0) + word.substring(1).toLowerCase(Locale.ROOT))
+        .collect(Collectors.joining());
   }
 
   private static String ids(Outcome outcome) {

@@ -21,7 +21,6 @@ import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.apply.Applier;
 import org.raftbroker.raft.command.Command;
-import org.raftbroker.raft.command.Command.PruneSubjects;
 import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.command.Submission;
@@ -44,7 +43,7 @@ class PruningTest {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
         RocksShardStore parent = stores.open(directory.resolve("parent"))) {
       new GoldenLog(Path.of("src/test/golden/level-1", log + ".txtpb")).replay(parent);
-      apply(parent, new Command.MarkArchived(parent.appliedIndex()));
+      apply(parent, Command.markArchived(parent.appliedIndex()));
       List<String> rows = rowsOfSubjects(parent);
       List<String> listed = listed(parent);
       List<Long> counts = counts(parent);
@@ -58,7 +57,7 @@ class PruningTest {
         assertThat(listed(parent, child)).as("at once").isEqualTo(listed);
         for (RocksShardStore half : List.of(parent, child)) {
           while (half.reader().split().isPruning()) {
-            apply(half, new PruneSubjects());
+            apply(half, Command.pruneSubjects());
           }
         }
         assertThat(listed(parent, child)).isEqualTo(listed);
@@ -84,7 +83,7 @@ class PruningTest {
       for (int step = 1; step <= 3; step++) {
         try (RocksShardStore store = stores.open(directory.resolve("" + step))) {
           assertThat(store.reader().split().isPruning()).isTrue();
-          apply(store, new PruneSubjects());
+          apply(store, Command.pruneSubjects());
           store.checkpoint(directory.resolve("" + (step + 1)));
         }
       }

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Layout;
 import org.raftbroker.raft.BackupSource.EncodedEntry;
-import org.raftbroker.raft.command.Command.RaiseLevel;
+import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.raft.health.DiskConfig;
@@ -59,7 +59,7 @@ class StagedShardsTest {
   }
 
   private static EncodedEntry raising(long index, int level, long timeMillis) {
-    Submission raise = new Submission(Submission.NO_ORIGIN, 0, new RaiseLevel(level));
+    Submission raise = new Submission(Submission.NO_ORIGIN, 0, Command.raiseLevel(level));
     return new EncodedEntry(
         1, index, ByteString.copyFrom(CommandCodec.encodeEntry(timeMillis, List.of(raise))));
   }

@@ -8,7 +8,7 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Reason;
 import org.raftbroker.raft.Shard;
-import org.raftbroker.raft.command.Command.ReplaceClusterMap;
+import org.raftbroker.raft.command.Command;
 
 /**
  * Updates the cluster map from any node, with a compare-and-swap that is retried on conflict.
@@ -43,7 +43,7 @@ public record MapEditor(CurrentMap current, Shard shard) {
     // Write the map even if it is unchanged, because only a successful write proves that the change
     // was applied to the latest version.
     return shard
-        .submit(new ReplaceClusterMap(before.version(), changed.encode()))
+        .submit(Command.replaceClusterMap(before.version(), changed.encode()))
         .thenCompose(
             version -> {
               if (version != 0) {

@@ -14,7 +14,7 @@ import org.raftbroker.cluster.metadata.Levels;
 import org.raftbroker.cluster.upgrade.Upgrade;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.raft.Shards;
-import org.raftbroker.raft.command.Command.RaiseLevel;
+import org.raftbroker.raft.command.Command;
 import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
@@ -138,7 +138,7 @@ public final class UpgradeDriver {
     // Include shards created by a concurrent split, which may have been copied before the parent's
     // feature level was raised.
     for (int shard = 0; shard < shards.all().size(); shard++) {
-      await(shards.get(shard).submit(new RaiseLevel(level)));
+      await(shards.get(shard).submit(Command.raiseLevel(level)));
     }
     // Update the map last, because nodes use the level's features as soon as they see it in the
     // map.

@@ -103,15 +103,15 @@ record DatabaseRestore(PostgresCatalog catalog, ClusterMap firstMap) {
       for (int i = 1; i < snapshot.pages().size(); i++) {
         LogMetadataPage page = LogMetadataPage.parseDelimitedFrom(in);
         replica.apply(
-            new Command.AdoptSubjects(
+            Command.adoptSubjects(
                 incarnation, RecoveryRules.missingStoppedSubjects(replica.view(), page, range)));
         replica.write(rules -> rules.loadRows(page, range));
       }
     }
-    replica.apply(new Command.OpenArchive(incarnation.number()));
-    replica.apply(new Command.MarkArchived(0)); // so that the catalog records a recovery point
+    replica.apply(Command.openArchive(incarnation.number()));
+    replica.apply(Command.markArchived(0)); // so that the catalog records a recovery point
     while (!replica.view().searchingGroups().isEmpty()) {
-      replica.apply(new Command.Expire(1)); // advances the groups' scan for pending work
+      replica.apply(Command.expire(1)); // advances the groups' scan for pending work
     }
   }
 
@@ -141,7 +141,7 @@ record DatabaseRestore(PostgresCatalog catalog, ClusterMap firstMap) {
       Map<Subject, List<ReservedRange>> reserved =
           catalog.reserved(own.stream().map(ArchivedSubject::subject).toList());
       replica.apply(
-          new Command.AdoptSubjects(
+          Command.adoptSubjects(
               incarnation,
               own.stream()
                   .map(row -> adopted(row, reserved.getOrDefault(row.subject(), List.of())))

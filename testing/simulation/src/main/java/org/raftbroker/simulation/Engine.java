@@ -43,7 +43,7 @@ import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.raft.ShardQueries;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.raft.Splitter;
-import org.raftbroker.raft.command.Command.Expire;
+import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.time.Scheduler;
@@ -148,7 +148,7 @@ final class Engine
   private void removeExpired() {
     for (ReplicatedShard shard : shards.all()) {
       if (shard.leads() && shard.reader().hasRemovable(node.millis())) {
-        var unused = shard.propose(new Expire(100));
+        var unused = shard.propose(Command.expire(100));
       }
     }
   }

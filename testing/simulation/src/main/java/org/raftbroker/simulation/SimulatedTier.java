@@ -24,7 +24,7 @@ import org.raftbroker.raft.archive.ArchiveObserver;
 import org.raftbroker.raft.archive.Ownership;
 import org.raftbroker.raft.archive.ShardTier;
 import org.raftbroker.raft.archive.Waiter;
-import org.raftbroker.raft.command.Command.RaiseLevel;
+import org.raftbroker.raft.command.Command;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.Catalog;
 import org.raftbroker.storage.Catalog.ArchiveStep;
@@ -96,7 +96,7 @@ final class SimulatedTier implements Catalog, Ownership, ArchiveObserver {
   private void step(SimulatedProcess process, ReplicatedShard shard, ShardTier tier) {
     long waitNanos = ofMillis(100).toNanos();
     if (process.isRunning() && shard.leads() && shard.reader().level() < FeatureLevel.ISOLATION) {
-      var unused = shard.propose(new RaiseLevel(FeatureLevel.ISOLATION));
+      var unused = shard.propose(Command.raiseLevel(FeatureLevel.ISOLATION));
     } else if (process.isRunning() && shard.servesLocally()) {
       waitNanos = tier.step();
       var unused = Thread.interrupted(); // clear the flag set by a simulated kill

@@ -23,8 +23,7 @@ import org.raftbroker.message.SettingsChange;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ReplicatedShard;
-import org.raftbroker.raft.command.Command.CreateSubject;
-import org.raftbroker.raft.command.Command.DeleteSubject;
+import org.raftbroker.raft.command.Command;
 import org.raftbroker.storage.LostRange;
 
 /** Runs scripted archive faults on a simulated cluster with one shard. */
@@ -103,13 +102,13 @@ final class StorageTierTest {
     List<Subject> busy = IntStream.range(0, 4_096).mapToObj(i -> new Subject("busy." + i)).toList();
     var lastOnly = new SettingsChange(null, null, 1L, null, null);
     busy.stream()
-        .map(subject -> leader().submit(new CreateSubject(subject, lastOnly)))
+        .map(subject -> leader().submit(Command.createSubject(subject, lastOnly)))
         .toList()
         .forEach(this::join);
     publishAndEvict(ORDERS);
     keepPublishing(busy, 4);
 
-    join(leader().submit(new DeleteSubject(ORDERS)));
+    join(leader().submit(Command.deleteSubject(ORDERS)));
     keepPublishing(busy, 24); // outlasts the backup window
 
     assertThat(tier.archive.subjects()).filteredOn(ORDERS.name()::equals).isEmpty();

@@ -3,7 +3,7 @@ package org.raftbroker.engine.queue.dispatch;
 import java.util.Map;
 import java.util.TreeMap;
 import org.raftbroker.group.Group;
-import org.raftbroker.raft.command.Command.RegisterWorker;
+import org.raftbroker.raft.command.Command;
 
 /**
  * Tracks the workers that are registered in the log as possible lease holders in a group. A worker
@@ -27,7 +27,7 @@ final class Sessions {
   /** Returns whether this leader knows about every lease that a worker could hold. */
   boolean areComplete() {
     if (!awaited.isEmpty() && !term.isNew()) {
-      awaited.keySet().forEach(session -> propose(session, RegisterWorker.LEFT, () -> {}));
+      awaited.keySet().forEach(session -> propose(session, Command.WORKER_LEFT, () -> {}));
       awaited.clear();
     }
     return awaited.isEmpty();
@@ -47,7 +47,7 @@ final class Sessions {
    * link from the same worker, because more leases may have been granted on that link.
    */
   boolean register(AttachedWorker worker, Runnable committed) {
-    if (worker.generation() <= awaited.getOrDefault(worker.session(), RegisterWorker.LEFT)) {
+    if (worker.generation() <= awaited.getOrDefault(worker.session(), Command.WORKER_LEFT)) {
       return false;
     }
     awaited.remove(worker.session());
@@ -58,13 +58,13 @@ final class Sessions {
   /** Unregisters a worker that has disconnected and holds no leases. */
   void unregister(AttachedWorker worker) {
     if (!awaited.containsKey(worker.session())) {
-      propose(worker.session(), RegisterWorker.LEFT, () -> {});
+      propose(worker.session(), Command.WORKER_LEFT, () -> {});
     }
   }
 
   private void propose(long session, long generation, Runnable committed) {
     term.propose(
-        new RegisterWorker(group.name(), group.epoch(), session, generation),
+        Command.registerWorker(group.name(), group.epoch(), session, generation),
         outcome -> committed.run());
   }
 }

@@ -33,7 +33,7 @@ import org.raftbroker.proto.admin.PurgeSubjectRequest;
 import org.raftbroker.proto.admin.SubjectDescription;
 import org.raftbroker.proto.admin.SubjectSettings;
 import org.raftbroker.proto.admin.UpdateSubjectRequest;
-import org.raftbroker.raft.command.Command.Expire;
+import org.raftbroker.raft.command.Command;
 import org.raftbroker.server.grpc.Rejection;
 import org.raftbroker.server.grpc.TestNode;
 
@@ -215,7 +215,7 @@ final class SubjectAdminTest {
     update("orders", settings(1));
     assertThat(replay("orders")).containsExactly("m5");
 
-    node.replicas.forEach(replica -> replica.apply(new Expire(100)));
+    node.replicas.forEach(replica -> replica.apply(Command.expire(100)));
     assertThat(describe("orders").getStoredMessages()).isEqualTo(1);
   }
 
