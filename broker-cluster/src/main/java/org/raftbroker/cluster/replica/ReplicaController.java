@@ -75,7 +75,7 @@ public final class ReplicaController {
   private ReplicaAction rebuild(ReplicaState state, List<String> placement) {
     if (replica.leads()) {
       // A learner that leads has applied every entry. A corrupt leader would spread its data.
-return state == ReplicaState.LEARNER ? new CatchUp(replica.appliedIndex()) : Local.STEP_DOWN;
+      return state == ReplicaState.LEARNER ? new CatchUp(replica.appliedIndex()) : Local.STEP_DOWN;
     }
     RaftMembership group = stableGroup();
     if (group == null) {

@@ -176,7 +176,8 @@ public final class ControlPlaneSimulation {
 
   private void temporarily(Runnable fault, Runnable repair) {
     fault.run();
-    world.after(world.between(500, world.chance(0.85) ? 10_000 : MAX_FAULT.toMillis()), repair);
+    world.after(
+        world.between(500, world.chance(0.85) ? 10_000 : (double) MAX_FAULT.toMillis()), repair);
   }
 
   private void crash(ModelNode node) {
@@ -213,7 +214,7 @@ public final class ControlPlaneSimulation {
         cluster.changeMap(change);
       }
     } catch (BrokerException rejection) {
-      world.trace("rejected:", rejection.getMessage());
+      world.trace(rejection);
     }
   }
 }

@@ -20,7 +20,9 @@ import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.admin.PurgeSubjectRequest;
+import org.raftbroker.systemtests.cluster.BrokerProcess;
 import org.raftbroker.systemtests.cluster.ClusterSpec;
+import org.raftbroker.systemtests.cluster.DirectoryTree;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 import org.raftbroker.systemtests.load.Load;
@@ -118,6 +120,24 @@ class DiskFullTest {
       load.awaitAcknowledged(100, TIMEOUT);
       FinalChecks.verify(load, reporter);
     }
+  }
+
+  /** Regression test: the snapshot was resent forever, and no problem was reported. */
+  @Test
+  void replacementDiskThatIsTooSmallWaitsForSpace() throws IOException {
+    LocalCluster cluster = start();
+    publishLarge(cluster.client(1), 160);
+    BrokerProcess node = cluster.node(3);
+    node.kill();
+    DirectoryTree.delete(node.place().dataDirectory());
+    disks.fill(3, 140 * MIB);
+
+    node.start();
+
+    await().atMost(TIMEOUT).until(() -> node.log().contains("the disk of n3 has room for"));
+    assertThat(disks.freeBytes(3)).as("nothing is copied").isGreaterThan(100L * MIB);
+    disks.unfill(3);
+    cluster.awaitAllReplicas();
   }
 
   private LocalCluster start() {
