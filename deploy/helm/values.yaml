@@ -53,6 +53,10 @@ oneMachine: false
 nodeSelector: {}
 tolerations: []
 
+# Reads each node's availability zone from its machine's topology.kubernetes.io/zone label. Disable this if you may not
+# create a ClusterRole; replica placement then ignores zones.
+zoneLookup: true
+
 # An Envoy sidecar accepts clients on port 8443, and adds rate limiting, JSON and gRPC-web (docs/operations/envoy.md).
 # Without it, clients connect to port 9091.
 envoy:

@@ -6,7 +6,7 @@ ENVOY_VARIANTS = {
     "chart-production": lambda: chart(example("helm production file")),
     "overlay-example": lambda: overlay(example("kustomize file")),
     "overlay-production": lambda: overlay(example("kustomize production file")),
-    "overlay-other-namespace": lambda: overlay("{namespace: other, resources: [../deploy/kustomize/embedded]}"),
+    "overlay-other-namespace": lambda: overlay(example("second file")),
     "overlay-global-limits": lambda: overlay(
         "{resources: [../deploy/kustomize/local], components: [../deploy/envoy-global-limits]}"
     ),

@@ -10,12 +10,13 @@ from pathlib import Path
 import kubernetes_validate
 import pytest
 import yaml
-from manifests import CHART, GUIDE, ROOT, chart, example, named, run
+from manifests import CHART, GUIDE, ROOT, chart, example, named, overlay, run
 
 # The schemas are megabytes in size, and would otherwise be read again for each object.
 kubernetes_validate.utils.schema_contents = functools.cache(kubernetes_validate.utils.schema_contents)
 
 KUBERNETES_VERSIONS = ("1.29", "1.37")  # the oldest and the newest supported
+CLUSTER_SCOPED = ("ClusterRole", "ClusterRoleBinding")
 INITIAL_MEMBERS = 3
 FORCED_EXIT_SECONDS = 10  # after shutdown.timeout (docs/operations/cluster.md)
 PROBES = {"startupProbe": "/healthz", "readinessProbe": "/readyz", "livenessProbe": "/healthz"}
@@ -53,8 +54,8 @@ def broker_settings(manifests, pod="broker-0"):
             env |= manifests.one("ConfigMap", source["configMapRef"]["name"]).get("data", {})
     for variable in manifests.broker["env"]:
         if "valueFrom" in variable:
-            assert variable["valueFrom"]["fieldRef"]["fieldPath"] == "metadata.name"
-            env[variable["name"]] = pod
+            fields = {"metadata.name": pod, "spec.nodeName": "m1"}
+            env[variable["name"]] = fields[variable["valueFrom"]["fieldRef"]["fieldPath"]]
         else:
             env[variable["name"]] = re.sub(r"\$\((\w+)\)", lambda m: env.get(m[1], m[0]), variable["value"])
     return show_config(manifests.files["broker.yaml"], **env)
@@ -68,7 +69,7 @@ def test_schemas(manifests):
 
 
 def test_references_resolve(manifests):
-    [namespace] = {o["metadata"]["namespace"] for o in manifests.objects}
+    [namespace] = {o["metadata"]["namespace"] for o in manifests.objects if o["kind"] not in CLUSTER_SCOPED}
     defined = {(o["kind"], o["metadata"]["name"]) for o in manifests.objects}
     defined |= {("Secret", c["spec"]["secretName"]) for c in manifests.all("Certificate")}
     defined |= {("volume", v["name"]) for v in manifests.pod["volumes"]}
@@ -82,7 +83,7 @@ def test_references_resolve(manifests):
     for container in manifests.containers:
         used |= {("ConfigMap", s["configMapRef"]["name"]) for s in container.get("envFrom", []) if "configMapRef" in s}
         used |= {("volume", mount["name"]) for mount in container.get("volumeMounts", [])}
-    for binding in manifests.all("RoleBinding"):
+    for binding in manifests.all("RoleBinding") + manifests.all("ClusterRoleBinding"):
         used |= {(ref["kind"], ref["name"]) for ref in [binding["roleRef"], *binding["subjects"]]}
         assert {subject.get("namespace", namespace) for subject in binding["subjects"]} == {namespace}
     assert used <= defined
@@ -140,6 +141,26 @@ def test_role_matches_documentation(manifests):
     assert manifests.one("Role")["metadata"]["name"] == documented["metadata"]["name"]
     assert rules == documented["rules"]
     assert [name for rule in rules for name in rule.get("resourceNames", [])] == ["broker"]
+
+
+def test_zone_lookup_can_only_get_nodes(manifests):
+    assert manifests.one("ClusterRole")["rules"] == [{"apiGroups": [""], "resources": ["nodes"], "verbs": ["get"]}]
+    variable = named("KUBERNETES_NODE_NAME", manifests.broker["env"])
+    assert variable["valueFrom"]["fieldRef"]["fieldPath"] == "spec.nodeName"
+
+
+def test_zone_lookup_can_be_disabled():
+    component = "{resources: [../deploy/kustomize/local], components: [../deploy/kustomize/components/no-zone-lookup]}"
+    expected = [v for v in chart(example("helm file")).broker["env"] if v["name"] != "KUBERNETES_NODE_NAME"]
+    for manifests in (chart("zoneLookup: false"), overlay(component)):
+        assert not any(manifests.all(kind) for kind in CLUSTER_SCOPED)
+        assert manifests.broker["env"] == expected
+
+
+def test_installations_share_no_cluster_scoped_objects():
+    installations = (overlay(example("kustomize file")), overlay(example("second file")), chart(example("helm file")))
+    for kind in CLUSTER_SCOPED:
+        assert len({manifests.one(kind)["metadata"]["name"] for manifests in installations}) == len(installations)
 
 
 def test_settings_match_pods(manifests):

@@ -110,6 +110,13 @@ def replicas_of_members():
     return {row[1]: int(row[2]) + int(row[3]) for row in rows if row}
 
 
+def has_zones_of_machines():
+    """Returns whether every member has its machine's zone label. Each machine is its own zone."""
+    zones = json.loads(brokerctl("--output json cluster"))["zones"]
+    found = {member: zone["name"] for zone in zones for member in zone["members"]}
+    return found == {name: f"zone-{pod['spec']['nodeName']}" for name, pod in pods().items()}
+
+
 def busiest_node():
     """Returns the pod to which most clients of the application are connected, and its machine."""
 
@@ -189,6 +196,7 @@ def install(installation):
     page("certificates")
     installation.apply(PAGE[f"{installation.tool} file"])
     require("hello" in page("try"), "the message was not fetched")
+    wait_until("every member has its machine's zone", has_zones_of_machines)
     if installation.tool == "helm":
         shell("helm -n raftbroker test broker --logs")
     start_application()

@@ -3,6 +3,8 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: broker
+  # Explicit, so that Kustomize updates the ClusterRoleBinding when an overlay changes the namespace.
+  namespace: {{ quote .Release.Namespace }}
   labels:
     {{- include "raftbroker.labels" . | nindent 4 }}
 # The StatefulSet requests the token explicitly. Other pods that use the account by mistake get no token.

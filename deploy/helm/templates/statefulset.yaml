@@ -168,6 +168,13 @@ spec:
             - {name: BROKER_NODE_RAFT, value: "$(POD_NAME).broker-peers:9191"}
             - {name: BROKER_NODE_HTTP, value: "$(POD_NAME).broker-peers:9391"}
             - {name: BROKER_NODE_GOSSIP, value: "$(POD_NAME).broker-peers:9291"}
+            {{- if .Values.zoneLookup }}
+            # The node reads this machine's zone label, unless node.zone is set.
+            - name: KUBERNETES_NODE_NAME
+              valueFrom:
+                fieldRef:
+                  fieldPath: spec.nodeName
+            {{- end }}
             # For kubectl exec.
             {{- include "raftbroker.brokerctl" . | nindent 12 }}
             # RocksDB unpacks its native library here. The data volume may be mounted noexec, so the library could not

@@ -179,6 +179,10 @@ spec:
             - {name: BROKER_NODE_RAFT, value: "$(POD_NAME).broker-peers:9191"}
             - {name: BROKER_NODE_HTTP, value: "$(POD_NAME).broker-peers:9391"}
             - {name: BROKER_NODE_GOSSIP, value: "$(POD_NAME).broker-peers:9291"}
+            - name: KUBERNETES_NODE_NAME
+              valueFrom:
+                fieldRef:
+                  fieldPath: spec.nodeName
             - {name: BROKERCTL_TLS_CA, value: /etc/raftbroker-tls/ca.crt}
             - {name: BROKERCTL_TLS_CERT, value: /etc/raftbroker-tls/tls.crt}
             - {name: BROKERCTL_TLS_KEY, value: /etc/raftbroker-tls/tls.key}
@@ -268,6 +272,7 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: broker
+  namespace: "raftbroker"
   labels:
     app.kubernetes.io/name: raftbroker
 automountServiceAccountToken: false
@@ -300,6 +305,32 @@ roleRef:
 subjects:
   - kind: ServiceAccount
     name: broker
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: raftbroker-zone-raftbroker
+  labels:
+    app.kubernetes.io/name: raftbroker
+rules:
+  - apiGroups: [""]
+    resources: [nodes]
+    verbs: [get]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: raftbroker-zone-raftbroker
+  labels:
+    app.kubernetes.io/name: raftbroker
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: raftbroker-zone-raftbroker
+subjects:
+  - kind: ServiceAccount
+    name: broker
+    namespace: "raftbroker"
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

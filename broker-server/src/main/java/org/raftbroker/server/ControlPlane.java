@@ -26,11 +26,14 @@ import org.raftbroker.server.cluster.MapWatcher;
 import org.raftbroker.server.cluster.PlacementDriver;
 import org.raftbroker.server.cluster.SplitRecorder;
 import org.raftbroker.server.cluster.UpgradeDriver;
+import org.raftbroker.server.cluster.ZoneRecorder;
 import org.raftbroker.server.config.ClusterConfig;
 import org.raftbroker.server.config.NodeConfig;
 import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.MemberView;
 import org.raftbroker.server.membership.Membership;
+import org.raftbroker.server.membership.kubernetes.KubernetesConfig;
+import org.raftbroker.server.membership.kubernetes.ZoneLabel;
 import org.raftbroker.server.peer.PeerConnections;
 import org.raftbroker.server.restore.RecoveryPlans;
 import org.raftbroker.server.restore.Restore;
@@ -59,6 +62,7 @@ final class ControlPlane {
   private final Restore restore;
   private final NodeCredentials credentials;
   private final ClusterDiscovery discovery;
+  private final ZoneRecorder zone;
   private final ClusterJoin join;
   private final PlacementDriver placement;
   private final UpgradeDriver upgrade;
@@ -123,14 +127,17 @@ final class ControlPlane {
             credentials,
             membership,
             peers);
+    zone =
+        new ZoneRecorder(
+            clusterMember(self), config.node().zone(), zoneLookup(config.kubernetes()), editor);
     join =
         new ClusterJoin(
             disk(listener),
             clusterMember(self)
                 .withProgram(version, FeatureLevel.supported())
                 .withArchive(sharedStorage != null)
-                .withZone(config.node().zone())
                 .withMemoryBytes(Long.getLong(MEMORY_PROPERTY, 0)),
+            zone,
             () -> bootstrapResponse(self),
             discovery,
             editor);
@@ -167,6 +174,12 @@ final class ControlPlane {
             config.cluster().shards(),
             config.cluster().members().stream().map(ControlPlane::clusterMember).toList());
     return empty.withPlacements(Placement.of(empty));
+  }
+
+  private static ZoneRecorder.@Nullable Lookup zoneLookup(KubernetesConfig kubernetes) {
+    return kubernetes.enabled() && !kubernetes.nodeName().isEmpty()
+        ? new ZoneLabel(kubernetes)::read
+        : null;
   }
 
   private static ClusterMember clusterMember(Member member) {
@@ -320,6 +333,7 @@ final class ControlPlane {
     }
     follower.start(maintenance);
     discovery.start(maintenance);
+    zone.start(maintenance);
     join.start(maintenance);
     placement.start(maintenance);
     upgrade.start(maintenance);

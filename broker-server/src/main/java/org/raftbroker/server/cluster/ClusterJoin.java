@@ -44,6 +44,7 @@ public final class ClusterJoin {
 
   private final Disk disk;
   private final ClusterMember self;
+  private final ZoneRecorder zone;
   private final Supplier<BootstrapResponse> ownResponse;
   private final ClusterDiscovery discovery;
   private final MapEditor editor;
@@ -99,11 +100,13 @@ public final class ClusterJoin {
   public ClusterJoin(
       Disk disk,
       ClusterMember self,
+      ZoneRecorder zone,
       Supplier<BootstrapResponse> ownResponse,
       ClusterDiscovery discovery,
       MapEditor editor) {
     this.disk = disk;
     this.self = self;
+    this.zone = zone;
     this.ownResponse = ownResponse;
     this.discovery = discovery;
     this.editor = editor;
@@ -257,7 +260,7 @@ public final class ClusterJoin {
     try {
       disk.belongsTo(
           editor
-              .change(map -> Bootstrap.register(disk.afterRecovery(map), self, disk.clusterId()))
+              .change(map -> withSelf(disk.afterRecovery(map)))
               .get(CHANGE_SECONDS, TimeUnit.SECONDS));
       registered = true;
       waitsFor = null;
@@ -300,5 +303,9 @@ public final class ClusterJoin {
    */
   public CompletableFuture<String> tooOld() {
     return tooOld;
+  }
+
+  private ClusterMap withSelf(ClusterMap map) {
+    return Bootstrap.register(map, self.withZone(zone.zoneIn(map)), disk.clusterId());
   }
 }

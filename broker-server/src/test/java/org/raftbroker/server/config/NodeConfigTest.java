@@ -234,13 +234,20 @@ class NodeConfigTest {
         load(
             SMALLEST.replace("n1", "my-broker-12")
                 + "membership: {provider: serf, kubernetes: {enabled: true}}\n",
-            Map.of("KUBERNETES_SERVICE_HOST", "fd00::1", "KUBERNETES_SERVICE_PORT", "6443"));
+            Map.of(
+                "KUBERNETES_SERVICE_HOST",
+                "fd00::1",
+                "KUBERNETES_SERVICE_PORT",
+                "6443",
+                "KUBERNETES_NODE_NAME",
+                "m1"));
 
     assertThat(config.kubernetes())
         .isEqualTo(
             new KubernetesConfig(
                 true,
                 "https://[fd00::1]:6443",
+                "m1",
                 "my-broker",
                 "app.kubernetes.io/name=raftbroker",
                 Path.of("/var/run/secrets/kubernetes.io/serviceaccount"),

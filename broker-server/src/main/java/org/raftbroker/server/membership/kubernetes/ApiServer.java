@@ -28,13 +28,16 @@ final class ApiServer {
 
   private final String address;
   private final ServiceAccount account;
+  private final String permissions;
 
   // Guarded by this. Replaced when the certificates change, because an HttpClient cannot reload
   // them.
   private @Nullable HttpClient client;
   private String trusted = "";
 
-  ApiServer(String address, ServiceAccount account) {
+  /** Creates a client. {@code permissions} tells the operator what to grant if access is denied. */
+  ApiServer(String address, ServiceAccount account, String permissions) {
+    this.permissions = permissions;
     this.address = address;
     this.account = account;
   }
@@ -58,10 +61,10 @@ final class ApiServer {
     throw new IOException("status " + code + (message.isEmpty() ? "" : ": " + message) + fix(code));
   }
 
-  private static String fix(int code) {
+  private String fix(int code) {
     return switch (code) {
       case 401 -> "; it rejected the service account token";
-      case 403 -> "; grant the service account get and list on pods, and get on the StatefulSet";
+      case 403 -> "; grant the service account " + permissions;
       default -> "";
     };
   }

@@ -16,6 +16,8 @@ import org.raftbroker.config.ConfigSection;
  *     which members are up (jgroups, serf), and {@code node.id} must be the pod name
  * @param api address of the API server, {@code https://host:port}, from the variables
  *     KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT, which every pod has
+ * @param nodeName the Kubernetes node that runs this pod, from the variable KUBERNETES_NODE_NAME;
+ *     if empty, its {@link ZoneLabel} is not read
  * @param statefulSet the StatefulSet whose pods are the nodes: {@code node.id} without its ordinal
  * @param labelSelector selects the pods in the namespace; default {@code
  *     app.kubernetes.io/name=raftbroker}. It must match this node's own pod
@@ -27,6 +29,7 @@ import org.raftbroker.config.ConfigSection;
 public record KubernetesConfig(
     boolean enabled,
     String api,
+    String nodeName,
     String statefulSet,
     String labelSelector,
     Path serviceAccount,
@@ -45,6 +48,7 @@ public record KubernetesConfig(
         new KubernetesConfig(
             yaml.flag("enabled", false),
             api(environment),
+            environment.getOrDefault("KUBERNETES_NODE_NAME", ""),
             Ordinals.statefulSet(nodeId).orElse(""),
             yaml.text("labelSelector", "app.kubernetes.io/name=raftbroker"),
             SERVICE_ACCOUNT,

@@ -65,7 +65,8 @@ public final class KubernetesSource implements MemberSource {
     this.self = self;
     this.nanoTime = nanoTime;
     this.account = new ServiceAccount(config.serviceAccount());
-    this.api = new ApiServer(config.api(), account);
+    this.api =
+        new ApiServer(config.api(), account, "get and list on pods, and get on the StatefulSet");
     this.departures = new Departures(config.statefulSet(), config.goneAfter(), this::exists);
   }
 

@@ -64,6 +64,21 @@ class KubernetesSourceTest {
     api.close();
   }
 
+  @Test
+  void distinguishesAMissingZoneLabelFromAFailedLookup() throws Exception {
+    ZoneLabel label = new ZoneLabel(api.config("b", GONE_AFTER));
+    assertThatThrownBy(label::read).hasMessageContaining("node m1 (not found");
+
+    api.node("");
+    assertThat(label.read()).isEmpty();
+
+    api.node("\"topology.kubernetes.io/zone\":\"east\"");
+    assertThat(label.read()).isEqualTo("east");
+
+    api.outage(true);
+    assertThatThrownBy(label::read).hasMessageContaining("status 503");
+  }
+
   private static Member member(int ordinal) {
     Address address = new Address("10.0.0." + ordinal, 9091);
     return new Member("b-" + ordinal, address, address, address);

@@ -114,6 +114,7 @@ final class SmallApiServer implements AutoCloseable {
     return new KubernetesConfig(
         true,
         "https://127.0.0.1:" + server.getAddress().getPort(),
+        "m1",
         statefulSet,
         "app=broker",
         directory,
@@ -131,6 +132,10 @@ final class SmallApiServer implements AutoCloseable {
   /** Removes the pod's label: the pod still exists, but the label selector does not find it. */
   synchronized void unlabel(String name) {
     unselected.add(PODS + "/" + name);
+  }
+
+  synchronized void node(String labels) {
+    objectByPath.put("/api/v1/nodes/m1", "{\"metadata\":{\"labels\":{%s}}}".formatted(labels));
   }
 
   void deletePod(String name) {
