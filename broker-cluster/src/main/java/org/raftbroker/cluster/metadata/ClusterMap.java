@@ -283,6 +283,13 @@ public final class ClusterMap {
             .setBackupMillis(Math.max(backupMillis(), earlier.backupMillis()))
             .setArchiveId(earlier.archiveId())
             .setOriginId(earlier.originId().isEmpty() ? earlier.id() : earlier.originId());
+    for (var member : next.getMembersBuilderList()) {
+      ClusterMember before = earlier.member(member.getId());
+      // A restore onto empty nodes, which has no cluster ID yet, may be at another site.
+      if (before != null && !id().isEmpty()) {
+        member.setZone(before.zone());
+      }
+    }
     return new ClusterMap(next.build()).withLevels(earlier.levels.recovered());
   }
 

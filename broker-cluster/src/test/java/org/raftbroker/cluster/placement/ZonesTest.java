@@ -13,6 +13,17 @@ import org.raftbroker.cluster.metadata.Levels;
 
 class ZonesTest {
   @Test
+  void forcedRecoveryKeepsZonesButARestoreDoesNot() {
+    ClusterMember member = new ClusterMember("n1", "", "", "", "", ClusterMember.State.ACTIVE);
+    ClusterMap restored = ClusterMap.of(3, 1, List.of(member));
+    ClusterMap earlier = restored.withMember(member.withZone("a"));
+
+    assertThat(restored.withId("forced").inheriting(earlier).members())
+        .isEqualTo(earlier.members());
+    assertThat(restored.inheriting(earlier).members()).isEqualTo(restored.members());
+  }
+
+  @Test
   void drainKeepsOneReplicaPerZone() {
     ClusterMap map = rebalanced(ClusterChange.drain(cluster(3, 4, "aabbcc"), "n4"));
 
