@@ -4,7 +4,7 @@ import java.io.IOException;
 import picocli.CommandLine.Option;
 
 /**
- * Confirms an irreversible change. An interactive user types the resource name; a script passes
+ * Confirms a destructive change. An interactive user types the resource name; a script passes
  * --yes.
  */
 public final class Confirmation {
@@ -20,7 +20,7 @@ public final class Confirmation {
   public boolean needed(Terminal terminal) {
     if (!yes && !terminal.interactive()) {
       throw Failure.usage(
-          "this operation cannot be undone and requires confirmation, but no terminal is attached; add --yes to confirm");
+          "this operation requires confirmation, but no terminal is attached; add --yes to confirm");
     }
     return !yes;
   }

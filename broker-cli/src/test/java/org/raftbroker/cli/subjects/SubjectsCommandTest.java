@@ -510,7 +510,7 @@ class SubjectsCommandTest {
 
     assertThat(run.exitCode()).isEqualTo(ExitCode.USAGE);
     assertThat(run.err())
-        .startsWith("error: USAGE this operation cannot be undone")
+        .startsWith("error: USAGE this operation requires confirmation")
         .contains("add --yes");
     assertThat(broker.calls()).isZero();
   }
