@@ -133,7 +133,7 @@ public final class BrokerNode {
    * Runs the periodic checks. Each check has its own thread, because it may block on disk or
    * network I/O.
    */
-  private final Scheduler maintenance = scheduler.fork("maintenance", 11);
+  private final Scheduler maintenance = scheduler.fork("maintenance", 12);
 
   private final Int32Limit int32Limit = new Int32Limit();
   private final CatchUp catchUp;
@@ -286,7 +286,7 @@ public final class BrokerNode {
             new AdminService.Build(cluster.name(), version, Instant.now()),
             membership,
             ratis.shards(),
-            new ClusterAdmin(map, controlPlane.editor()),
+            new ClusterAdmin(map, controlPlane.editor(), peers),
             new AccessAdmin(security.policy, peers),
             new BackupAdmin(ratis.backups(), controlPlane.editor(), clock),
             new StorageAdmin(ratis.shards(), sharedStorage),

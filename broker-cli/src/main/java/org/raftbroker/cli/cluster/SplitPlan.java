@@ -9,8 +9,6 @@ import org.raftbroker.cli.framework.ExitCode;
 import org.raftbroker.cli.framework.Failure;
 import org.raftbroker.cli.framework.Quantity;
 import org.raftbroker.proto.admin.ClusterDescription;
-import org.raftbroker.proto.admin.NodeDescription;
-import org.raftbroker.proto.admin.Replica;
 
 /**
  * Checks the preconditions and tracks the progress of doubling the shard count. Has no side
@@ -62,23 +60,6 @@ record SplitPlan(int shards) implements MoveGoal {
     }
     for (ShardReplicas shard : view.shards()) {
       unhealthy(shard).ifPresent(obstacles::add);
-    }
-    for (ClusterView.MemberView member : view.members()) {
-      NodeDescription node = member.description();
-      // A split needs free space equal to the store's size, because each of the two resulting
-      // shards rewrites its part of the store's files.
-      long needed =
-          node == null
-              ? 0
-              : node.getReplicasList().stream().mapToLong(Replica::getStoreBytes).sum();
-      if (node != null && node.getSpareDiskBytes() < needed) {
-        obstacles.add(
-            "%s has %s free beyond its reserve, but needs the size of its stores, %s; enlarge its disk, or remove messages"
-                .formatted(
-                    node.getNodeId(),
-                    Quantity.size(node.getSpareDiskBytes()),
-                    Quantity.size(needed)));
-      }
     }
     return obstacles;
   }

@@ -14,7 +14,6 @@ import org.raftbroker.proto.admin.Replica;
 import org.raftbroker.proto.admin.ShardPlacement;
 
 class SplitPlanTest {
-  private static final long GIB = 1L << 30;
 
   private final ClusterDescription.Builder map =
       ClusterDescription.newBuilder()
@@ -31,17 +30,13 @@ class SplitPlanTest {
   }
 
   @Test
-  void reportsEveryFailedPrecondition() {
-    n1.setSpareDiskBytes(GIB);
+  void rejectsAnUnhealthyReplica() {
     n2.getReplicasBuilder(0).setProblem("the disk hangs");
 
     assertThatThrownBy(() -> SplitPlan.of(view(), null))
         .isInstanceOfSatisfying(
             Failure.class,
-            failure ->
-                assertThat(failure.text())
-                    .contains(
-                        "shard 0 has no healthy replica on n2", "n1 has 1.0 GiB free", "2.0 GiB"));
+            failure -> assertThat(failure.text()).contains("shard 0 has no healthy replica on n2"));
   }
 
   @Test
@@ -94,8 +89,7 @@ class SplitPlanTest {
   private static NodeDescription.Builder node(String id, Replica.Role role) {
     return NodeDescription.newBuilder()
         .setNodeId(id)
-        .setSpareDiskBytes(3 * GIB)
-        .addReplicas(Replica.newBuilder().setRole(role).setStoreBytes(2 * GIB));
+        .addReplicas(Replica.newBuilder().setRole(role));
   }
 
   private ClusterView view() {

@@ -20,7 +20,9 @@ public final class ClusterChange {
 
   /** Moves all replicas off a member, which remains in the cluster. */
   public static ClusterMap drain(ClusterMap map, String memberId) {
-    return decommission(map, memberId, State.DRAINING, "drained");
+    ClusterMap drained = decommission(map, memberId, State.DRAINING, "drained");
+    MemoryCapacity.require(rebalanced(map), rebalanced(drained), Reason.MOVE_REFUSED);
+    return drained;
   }
 
   /** Makes a drained or leaving member eligible to host replicas again. */
@@ -28,7 +30,10 @@ public final class ClusterChange {
     return map.withMember(known(map, memberId).withState(State.ACTIVE));
   }
 
-  /** Moves all replicas away from a member, and then removes it from the cluster. */
+  /**
+   * Moves all replicas away from a member, and then removes it from the cluster. Does not check
+   * capacity, because it must always be possible to remove a dead member.
+   */
   public static ClusterMap remove(ClusterMap map, String memberId) {
     return decommission(map, memberId, State.LEAVING, "removed");
   }
@@ -59,6 +64,7 @@ public final class ClusterChange {
           "the move would distribute replicas unevenly across members or zones, and"
               + " rebalancing would immediately undo it; pause rebalancing first");
     }
+    MemoryCapacity.require(map, moved, Reason.MOVE_REFUSED);
     return moved;
   }
 
@@ -91,7 +97,7 @@ public final class ClusterChange {
     // New shards start on their parents' members, and are rebalanced only afterwards.
     ClusterMap split = map.withShards(new Layout(first, shards));
     MemoryCapacity.require(map, split, Reason.SPLIT_REFUSED);
-    MemoryCapacity.require(map, split.withPlacements(Placement.of(split)), Reason.SPLIT_REFUSED);
+    MemoryCapacity.require(map, rebalanced(split), Reason.SPLIT_REFUSED);
     return map.withTargetShards(shards);
   }
 
@@ -115,10 +121,13 @@ public final class ClusterChange {
       if (map.targetShards() > map.placements().size()) {
         throw rejected("a split is in progress; raise the replication factor when it has finished");
       }
-      MemoryCapacity.require(
-          map, changed.withPlacements(Placement.of(changed)), Reason.MOVE_REFUSED);
+      MemoryCapacity.require(map, rebalanced(changed), Reason.MOVE_REFUSED);
     }
     return changed;
+  }
+
+  private static ClusterMap rebalanced(ClusterMap map) {
+    return map.withPlacements(Placement.of(map));
   }
 
   private static void requireLevel(ClusterMap map, int level) {

@@ -1,9 +1,11 @@
 package org.raftbroker.cluster.placement;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.util.List;
+import java.util.Map;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.raftbroker.cluster.metadata.ClusterMap;
@@ -48,6 +50,38 @@ class ClusterChangeTest {
   void overloadedClusterCanLowerItsReplicationFactor() {
     assertThat(Placement.of(ClusterChange.setReplicas(cluster(3, 64, 768), 1)))
         .allMatch(placement -> placement.size() == 1);
+  }
+
+  @Test
+  void memoryLimitsADrainButNotARemoval() {
+    ClusterMap map = cluster(4, 12, 768);
+
+    assertThatThrownBy(() -> ClusterChange.drain(map, "n4"))
+        .hasMessageContaining("n1 would need 798 MiB for 12 replicas");
+    assertThat(ClusterChange.remove(map, "n4").activeMembers()).hasSize(3);
+    assertThat(ClusterChange.drain(cluster(4, 12, 798), "n4").activeMembers()).hasSize(3);
+  }
+
+  @Test
+  void rejectsAMoveThatExceedsTheDestinationsMemory() {
+    ClusterMap map = cluster(6, 20, 768).withPaused(true);
+
+    assertThatThrownBy(() -> ClusterChange.move(map, 0, "n1", "n4"))
+        .hasMessageContaining("n4 would need 783 MiB for 11 replicas");
+  }
+
+  @Test
+  void onlyANewSplitNeedsDiskSpaceOnEveryMemberWithReplicas() {
+    ClusterMap map = cluster(4, 1, 768);
+    ClusterMap split = ClusterChange.split(map, 1, 2);
+    var disks = Map.of("n1", new DiskCapacity(2 << 20, 1 << 20), "n2", new DiskCapacity(5, 5));
+
+    assertThatThrownBy(() -> DiskCapacity.requireForSplit(map, split, disks))
+        .hasMessageContainingAll("n1 has 1 MiB free", "2 MiB", "n3 did not report")
+        .hasMessageNotContainingAny("n2", "n4");
+    assertThatCode(
+            () -> DiskCapacity.requireForSplit(split, ClusterChange.split(split, 1, 2), disks))
+        .doesNotThrowAnyException();
   }
 
   private static ClusterMap cluster(int members, int shards, long memoryMib) {

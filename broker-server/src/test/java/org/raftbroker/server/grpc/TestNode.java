@@ -162,7 +162,7 @@ public final class TestNode implements AutoCloseable {
                 new AdminService.Build("test", "0.0", Instant.EPOCH),
                 membership,
                 shards,
-                new ClusterAdmin(map, editor),
+                new ClusterAdmin(map, editor, peers),
                 new AccessAdmin(policy, peers),
                 new BackupAdmin(new NoReplicas(), editor, clock),
                 new StorageAdmin(shards, null),

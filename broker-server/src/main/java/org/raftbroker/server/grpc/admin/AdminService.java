@@ -21,7 +21,6 @@ import org.raftbroker.message.Reason;
 import org.raftbroker.proto.admin.Action;
 import org.raftbroker.proto.admin.Activity;
 import org.raftbroker.proto.admin.AdminGrpc;
-import org.raftbroker.proto.admin.DescribeNodeRequest;
 import org.raftbroker.proto.admin.ListSubscriptionsRequest;
 import org.raftbroker.proto.admin.ListSubscriptionsResponse;
 import org.raftbroker.proto.admin.Member.State;
@@ -69,7 +68,9 @@ public record AdminService(
       LimitsConfig limits, EventLoops loops, RequestObserver observer) {
     ServiceBinding nodes =
         new ServiceBinding(AdminGrpc.getServiceDescriptor(), limits, loops, observer)
-            .unary(AdminGrpc.getDescribeNodeMethod(), requiring(Action.MONITOR, this::describe))
+            .unary(
+                AdminGrpc.getDescribeNodeMethod(),
+                requiring(Action.MONITOR, request -> CompletableFuture.completedFuture(describe())))
             .audited(
                 AdminGrpc.getTransferLeadershipMethod(),
                 requiring(Action.ADMINISTER, this::transferLeadership))
@@ -82,11 +83,13 @@ public record AdminService(
                 .bindTo(
                     new SubjectAdmin(shards, quotas)
                         .bindTo(
-                            access.bindTo(cluster.bindTo(backups.bindTo(storage.bindTo(nodes)))))))
+                            access.bindTo(
+                                cluster.bindTo(
+                                    backups.bindTo(storage.bindTo(nodes)), this::describe)))))
         .build();
   }
 
-  private CompletableFuture<NodeDescription> describe(DescribeNodeRequest request) {
+  private NodeDescription describe() {
     NodeHealth now = health.get();
     NodeDescription.Builder node =
         NodeDescription.newBuilder()
@@ -124,7 +127,7 @@ public record AdminService(
     if (node.getReplicasCount() == 0) {
       node.setNoReplicaReason(cluster.noReplicaReason(node.getNodeId()));
     }
-    return CompletableFuture.completedFuture(node.build());
+    return node.build();
   }
 
   private CompletableFuture<TransferLeadershipResponse> transferLeadership(

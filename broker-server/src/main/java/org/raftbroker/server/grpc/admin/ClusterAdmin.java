@@ -2,10 +2,18 @@ package org.raftbroker.server.grpc.admin;
 
 import static org.raftbroker.server.grpc.call.UnaryHandler.Method.requiring;
 
+import io.grpc.CallOptions;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
 import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.cluster.metadata.ClusterMember;
 import org.raftbroker.cluster.placement.ClusterChange;
+import org.raftbroker.cluster.placement.DiskCapacity;
 import org.raftbroker.cluster.placement.EmptyMember;
 import org.raftbroker.cluster.placement.Rebalance;
 import org.raftbroker.cluster.placement.Zones;
@@ -16,22 +24,34 @@ import org.raftbroker.proto.admin.Action;
 import org.raftbroker.proto.admin.AdminGrpc;
 import org.raftbroker.proto.admin.ChangeClusterRequest;
 import org.raftbroker.proto.admin.ClusterDescription;
+import org.raftbroker.proto.admin.DescribeNodeRequest;
 import org.raftbroker.proto.admin.MoveReplica;
+import org.raftbroker.proto.admin.NodeDescription;
+import org.raftbroker.proto.admin.Replica;
 import org.raftbroker.proto.admin.ShardPlacement;
 import org.raftbroker.server.cluster.CurrentMap;
 import org.raftbroker.server.cluster.MapEditor;
 import org.raftbroker.server.grpc.call.ServiceBinding;
+import org.raftbroker.server.peer.PeerConnections;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Administration of members, placement, splits and upgrades. Runs on event loops and never blocks.
  */
-public record ClusterAdmin(CurrentMap current, MapEditor editor) {
-  ServiceBinding bindTo(ServiceBinding admin) {
+public record ClusterAdmin(CurrentMap current, MapEditor editor, PeerConnections peers) {
+  private static final Logger log = LoggerFactory.getLogger(ClusterAdmin.class);
+
+  private static final Duration DESCRIBE_TIMEOUT = Duration.ofSeconds(3);
+
+  ServiceBinding bindTo(ServiceBinding admin, Supplier<NodeDescription> self) {
     return admin
         .unary(
             AdminGrpc.getDescribeClusterMethod(),
             requiring(Action.MONITOR, request -> CompletableFuture.completedFuture(description())))
-        .audited(AdminGrpc.getChangeClusterMethod(), requiring(Action.ADMINISTER, this::change));
+        .audited(
+            AdminGrpc.getChangeClusterMethod(),
+            requiring(Action.ADMINISTER, request -> change(request, self)));
   }
 
   /** Explains why a member has no replicas. */
@@ -41,11 +61,48 @@ public record ClusterAdmin(CurrentMap current, MapEditor editor) {
         : "it does not know the cluster map yet";
   }
 
-  private CompletableFuture<ClusterDescription> change(ChangeClusterRequest request) {
-    return editor.change(map -> changed(map, request)).thenApply(changed -> description());
+  private CompletableFuture<ClusterDescription> change(
+      ChangeClusterRequest request, Supplier<NodeDescription> self) {
+    CompletableFuture<Map<String, DiskCapacity>> measured =
+        request.hasSplit() ? disks(self.get()) : CompletableFuture.completedFuture(Map.of());
+    return measured
+        .thenCompose(disks -> editor.change(map -> changed(map, request, disks)))
+        .thenApply(changed -> description());
   }
 
-  private ClusterMap changed(ClusterMap map, ChangeClusterRequest request) {
+  /** Returns the disk capacity of each member that responds. */
+  private CompletableFuture<Map<String, DiskCapacity>> disks(NodeDescription self) {
+    Map<String, DiskCapacity> disks = new ConcurrentHashMap<>(Map.of(self.getNodeId(), disk(self)));
+    CallOptions options =
+        CallOptions.DEFAULT.withWaitForReady().withDeadlineAfter(DESCRIBE_TIMEOUT);
+    List<CompletableFuture<?>> calls = new ArrayList<>();
+    for (String id : peers.peers()) {
+      calls.add(
+          peers
+              .ask(
+                  id,
+                  AdminGrpc.getDescribeNodeMethod(),
+                  DescribeNodeRequest.getDefaultInstance(),
+                  options)
+              .thenAccept(node -> disks.put(id, disk(node)))
+              .exceptionally(
+                  e -> {
+                    log.atDebug().setCause(e).addKeyValue("member", id).log("no response");
+                    return null;
+                  }));
+    }
+    return CompletableFuture.allOf(calls.toArray(CompletableFuture<?>[]::new))
+        .thenApply(done -> disks);
+  }
+
+  private static DiskCapacity disk(NodeDescription node) {
+    return new DiskCapacity(
+        node.getReplicasList().stream().mapToLong(Replica::getStoreBytes).sum(),
+        node.getSpareDiskBytes());
+  }
+
+  private ClusterMap changed(
+      ClusterMap map, ChangeClusterRequest request, Map<String, DiskCapacity> disks) {
     return switch (request.getChangeCase()) {
       case DRAIN -> ClusterChange.drain(map, request.getDrain());
       case ACTIVATE -> ClusterChange.activate(map, request.getActivate());
@@ -57,7 +114,11 @@ public record ClusterAdmin(CurrentMap current, MapEditor editor) {
       }
       case PAUSE -> map.withPaused(request.getPause());
       case FINALIZE -> request.getFinalize() ? Upgrade.finalized(map) : map;
-      case SPLIT -> ClusterChange.split(map, current.first().count(), request.getSplit());
+      case SPLIT -> {
+        ClusterMap split = ClusterChange.split(map, current.first().count(), request.getSplit());
+        DiskCapacity.requireForSplit(map, split, disks);
+        yield split;
+      }
       case REPLICAS -> ClusterChange.setReplicas(map, request.getReplicas());
       case CHANGE_NOT_SET ->
           throw new BrokerException(

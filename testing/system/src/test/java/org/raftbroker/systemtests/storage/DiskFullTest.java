@@ -18,6 +18,7 @@ import org.junit.jupiter.api.TestReporter;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.proto.PublishRequest;
+import org.raftbroker.proto.admin.ChangeClusterRequest;
 import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.admin.PurgeSubjectRequest;
 import org.raftbroker.systemtests.cluster.BrokerProcess;
@@ -65,6 +66,9 @@ class DiskFullTest {
       assertThat(rejection.hasRetryInfo()).isTrue();
       assertThat(cluster.node(n).httpStatus("/readyz")).isEqualTo(200);
     }
+    var split = ChangeClusterRequest.newBuilder().setSplit(2).build();
+    assertThat(Rejection.of(() -> cluster.client(1).admin(TIMEOUT).changeCluster(split)).message())
+        .contains("n1 has", "n2 has", "n3 has", "needs the size of its stores");
     try (Receiver worker = new Receiver(cluster.client(2), "jobs", 1)) {
       assertThat(worker.settle(cluster.client(3), worker.next(), ACK)).isEmpty();
     }
