@@ -45,6 +45,7 @@ public final class ControlPlaneSimulation {
     LOST_INITIAL_DISKS,
     SLOW_DISK,
     FULL_DISK,
+    SMALL_DISK,
     CORRUPTION,
     WRITE_FAILURE,
     CLOCK_JUMP,
@@ -82,6 +83,7 @@ public final class ControlPlaneSimulation {
       inject(world.anyOf(events), world.anyOf(cluster.nodes));
     }
     world.run(MAX_FAULT);
+    cluster.nodes.forEach(node -> node.freeBytes = ModelNode.AMPLE_BYTES);
     cluster.nodes.stream()
         .filter(node -> node.supportedLevel < FeatureLevel.supported())
         .forEach(this::upgrade);
@@ -139,9 +141,8 @@ public final class ControlPlaneSimulation {
               () -> node.diskMillis = world.chance(0.5) ? 500 : ModelNode.STALL_MILLIS,
               () -> node.diskMillis = 0);
       case FULL_DISK ->
-          temporarily(
-              () -> node.freeBytes = world.chance(0.5) ? 0 : ModelReplica.BYTES / 2,
-              () -> node.freeBytes = ModelNode.AMPLE_BYTES);
+          temporarily(() -> node.freeBytes = 0, () -> node.freeBytes = ModelNode.AMPLE_BYTES);
+      case SMALL_DISK -> node.freeBytes = ModelReplica.BYTES / 2;
       case CORRUPTION -> corrupt(node.replica(shard));
       case WRITE_FAILURE -> node.replica(shard).fail();
       case CLOCK_JUMP -> jumpClocks(world.chance(0.5) ? List.of(node) : cluster.nodes);
