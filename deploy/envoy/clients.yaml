@@ -230,7 +230,7 @@ resources:
                       # Streams may run indefinitely.
                       - name: streams
                         match:
-                          safe_regex: {regex: /broker\.Broker/(Subscribe|SubscribeBatches|PublishStream|Consume|Receive)}
+                          safe_regex: {regex: /broker\.Broker/(Subscribe|SubscribeBatches|PublishStream|Consume|Receive|Pull)}
                           headers: *grpc
                         route:
                           cluster: nodes

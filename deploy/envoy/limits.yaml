@@ -57,7 +57,7 @@ resources:
           token_bucket: &settle {tokens_per_fill: 1000, fill_interval: 1s, max_tokens: 2000}
         - entries: [{key: method, value: /broker.Broker/Settle}, *no-certificate, *address]
           token_bucket: *settle
-        # Broadcast, IncIdx, Consume, Receive, health, reflection and unknown methods, counted together.
+        # Broadcast, IncIdx, Consume, Receive, Pull, health, reflection and unknown methods, counted together.
         - entries: [{key: method, value: other}, *certificate]
           token_bucket: &other {tokens_per_fill: 200, fill_interval: 1s, max_tokens: 400}
         - entries: [{key: method, value: other}, *no-certificate, *address]

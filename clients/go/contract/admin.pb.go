@@ -2560,7 +2560,7 @@ type GroupSettings struct {
 	// 1 to 16 subjects or patterns, such as "orders.>". Cannot be changed.
 	Subjects []string `protobuf:"bytes,1,rep,name=subjects,proto3" json:"subjects,omitempty"`
 	// If true, several workers may process messages of one subject concurrently, in any order. Delivery from a subject
-	// pauses while 1,024 of its messages are leased, delayed or awaiting a retry. Default false. Cannot be changed.
+	// pauses while 1,024 of its messages are in flight. Default false. Cannot be changed.
 	Unordered *bool `protobuf:"varint,2,opt,name=unordered,proto3,oneof" json:"unordered,omitempty"`
 	// The maximum number of a subject's messages per batch: 1 to 1,000; default 1. Larger batches increase the throughput
 	// of a single subject.
@@ -2816,7 +2816,21 @@ type GroupDescription struct {
 	Settled int64 `protobuf:"varint,12,opt,name=settled,proto3" json:"settled,omitempty"`
 	// The number of messages removed by a purge, a limit or expiration before they were settled, since the group was
 	// created.
-	Removed       int64 `protobuf:"varint,13,opt,name=removed,proto3" json:"removed,omitempty"`
+	Removed int64 `protobuf:"varint,13,opt,name=removed,proto3" json:"removed,omitempty"`
+	// The number of messages that are waiting only for a worker. The backlog is the sum of ready, delayed, retrying,
+	// blocked and in_flight. These counts are measured like oldest_age_millis. A delayed message that follows ready
+	// messages of its subject may count as ready until delivery reaches it.
+	Ready int64 `protobuf:"varint,14,opt,name=ready,proto3" json:"ready,omitempty"`
+	// The number of messages that are waiting for their delivery time.
+	Delayed int64 `protobuf:"varint,15,opt,name=delayed,proto3" json:"delayed,omitempty"`
+	// The number of failed messages that are waiting for their next attempt.
+	Retrying int64 `protobuf:"varint,16,opt,name=retrying,proto3" json:"retrying,omitempty"`
+	// In an ordered group, the number of messages behind a delayed or retrying message, or on a stopped subject.
+	Blocked int64 `protobuf:"varint,17,opt,name=blocked,proto3" json:"blocked,omitempty"`
+	// True if these counts are extrapolated from a sample, which happens above 1,000 subjects per shard.
+	Estimated bool `protobuf:"varint,18,opt,name=estimated,proto3" json:"estimated,omitempty"`
+	// The limit that currently holds back messages, as the name of a broker.GroupStatus.Limit value; empty if none does.
+	LimitedBy     string `protobuf:"bytes,19,opt,name=limited_by,json=limitedBy,proto3" json:"limited_by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2940,6 +2954,48 @@ func (x *GroupDescription) GetRemoved() int64 {
 		return x.Removed
 	}
 	return 0
+}
+
+func (x *GroupDescription) GetReady() int64 {
+	if x != nil {
+		return x.Ready
+	}
+	return 0
+}
+
+func (x *GroupDescription) GetDelayed() int64 {
+	if x != nil {
+		return x.Delayed
+	}
+	return 0
+}
+
+func (x *GroupDescription) GetRetrying() int64 {
+	if x != nil {
+		return x.Retrying
+	}
+	return 0
+}
+
+func (x *GroupDescription) GetBlocked() int64 {
+	if x != nil {
+		return x.Blocked
+	}
+	return 0
+}
+
+func (x *GroupDescription) GetEstimated() bool {
+	if x != nil {
+		return x.Estimated
+	}
+	return false
+}
+
+func (x *GroupDescription) GetLimitedBy() string {
+	if x != nil {
+		return x.LimitedBy
+	}
+	return ""
 }
 
 type ListWorkersRequest struct {
@@ -6902,7 +6958,7 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\x03now\x18\x02 \x01(\bH\x00R\x03now\x12!\n" +
 	"\vtime_millis\x18\x03 \x01(\x03H\x00R\n" +
 	"timeMillisB\a\n" +
-	"\x05start\"\xcf\x03\n" +
+	"\x05start\"\xf2\x04\n" +
 	"\x10GroupDescription\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x127\n" +
 	"\bsettings\x18\x02 \x01(\v2\x1b.broker.admin.GroupSettingsR\bsettings\x12*\n" +
@@ -6917,7 +6973,14 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	" \x01(\x03R\vdeadLetters\x12\x18\n" +
 	"\aworkers\x18\v \x01(\x05R\aworkers\x12\x18\n" +
 	"\asettled\x18\f \x01(\x03R\asettled\x12\x18\n" +
-	"\aremoved\x18\r \x01(\x03R\aremoved\"*\n" +
+	"\aremoved\x18\r \x01(\x03R\aremoved\x12\x14\n" +
+	"\x05ready\x18\x0e \x01(\x03R\x05ready\x12\x18\n" +
+	"\adelayed\x18\x0f \x01(\x03R\adelayed\x12\x1a\n" +
+	"\bretrying\x18\x10 \x01(\x03R\bretrying\x12\x18\n" +
+	"\ablocked\x18\x11 \x01(\x03R\ablocked\x12\x1c\n" +
+	"\testimated\x18\x12 \x01(\bR\testimated\x12\x1d\n" +
+	"\n" +
+	"limited_by\x18\x13 \x01(\tR\tlimitedBy\"*\n" +
 	"\x12ListWorkersRequest\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\tR\x05group\"P\n" +
 	"\x13ListWorkersResponse\x129\n" +

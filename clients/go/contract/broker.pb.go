@@ -190,7 +190,67 @@ func (x GroupStatus_Idle) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use GroupStatus_Idle.Descriptor instead.
 func (GroupStatus_Idle) EnumDescriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{26, 0}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{28, 0}
+}
+
+// A broker limit that holds back ready messages. If shards report different limits, the highest value applies.
+type GroupStatus_Limit int32
+
+const (
+	GroupStatus_LIMIT_UNSPECIFIED GroupStatus_Limit = 0
+	// A subject of an unordered group has 1,024 messages in flight. Use more subjects.
+	GroupStatus_SUBJECT_IN_FLIGHT GroupStatus_Limit = 1
+	// Delivery is waiting for reads from Cassandra.
+	GroupStatus_ARCHIVE_READS GroupStatus_Limit = 2
+	// Settlements arrive faster than the Raft log commits them.
+	GroupStatus_LOG_THROUGHPUT GroupStatus_Limit = 3
+	// The group has used its share of the leader's heap. Hold fewer messages, or give the nodes more memory.
+	GroupStatus_LEADER_MEMORY GroupStatus_Limit = 4
+)
+
+// Enum value maps for GroupStatus_Limit.
+var (
+	GroupStatus_Limit_name = map[int32]string{
+		0: "LIMIT_UNSPECIFIED",
+		1: "SUBJECT_IN_FLIGHT",
+		2: "ARCHIVE_READS",
+		3: "LOG_THROUGHPUT",
+		4: "LEADER_MEMORY",
+	}
+	GroupStatus_Limit_value = map[string]int32{
+		"LIMIT_UNSPECIFIED": 0,
+		"SUBJECT_IN_FLIGHT": 1,
+		"ARCHIVE_READS":     2,
+		"LOG_THROUGHPUT":    3,
+		"LEADER_MEMORY":     4,
+	}
+)
+
+func (x GroupStatus_Limit) Enum() *GroupStatus_Limit {
+	p := new(GroupStatus_Limit)
+	*p = x
+	return p
+}
+
+func (x GroupStatus_Limit) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (GroupStatus_Limit) Descriptor() protoreflect.EnumDescriptor {
+	return file_raftbroker_broker_proto_enumTypes[2].Descriptor()
+}
+
+func (GroupStatus_Limit) Type() protoreflect.EnumType {
+	return &file_raftbroker_broker_proto_enumTypes[2]
+}
+
+func (x GroupStatus_Limit) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use GroupStatus_Limit.Descriptor instead.
+func (GroupStatus_Limit) EnumDescriptor() ([]byte, []int) {
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{28, 1}
 }
 
 type PublishRequest struct {
@@ -1655,7 +1715,7 @@ type Lease struct {
 	Subject string                 `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
 	Id      int64                  `protobuf:"varint,2,opt,name=id,proto3" json:"id,omitempty"`
 	// The delivery attempt, starting at 1. Incremented by RETRY, and when the lease expires while its worker holds no
-	// other message. Not incremented by RELEASE or by a broker failure.
+	// other message or used Pull. Not incremented by RELEASE or by a broker failure.
 	Attempt int32 `protobuf:"varint,3,opt,name=attempt,proto3" json:"attempt,omitempty"`
 	// Identifies the batch.
 	Token         uint64 `protobuf:"fixed64,4,opt,name=token,proto3" json:"token,omitempty"`
@@ -1801,6 +1861,142 @@ func (x *Settlement) GetLeaseMillis() int64 {
 	return 0
 }
 
+// A request for messages of a consumer group.
+type PullRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Group string                 `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
+	// The maximum number of messages: 1 to 10,000; 0 means 1. An ordered group returns at most one message per subject.
+	MaxMessages int32 `protobuf:"varint,2,opt,name=max_messages,json=maxMessages,proto3" json:"max_messages,omitempty"`
+	// How long to wait if no message is available: at most one hour. The call's deadline should be a few seconds longer.
+	WaitMillis int64 `protobuf:"varint,3,opt,name=wait_millis,json=waitMillis,proto3" json:"wait_millis,omitempty"`
+	// The lease duration: 1 s to 366 days. 0 means the group's lease_millis.
+	LeaseMillis int64 `protobuf:"varint,4,opt,name=lease_millis,json=leaseMillis,proto3" json:"lease_millis,omitempty"`
+	// A human-readable worker name; see Worker.name.
+	Worker        string `protobuf:"bytes,5,opt,name=worker,proto3" json:"worker,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PullRequest) Reset() {
+	*x = PullRequest{}
+	mi := &file_raftbroker_broker_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PullRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PullRequest) ProtoMessage() {}
+
+func (x *PullRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_raftbroker_broker_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PullRequest.ProtoReflect.Descriptor instead.
+func (*PullRequest) Descriptor() ([]byte, []int) {
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *PullRequest) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *PullRequest) GetMaxMessages() int32 {
+	if x != nil {
+		return x.MaxMessages
+	}
+	return 0
+}
+
+func (x *PullRequest) GetWaitMillis() int64 {
+	if x != nil {
+		return x.WaitMillis
+	}
+	return 0
+}
+
+func (x *PullRequest) GetLeaseMillis() int64 {
+	if x != nil {
+		return x.LeaseMillis
+	}
+	return 0
+}
+
+func (x *PullRequest) GetWorker() string {
+	if x != nil {
+		return x.Worker
+	}
+	return ""
+}
+
+// The messages that a Pull call has leased.
+type PullResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// One batch per message, limited to 3 MiB in total unless the first message is larger.
+	Batches []*Batch `protobuf:"bytes,1,rep,name=batches,proto3" json:"batches,omitempty"`
+	// Why no message was available. Set only if there are no batches.
+	Status        *GroupStatus `protobuf:"bytes,2,opt,name=status,proto3" json:"status,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PullResponse) Reset() {
+	*x = PullResponse{}
+	mi := &file_raftbroker_broker_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PullResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PullResponse) ProtoMessage() {}
+
+func (x *PullResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_raftbroker_broker_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PullResponse.ProtoReflect.Descriptor instead.
+func (*PullResponse) Descriptor() ([]byte, []int) {
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{24}
+}
+
+func (x *PullResponse) GetBatches() []*Batch {
+	if x != nil {
+		return x.Batches
+	}
+	return nil
+}
+
+func (x *PullResponse) GetStatus() *GroupStatus {
+	if x != nil {
+		return x.Status
+	}
+	return nil
+}
+
 type SettleRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Group string                 `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
@@ -1812,7 +2008,7 @@ type SettleRequest struct {
 
 func (x *SettleRequest) Reset() {
 	*x = SettleRequest{}
-	mi := &file_raftbroker_broker_proto_msgTypes[23]
+	mi := &file_raftbroker_broker_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1824,7 +2020,7 @@ func (x *SettleRequest) String() string {
 func (*SettleRequest) ProtoMessage() {}
 
 func (x *SettleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[23]
+	mi := &file_raftbroker_broker_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1837,7 +2033,7 @@ func (x *SettleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettleRequest.ProtoReflect.Descriptor instead.
 func (*SettleRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{23}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SettleRequest) GetGroup() string {
@@ -1864,7 +2060,7 @@ type SettleResponse struct {
 
 func (x *SettleResponse) Reset() {
 	*x = SettleResponse{}
-	mi := &file_raftbroker_broker_proto_msgTypes[24]
+	mi := &file_raftbroker_broker_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1876,7 +2072,7 @@ func (x *SettleResponse) String() string {
 func (*SettleResponse) ProtoMessage() {}
 
 func (x *SettleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[24]
+	mi := &file_raftbroker_broker_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1889,7 +2085,7 @@ func (x *SettleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettleResponse.ProtoReflect.Descriptor instead.
 func (*SettleResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{24}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *SettleResponse) GetResults() []*SettleResult {
@@ -1914,7 +2110,7 @@ type SettleResult struct {
 
 func (x *SettleResult) Reset() {
 	*x = SettleResult{}
-	mi := &file_raftbroker_broker_proto_msgTypes[25]
+	mi := &file_raftbroker_broker_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1926,7 +2122,7 @@ func (x *SettleResult) String() string {
 func (*SettleResult) ProtoMessage() {}
 
 func (x *SettleResult) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[25]
+	mi := &file_raftbroker_broker_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1939,7 +2135,7 @@ func (x *SettleResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettleResult.ProtoReflect.Descriptor instead.
 func (*SettleResult) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{25}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *SettleResult) GetToken() uint64 {
@@ -1973,14 +2169,16 @@ type GroupStatus struct {
 	// The number of messages that are leased to workers.
 	InFlight int64 `protobuf:"varint,4,opt,name=in_flight,json=inFlight,proto3" json:"in_flight,omitempty"`
 	// The number of dead letters.
-	DeadLetters   int64 `protobuf:"varint,5,opt,name=dead_letters,json=deadLetters,proto3" json:"dead_letters,omitempty"`
+	DeadLetters int64 `protobuf:"varint,5,opt,name=dead_letters,json=deadLetters,proto3" json:"dead_letters,omitempty"`
+	// The limit that currently holds back messages, if any.
+	LimitedBy     GroupStatus_Limit `protobuf:"varint,6,opt,name=limited_by,json=limitedBy,proto3,enum=broker.GroupStatus_Limit" json:"limited_by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GroupStatus) Reset() {
 	*x = GroupStatus{}
-	mi := &file_raftbroker_broker_proto_msgTypes[26]
+	mi := &file_raftbroker_broker_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1992,7 +2190,7 @@ func (x *GroupStatus) String() string {
 func (*GroupStatus) ProtoMessage() {}
 
 func (x *GroupStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[26]
+	mi := &file_raftbroker_broker_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2005,7 +2203,7 @@ func (x *GroupStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupStatus.ProtoReflect.Descriptor instead.
 func (*GroupStatus) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{26}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *GroupStatus) GetIdleBecause() GroupStatus_Idle {
@@ -2041,6 +2239,13 @@ func (x *GroupStatus) GetDeadLetters() int64 {
 		return x.DeadLetters
 	}
 	return 0
+}
+
+func (x *GroupStatus) GetLimitedBy() GroupStatus_Limit {
+	if x != nil {
+		return x.LimitedBy
+	}
+	return GroupStatus_LIMIT_UNSPECIFIED
 }
 
 var File_raftbroker_broker_proto protoreflect.FileDescriptor
@@ -2172,7 +2377,17 @@ const file_raftbroker_broker_proto_rawDesc = "" +
 	"\vDEAD_LETTER\x10\x04\x12\n" +
 	"\n" +
 	"\x06EXTEND\x10\x05\x12\t\n" +
-	"\x05START\x10\x06\"[\n" +
+	"\x05START\x10\x06\"\xa2\x01\n" +
+	"\vPullRequest\x12\x14\n" +
+	"\x05group\x18\x01 \x01(\tR\x05group\x12!\n" +
+	"\fmax_messages\x18\x02 \x01(\x05R\vmaxMessages\x12\x1f\n" +
+	"\vwait_millis\x18\x03 \x01(\x03R\n" +
+	"waitMillis\x12!\n" +
+	"\flease_millis\x18\x04 \x01(\x03R\vleaseMillis\x12\x16\n" +
+	"\x06worker\x18\x05 \x01(\tR\x06worker\"d\n" +
+	"\fPullResponse\x12'\n" +
+	"\abatches\x18\x01 \x03(\v2\r.broker.BatchR\abatches\x12+\n" +
+	"\x06status\x18\x02 \x01(\v2\x13.broker.GroupStatusR\x06status\"[\n" +
 	"\rSettleRequest\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\tR\x05group\x124\n" +
 	"\vsettlements\x18\x02 \x03(\v2\x12.broker.SettlementR\vsettlements\"@\n" +
@@ -2181,13 +2396,15 @@ const file_raftbroker_broker_proto_rawDesc = "" +
 	"\fSettleResult\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\x06R\x05token\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\x03R\x02id\x12(\n" +
-	"\x05error\x18\x03 \x01(\v2\x12.google.rpc.StatusR\x05error\"\x81\x03\n" +
+	"\x05error\x18\x03 \x01(\v2\x12.google.rpc.StatusR\x05error\"\xac\x04\n" +
 	"\vGroupStatus\x12;\n" +
 	"\fidle_because\x18\x01 \x01(\x0e2\x18.broker.GroupStatus.IdleR\vidleBecause\x12\x18\n" +
 	"\abacklog\x18\x02 \x01(\x03R\abacklog\x12*\n" +
 	"\x11oldest_age_millis\x18\x03 \x01(\x03R\x0foldestAgeMillis\x12\x1b\n" +
 	"\tin_flight\x18\x04 \x01(\x03R\binFlight\x12!\n" +
-	"\fdead_letters\x18\x05 \x01(\x03R\vdeadLetters\"\xae\x01\n" +
+	"\fdead_letters\x18\x05 \x01(\x03R\vdeadLetters\x128\n" +
+	"\n" +
+	"limited_by\x18\x06 \x01(\x0e2\x19.broker.GroupStatus.LimitR\tlimitedBy\"\xae\x01\n" +
 	"\x04Idle\x12\x14\n" +
 	"\x10IDLE_UNSPECIFIED\x10\x00\x12\x0f\n" +
 	"\vNOTHING_NEW\x10\x01\x12\x14\n" +
@@ -2200,7 +2417,13 @@ const file_raftbroker_broker_proto_rawDesc = "" +
 	"\vWORKER_BUSY\x10\a\x12\n" +
 	"\n" +
 	"\x06PAUSED\x10\b\x12\r\n" +
-	"\tNO_QUORUM\x10\t2\xc9\x05\n" +
+	"\tNO_QUORUM\x10\t\"o\n" +
+	"\x05Limit\x12\x15\n" +
+	"\x11LIMIT_UNSPECIFIED\x10\x00\x12\x15\n" +
+	"\x11SUBJECT_IN_FLIGHT\x10\x01\x12\x11\n" +
+	"\rARCHIVE_READS\x10\x02\x12\x12\n" +
+	"\x0eLOG_THROUGHPUT\x10\x03\x12\x11\n" +
+	"\rLEADER_MEMORY\x10\x042\xfc\x05\n" +
 	"\x06Broker\x12:\n" +
 	"\aPublish\x12\x16.broker.PublishRequest\x1a\x17.broker.PublishResponse\x12I\n" +
 	"\fPublishBatch\x12\x1b.broker.PublishBatchRequest\x1a\x1c.broker.PublishBatchResponse\x12P\n" +
@@ -2211,7 +2434,8 @@ const file_raftbroker_broker_proto_rawDesc = "" +
 	"\tBroadcast\x12\x16.broker.PublishRequest\x1a\x19.broker.BroadcastResponse\x127\n" +
 	"\x06IncIdx\x12\x15.broker.IncIdxRequest\x1a\x16.broker.IncIdxResponse\x12>\n" +
 	"\aConsume\x12\x16.broker.ConsumeRequest\x1a\x17.broker.ConsumeResponse(\x010\x01\x124\n" +
-	"\aReceive\x12\x0e.broker.Worker\x1a\x17.broker.ConsumeResponse0\x01\x127\n" +
+	"\aReceive\x12\x0e.broker.Worker\x1a\x17.broker.ConsumeResponse0\x01\x121\n" +
+	"\x04Pull\x12\x13.broker.PullRequest\x1a\x14.broker.PullResponse\x127\n" +
 	"\x06Settle\x12\x15.broker.SettleRequest\x1a\x16.broker.SettleResponseBC\n" +
 	"\x14org.raftbroker.protoB\vBrokerProtoP\x01Z\x1craftbroker.org/broker;brokerb\x06proto3"
 
@@ -2227,95 +2451,103 @@ func file_raftbroker_broker_proto_rawDescGZIP() []byte {
 	return file_raftbroker_broker_proto_rawDescData
 }
 
-var file_raftbroker_broker_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_raftbroker_broker_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
+var file_raftbroker_broker_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
+var file_raftbroker_broker_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
 var file_raftbroker_broker_proto_goTypes = []any{
 	(Settlement_Action)(0),        // 0: broker.Settlement.Action
 	(GroupStatus_Idle)(0),         // 1: broker.GroupStatus.Idle
-	(*PublishRequest)(nil),        // 2: broker.PublishRequest
-	(*PublishResponse)(nil),       // 3: broker.PublishResponse
-	(*PublishBatchRequest)(nil),   // 4: broker.PublishBatchRequest
-	(*PublishBatchResponse)(nil),  // 5: broker.PublishBatchResponse
-	(*PublishStreamRequest)(nil),  // 6: broker.PublishStreamRequest
-	(*PublishStreamResponse)(nil), // 7: broker.PublishStreamResponse
-	(*PublishResult)(nil),         // 8: broker.PublishResult
-	(*SubscribeRequest)(nil),      // 9: broker.SubscribeRequest
-	(*MessageResponse)(nil),       // 10: broker.MessageResponse
-	(*Progress)(nil),              // 11: broker.Progress
-	(*Rollback)(nil),              // 12: broker.Rollback
-	(*MessageBatch)(nil),          // 13: broker.MessageBatch
-	(*FetchRequest)(nil),          // 14: broker.FetchRequest
-	(*BroadcastResponse)(nil),     // 15: broker.BroadcastResponse
-	(*IncIdxRequest)(nil),         // 16: broker.IncIdxRequest
-	(*IncIdxResponse)(nil),        // 17: broker.IncIdxResponse
-	(*Worker)(nil),                // 18: broker.Worker
-	(*ConsumeRequest)(nil),        // 19: broker.ConsumeRequest
-	(*ConsumeResponse)(nil),       // 20: broker.ConsumeResponse
-	(*Batch)(nil),                 // 21: broker.Batch
-	(*LeasedMessage)(nil),         // 22: broker.LeasedMessage
-	(*Lease)(nil),                 // 23: broker.Lease
-	(*Settlement)(nil),            // 24: broker.Settlement
-	(*SettleRequest)(nil),         // 25: broker.SettleRequest
-	(*SettleResponse)(nil),        // 26: broker.SettleResponse
-	(*SettleResult)(nil),          // 27: broker.SettleResult
-	(*GroupStatus)(nil),           // 28: broker.GroupStatus
-	nil,                           // 29: broker.PublishRequest.HeadersEntry
-	nil,                           // 30: broker.MessageResponse.HeadersEntry
-	(*status.Status)(nil),         // 31: google.rpc.Status
+	(GroupStatus_Limit)(0),        // 2: broker.GroupStatus.Limit
+	(*PublishRequest)(nil),        // 3: broker.PublishRequest
+	(*PublishResponse)(nil),       // 4: broker.PublishResponse
+	(*PublishBatchRequest)(nil),   // 5: broker.PublishBatchRequest
+	(*PublishBatchResponse)(nil),  // 6: broker.PublishBatchResponse
+	(*PublishStreamRequest)(nil),  // 7: broker.PublishStreamRequest
+	(*PublishStreamResponse)(nil), // 8: broker.PublishStreamResponse
+	(*PublishResult)(nil),         // 9: broker.PublishResult
+	(*SubscribeRequest)(nil),      // 10: broker.SubscribeRequest
+	(*MessageResponse)(nil),       // 11: broker.MessageResponse
+	(*Progress)(nil),              // 12: broker.Progress
+	(*Rollback)(nil),              // 13: broker.Rollback
+	(*MessageBatch)(nil),          // 14: broker.MessageBatch
+	(*FetchRequest)(nil),          // 15: broker.FetchRequest
+	(*BroadcastResponse)(nil),     // 16: broker.BroadcastResponse
+	(*IncIdxRequest)(nil),         // 17: broker.IncIdxRequest
+	(*IncIdxResponse)(nil),        // 18: broker.IncIdxResponse
+	(*Worker)(nil),                // 19: broker.Worker
+	(*ConsumeRequest)(nil),        // 20: broker.ConsumeRequest
+	(*ConsumeResponse)(nil),       // 21: broker.ConsumeResponse
+	(*Batch)(nil),                 // 22: broker.Batch
+	(*LeasedMessage)(nil),         // 23: broker.LeasedMessage
+	(*Lease)(nil),                 // 24: broker.Lease
+	(*Settlement)(nil),            // 25: broker.Settlement
+	(*PullRequest)(nil),           // 26: broker.PullRequest
+	(*PullResponse)(nil),          // 27: broker.PullResponse
+	(*SettleRequest)(nil),         // 28: broker.SettleRequest
+	(*SettleResponse)(nil),        // 29: broker.SettleResponse
+	(*SettleResult)(nil),          // 30: broker.SettleResult
+	(*GroupStatus)(nil),           // 31: broker.GroupStatus
+	nil,                           // 32: broker.PublishRequest.HeadersEntry
+	nil,                           // 33: broker.MessageResponse.HeadersEntry
+	(*status.Status)(nil),         // 34: google.rpc.Status
 }
 var file_raftbroker_broker_proto_depIdxs = []int32{
-	29, // 0: broker.PublishRequest.headers:type_name -> broker.PublishRequest.HeadersEntry
-	2,  // 1: broker.PublishBatchRequest.messages:type_name -> broker.PublishRequest
-	8,  // 2: broker.PublishBatchResponse.results:type_name -> broker.PublishResult
-	2,  // 3: broker.PublishStreamRequest.messages:type_name -> broker.PublishRequest
-	8,  // 4: broker.PublishStreamResponse.results:type_name -> broker.PublishResult
-	31, // 5: broker.PublishResult.error:type_name -> google.rpc.Status
-	30, // 6: broker.MessageResponse.headers:type_name -> broker.MessageResponse.HeadersEntry
-	11, // 7: broker.MessageResponse.progress:type_name -> broker.Progress
-	12, // 8: broker.Progress.rollback:type_name -> broker.Rollback
-	10, // 9: broker.MessageBatch.messages:type_name -> broker.MessageResponse
-	23, // 10: broker.Worker.held:type_name -> broker.Lease
-	18, // 11: broker.ConsumeRequest.worker:type_name -> broker.Worker
-	24, // 12: broker.ConsumeRequest.settlements:type_name -> broker.Settlement
-	21, // 13: broker.ConsumeResponse.batches:type_name -> broker.Batch
-	27, // 14: broker.ConsumeResponse.results:type_name -> broker.SettleResult
-	28, // 15: broker.ConsumeResponse.status:type_name -> broker.GroupStatus
-	22, // 16: broker.Batch.messages:type_name -> broker.LeasedMessage
-	23, // 17: broker.LeasedMessage.lease:type_name -> broker.Lease
-	10, // 18: broker.LeasedMessage.message:type_name -> broker.MessageResponse
-	23, // 19: broker.Settlement.lease:type_name -> broker.Lease
+	32, // 0: broker.PublishRequest.headers:type_name -> broker.PublishRequest.HeadersEntry
+	3,  // 1: broker.PublishBatchRequest.messages:type_name -> broker.PublishRequest
+	9,  // 2: broker.PublishBatchResponse.results:type_name -> broker.PublishResult
+	3,  // 3: broker.PublishStreamRequest.messages:type_name -> broker.PublishRequest
+	9,  // 4: broker.PublishStreamResponse.results:type_name -> broker.PublishResult
+	34, // 5: broker.PublishResult.error:type_name -> google.rpc.Status
+	33, // 6: broker.MessageResponse.headers:type_name -> broker.MessageResponse.HeadersEntry
+	12, // 7: broker.MessageResponse.progress:type_name -> broker.Progress
+	13, // 8: broker.Progress.rollback:type_name -> broker.Rollback
+	11, // 9: broker.MessageBatch.messages:type_name -> broker.MessageResponse
+	24, // 10: broker.Worker.held:type_name -> broker.Lease
+	19, // 11: broker.ConsumeRequest.worker:type_name -> broker.Worker
+	25, // 12: broker.ConsumeRequest.settlements:type_name -> broker.Settlement
+	22, // 13: broker.ConsumeResponse.batches:type_name -> broker.Batch
+	30, // 14: broker.ConsumeResponse.results:type_name -> broker.SettleResult
+	31, // 15: broker.ConsumeResponse.status:type_name -> broker.GroupStatus
+	23, // 16: broker.Batch.messages:type_name -> broker.LeasedMessage
+	24, // 17: broker.LeasedMessage.lease:type_name -> broker.Lease
+	11, // 18: broker.LeasedMessage.message:type_name -> broker.MessageResponse
+	24, // 19: broker.Settlement.lease:type_name -> broker.Lease
 	0,  // 20: broker.Settlement.action:type_name -> broker.Settlement.Action
-	24, // 21: broker.SettleRequest.settlements:type_name -> broker.Settlement
-	27, // 22: broker.SettleResponse.results:type_name -> broker.SettleResult
-	31, // 23: broker.SettleResult.error:type_name -> google.rpc.Status
-	1,  // 24: broker.GroupStatus.idle_because:type_name -> broker.GroupStatus.Idle
-	2,  // 25: broker.Broker.Publish:input_type -> broker.PublishRequest
-	4,  // 26: broker.Broker.PublishBatch:input_type -> broker.PublishBatchRequest
-	6,  // 27: broker.Broker.PublishStream:input_type -> broker.PublishStreamRequest
-	9,  // 28: broker.Broker.Subscribe:input_type -> broker.SubscribeRequest
-	9,  // 29: broker.Broker.SubscribeBatches:input_type -> broker.SubscribeRequest
-	14, // 30: broker.Broker.Fetch:input_type -> broker.FetchRequest
-	2,  // 31: broker.Broker.Broadcast:input_type -> broker.PublishRequest
-	16, // 32: broker.Broker.IncIdx:input_type -> broker.IncIdxRequest
-	19, // 33: broker.Broker.Consume:input_type -> broker.ConsumeRequest
-	18, // 34: broker.Broker.Receive:input_type -> broker.Worker
-	25, // 35: broker.Broker.Settle:input_type -> broker.SettleRequest
-	3,  // 36: broker.Broker.Publish:output_type -> broker.PublishResponse
-	5,  // 37: broker.Broker.PublishBatch:output_type -> broker.PublishBatchResponse
-	7,  // 38: broker.Broker.PublishStream:output_type -> broker.PublishStreamResponse
-	10, // 39: broker.Broker.Subscribe:output_type -> broker.MessageResponse
-	13, // 40: broker.Broker.SubscribeBatches:output_type -> broker.MessageBatch
-	10, // 41: broker.Broker.Fetch:output_type -> broker.MessageResponse
-	15, // 42: broker.Broker.Broadcast:output_type -> broker.BroadcastResponse
-	17, // 43: broker.Broker.IncIdx:output_type -> broker.IncIdxResponse
-	20, // 44: broker.Broker.Consume:output_type -> broker.ConsumeResponse
-	20, // 45: broker.Broker.Receive:output_type -> broker.ConsumeResponse
-	26, // 46: broker.Broker.Settle:output_type -> broker.SettleResponse
-	36, // [36:47] is the sub-list for method output_type
-	25, // [25:36] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	22, // 21: broker.PullResponse.batches:type_name -> broker.Batch
+	31, // 22: broker.PullResponse.status:type_name -> broker.GroupStatus
+	25, // 23: broker.SettleRequest.settlements:type_name -> broker.Settlement
+	30, // 24: broker.SettleResponse.results:type_name -> broker.SettleResult
+	34, // 25: broker.SettleResult.error:type_name -> google.rpc.Status
+	1,  // 26: broker.GroupStatus.idle_because:type_name -> broker.GroupStatus.Idle
+	2,  // 27: broker.GroupStatus.limited_by:type_name -> broker.GroupStatus.Limit
+	3,  // 28: broker.Broker.Publish:input_type -> broker.PublishRequest
+	5,  // 29: broker.Broker.PublishBatch:input_type -> broker.PublishBatchRequest
+	7,  // 30: broker.Broker.PublishStream:input_type -> broker.PublishStreamRequest
+	10, // 31: broker.Broker.Subscribe:input_type -> broker.SubscribeRequest
+	10, // 32: broker.Broker.SubscribeBatches:input_type -> broker.SubscribeRequest
+	15, // 33: broker.Broker.Fetch:input_type -> broker.FetchRequest
+	3,  // 34: broker.Broker.Broadcast:input_type -> broker.PublishRequest
+	17, // 35: broker.Broker.IncIdx:input_type -> broker.IncIdxRequest
+	20, // 36: broker.Broker.Consume:input_type -> broker.ConsumeRequest
+	19, // 37: broker.Broker.Receive:input_type -> broker.Worker
+	26, // 38: broker.Broker.Pull:input_type -> broker.PullRequest
+	28, // 39: broker.Broker.Settle:input_type -> broker.SettleRequest
+	4,  // 40: broker.Broker.Publish:output_type -> broker.PublishResponse
+	6,  // 41: broker.Broker.PublishBatch:output_type -> broker.PublishBatchResponse
+	8,  // 42: broker.Broker.PublishStream:output_type -> broker.PublishStreamResponse
+	11, // 43: broker.Broker.Subscribe:output_type -> broker.MessageResponse
+	14, // 44: broker.Broker.SubscribeBatches:output_type -> broker.MessageBatch
+	11, // 45: broker.Broker.Fetch:output_type -> broker.MessageResponse
+	16, // 46: broker.Broker.Broadcast:output_type -> broker.BroadcastResponse
+	18, // 47: broker.Broker.IncIdx:output_type -> broker.IncIdxResponse
+	21, // 48: broker.Broker.Consume:output_type -> broker.ConsumeResponse
+	21, // 49: broker.Broker.Receive:output_type -> broker.ConsumeResponse
+	27, // 50: broker.Broker.Pull:output_type -> broker.PullResponse
+	29, // 51: broker.Broker.Settle:output_type -> broker.SettleResponse
+	40, // [40:52] is the sub-list for method output_type
+	28, // [28:40] is the sub-list for method input_type
+	28, // [28:28] is the sub-list for extension type_name
+	28, // [28:28] is the sub-list for extension extendee
+	0,  // [0:28] is the sub-list for field type_name
 }
 
 func init() { file_raftbroker_broker_proto_init() }
@@ -2336,8 +2568,8 @@ func file_raftbroker_broker_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftbroker_broker_proto_rawDesc), len(file_raftbroker_broker_proto_rawDesc)),
-			NumEnums:      2,
-			NumMessages:   29,
+			NumEnums:      3,
+			NumMessages:   31,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -54,6 +54,7 @@ const (
 	Broker_IncIdx_FullMethodName           = "/broker.Broker/IncIdx"
 	Broker_Consume_FullMethodName          = "/broker.Broker/Consume"
 	Broker_Receive_FullMethodName          = "/broker.Broker/Receive"
+	Broker_Pull_FullMethodName             = "/broker.Broker/Pull"
 	Broker_Settle_FullMethodName           = "/broker.Broker/Settle"
 )
 
@@ -103,6 +104,11 @@ type BrokerClient interface {
 	// which do not support client streaming. Each batch contains one message. The lease is stored in the Raft log, so it
 	// survives the end of the call, node failures and leader elections.
 	Receive(ctx context.Context, in *Worker, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ConsumeResponse], error)
+	// Returns the available messages of a consumer group, to be settled later with Settle. If there are none, waits for
+	// the first message (long polling). Each lease is a visibility timeout, which is stored in the Raft log. When it
+	// expires, the attempt counts and the message is available again at once. An unordered group accepts a late ACK as
+	// long as the message is unsettled. A cancelled call releases its messages without counting an attempt.
+	Pull(ctx context.Context, in *PullRequest, opts ...grpc.CallOption) (*PullResponse, error)
 	// Settles messages, on any node and from any process. Returns once a majority has fsynced the settlements.
 	Settle(ctx context.Context, in *SettleRequest, opts ...grpc.CallOption) (*SettleResponse, error)
 }
@@ -248,6 +254,16 @@ func (c *brokerClient) Receive(ctx context.Context, in *Worker, opts ...grpc.Cal
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Broker_ReceiveClient = grpc.ServerStreamingClient[ConsumeResponse]
 
+func (c *brokerClient) Pull(ctx context.Context, in *PullRequest, opts ...grpc.CallOption) (*PullResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(PullResponse)
+	err := c.cc.Invoke(ctx, Broker_Pull_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *brokerClient) Settle(ctx context.Context, in *SettleRequest, opts ...grpc.CallOption) (*SettleResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(SettleResponse)
@@ -304,6 +320,11 @@ type BrokerServer interface {
 	// which do not support client streaming. Each batch contains one message. The lease is stored in the Raft log, so it
 	// survives the end of the call, node failures and leader elections.
 	Receive(*Worker, grpc.ServerStreamingServer[ConsumeResponse]) error
+	// Returns the available messages of a consumer group, to be settled later with Settle. If there are none, waits for
+	// the first message (long polling). Each lease is a visibility timeout, which is stored in the Raft log. When it
+	// expires, the attempt counts and the message is available again at once. An unordered group accepts a late ACK as
+	// long as the message is unsettled. A cancelled call releases its messages without counting an attempt.
+	Pull(context.Context, *PullRequest) (*PullResponse, error)
 	// Settles messages, on any node and from any process. Returns once a majority has fsynced the settlements.
 	Settle(context.Context, *SettleRequest) (*SettleResponse, error)
 	mustEmbedUnimplementedBrokerServer()
@@ -345,6 +366,9 @@ func (UnimplementedBrokerServer) Consume(grpc.BidiStreamingServer[ConsumeRequest
 }
 func (UnimplementedBrokerServer) Receive(*Worker, grpc.ServerStreamingServer[ConsumeResponse]) error {
 	return status.Error(codes.Unimplemented, "method Receive not implemented")
+}
+func (UnimplementedBrokerServer) Pull(context.Context, *PullRequest) (*PullResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Pull not implemented")
 }
 func (UnimplementedBrokerServer) Settle(context.Context, *SettleRequest) (*SettleResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Settle not implemented")
@@ -507,6 +531,24 @@ func _Broker_Receive_Handler(srv interface{}, stream grpc.ServerStream) error {
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Broker_ReceiveServer = grpc.ServerStreamingServer[ConsumeResponse]
 
+func _Broker_Pull_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PullRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(BrokerServer).Pull(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Broker_Pull_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(BrokerServer).Pull(ctx, req.(*PullRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Broker_Settle_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(SettleRequest)
 	if err := dec(in); err != nil {
@@ -551,6 +593,10 @@ var Broker_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "IncIdx",
 			Handler:    _Broker_IncIdx_Handler,
+		},
+		{
+			MethodName: "Pull",
+			Handler:    _Broker_Pull_Handler,
 		},
 		{
 			MethodName: "Settle",

@@ -4,6 +4,7 @@ import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.CodedOutputStream;
 import java.io.IOException;
 import java.util.Arrays;
+import java.util.List;
 import java.util.function.LongConsumer;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -16,6 +17,10 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The cursor tracks unsettled IDs rather than acknowledgements above a low watermark. A failing
  * message in an unordered group therefore takes one slot, no matter how many messages overtake it.
+ *
+ * <p>An unordered group moves messages that are not due from the cursor to {@link Timers}. Unless
+ * stated otherwise, the methods of this class treat those messages as settled until they are
+ * {@linkplain #resume resumed}.
  *
  * <p>An open ID takes 32 bytes of heap and about 6 bytes on disk. Failure reasons can be a hundred
  * times larger, so they are stored in separate rows.
@@ -48,6 +53,10 @@ public final class Cursor {
       return new Open(id, 0, 0, 0, 0);
     }
 
+    public Open dueAt(long millis) {
+      return new Open(id, failures, suspicions, millis, token);
+    }
+
     public boolean hasFailed() {
       return failures > 0 || suspicions > 0;
     }
@@ -65,6 +74,7 @@ public final class Cursor {
   // if there is none.
   private long replayId;
   private boolean started;
+  private Timers timers = Timers.NONE;
 
   /**
    * Returns whether the cursor has been positioned by a {@link Step}. An unstarted cursor takes its
@@ -108,9 +118,12 @@ public final class Cursor {
     return Math.max(lastMessageId, Math.max(resentId, replayId));
   }
 
-  /** Returns how many IDs of a subject are neither settled nor removed. */
+  /**
+   * Returns how many IDs of a subject are neither settled nor removed, including those with timers.
+   */
   public long backlog(long firstKeptId, long lastMessageId) {
     return unsettled(firstKeptId, head(lastMessageId))
+        + timers.count()
         + (replayId != 0 && replayId < firstKeptId ? 1 : 0);
   }
 
@@ -170,6 +183,36 @@ public final class Cursor {
     return open.size() == 0 ? passedId + 1 : open.id(0);
   }
 
+  /** Like {@link #firstId}, but includes the IDs that have timers. */
+  public long lowWatermark() {
+    return Math.min(firstId(), timers.firstId());
+  }
+
+  public Timers timers() {
+    return timers;
+  }
+
+  public void setTimers(Timers timers) {
+    this.timers = timers;
+  }
+
+  /** Reopens a passed ID with the state of its timer, unless the ID is open. */
+  public void resume(Open timer) {
+    if (unsettled(timer.id()) == null) {
+      open.insert(open.indexFrom(timer.id()), timer);
+    }
+  }
+
+  /**
+   * Updates a leader's copy with the timers that the state machine has created for new messages.
+   */
+  public void follow(Cursor stored) {
+    stored.open(passedId + 1).forEach(overtaken -> open.insert(open.size(), overtaken));
+    passedId = Math.max(passedId, stored.passedId);
+    started |= stored.started;
+    timers = stored.timers;
+  }
+
   /** Returns the delivery state of an ID, or null if it is settled. */
   public @Nullable Open unsettled(long id) {
     if (id > passedId) {
@@ -189,11 +232,11 @@ public final class Cursor {
   }
 
   /**
-   * Returns the highest ID that a cursor update may currently refer to. Only a seek lowers this
-   * limit.
+   * Returns the highest ID that a cursor update may currently refer to. Only a seek or {@link
+   * #resume} lowers this limit.
    */
   public long reach(Group group) {
-    return group.isOrdered() ? firstId() : passedId + MAX_OPEN - open.size();
+    return group.isOrdered() ? firstId() : passedId + Math.max(0, MAX_OPEN - open.size());
   }
 
   /**
@@ -218,6 +261,8 @@ public final class Cursor {
     boolean allowed =
         switch (step.kind()) {
           case ACK, RETRY, RELEASE, HOLD, SUSPECT, EXPIRE, DEAD_LETTER -> isHeld;
+          case DEFER -> isNext && !group.isOrdered();
+          case RESUME -> isNext;
           case SKIP -> isNext && step.toId() >= id;
           case SEEK -> id >= 1;
           case DROP -> id == stoppedId && isStopped();
@@ -235,6 +280,8 @@ public final class Cursor {
     switch (step.kind()) {
       case ACK -> settle(id, id, forgiven);
       case SKIP -> settle(id, step.toId(), forgiven);
+      case DEFER -> pass(id, id, kept -> {});
+      case RESUME -> {}
       case RETRY -> reopen(step, step.attempt(), 0);
       case RELEASE, HOLD -> reopen(step, before.failures, before.suspicions);
       case SUSPECT, EXPIRE -> {
@@ -294,7 +341,7 @@ public final class Cursor {
    * close.
    */
   public byte[] encode() {
-    byte[] row = new byte[MAX_NUMBER_BYTES * (7 + 5 * open.size())];
+    byte[] row = new byte[MAX_NUMBER_BYTES * (13 + 5 * open.size())];
     CodedOutputStream out = CodedOutputStream.newInstance(row);
     try {
       out.writeBoolNoTag(started);
@@ -310,6 +357,18 @@ public final class Cursor {
         out.writeInt32NoTag(open.suspicions(i));
         out.writeInt64NoTag(open.token(i));
         out.writeSInt64NoTag(open.dueMillis(i) - (i == 0 ? 0 : open.dueMillis(i - 1)));
+      }
+      if (timers.lastId() > 0) {
+        for (long number :
+            List.of(
+                timers.count(),
+                timers.failed(),
+                timers.firstId(),
+                timers.lastId(),
+                timers.nextDueMillis(),
+                timers.nextId())) {
+          out.writeInt64NoTag(number);
+        }
       }
     } catch (IOException e) {
       throw new IllegalStateException("encoded cursor size does not match the computed size", e);
@@ -331,10 +390,11 @@ public final class Cursor {
       cursor.suspectId = in.readInt64();
       cursor.resentId = in.readInt64();
       cursor.replayId = in.readInt64();
-      cursor.open.reserve(in.readInt32());
+      int size = in.readInt32();
+      cursor.open.reserve(size);
       long id = 0;
       long dueMillis = 0;
-      while (!in.isAtEnd()) {
+      while (cursor.open.size() < size) {
         id += in.readInt64();
         int failures = in.readInt32();
         int suspicions = in.readInt32();
@@ -342,6 +402,16 @@ public final class Cursor {
         dueMillis += in.readSInt64();
         cursor.open.insert(
             cursor.open.size(), new Open(id, failures, suspicions, dueMillis, token));
+      }
+      if (!in.isAtEnd()) {
+        cursor.timers =
+            new Timers(
+                in.readInt64(),
+                in.readInt64(),
+                in.readInt64(),
+                in.readInt64(),
+                in.readInt64(),
+                in.readInt64());
       }
     } catch (IOException e) {
       throw new IllegalStateException("cannot decode a cursor", e);

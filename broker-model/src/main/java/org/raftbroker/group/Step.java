@@ -63,7 +63,11 @@ public record Step(
     /** Removes a dead letter and redelivers its content to this group only. */
     RESEND,
     /** Sets the subject's due time in the pending-work index. Does not change the cursor. */
-    SCHEDULE
+    SCHEDULE,
+    /** Moves a message from the cursor to a timer. Requires feature level 3. */
+    DEFER,
+    /** Moves a message from its timer back to the cursor. */
+    RESUME
   }
 
   public static Step ack(Subject subject, long id, int attempt) {
@@ -89,6 +93,10 @@ public record Step(
 
   public static Step expire(Subject subject, long id, int attempt, long atMillis, String reason) {
     return new Step(Kind.EXPIRE, subject, id, attempt, id, atMillis, 0, 0, reason, null);
+  }
+
+  public static Step defer(Subject subject, long id, long untilMillis) {
+    return new Step(Kind.DEFER, subject, id, 0, 0, untilMillis, 0, 0, "", null);
   }
 
   public static Step schedule(Subject subject, long knownHead, long atMillis) {
@@ -121,6 +129,15 @@ public record Step(
   /** Returns a {@code RESEND} step whose estimated size includes the size of the dead letter. */
   public static Step resend(Subject subject, long id, int letterBytes) {
     return new Step(Kind.RESEND, subject, id, 0, 0, 0, letterBytes, 0, "", null);
+  }
+
+  public static Step resume(Subject subject, long id, int attempt) {
+    return new Step(Kind.RESUME, subject, id, attempt, 0, 0, 0, 0, "", null);
+  }
+
+  /** Returns whether an administrator requested the step. */
+  public boolean isAdministrative() {
+    return kind == Kind.SEEK || kind == Kind.DROP || kind == Kind.RESEND;
   }
 
   /** Returns whether the step records a failure and its reason. */

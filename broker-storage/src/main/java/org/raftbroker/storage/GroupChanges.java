@@ -17,6 +17,7 @@ import org.raftbroker.proto.log.LogDeadLetter;
  * @param reasons why the last attempt of an unsettled message failed
  * @param deletedReasons the failure reasons to delete before {@code reasons} are written
  * @param resent changes to resent dead letters, in the order in which they must be written
+ * @param timers changes to timers, in the order in which they must be written
  * @param workers the generation of each worker that may hold leases
  * @param endedEpochs epochs whose rows are deleted, including rows that this entry changed
  * @param endedGroups IDs of groups whose dead letters are deleted, including dead letters that this
@@ -31,6 +32,7 @@ public record GroupChanges(
     List<ReasonRange> deletedReasons,
     Map<DeadLetterKey, Optional<LogDeadLetter>> deadLetters,
     List<Resent> resent,
+    List<TimerChange> timers,
     Map<WorkerKey, Optional<Long>> workers,
     List<Long> endedEpochs,
     List<Long> endedGroups,
@@ -38,8 +40,8 @@ public record GroupChanges(
 
   public static final GroupChanges NONE =
       new GroupChanges(
-          Map.of(), Map.of(), Map.of(), Map.of(), List.of(), Map.of(), List.of(), Map.of(),
-          List.of(), List.of(), List.of());
+          Map.of(), Map.of(), Map.of(), Map.of(), List.of(), Map.of(), List.of(), List.of(),
+          Map.of(), List.of(), List.of(), List.of());
 
   public record CursorKey(long epoch, Subject subject) {}
 
@@ -48,6 +50,9 @@ public record GroupChanges(
   public record ReasonRange(long epoch, Subject subject, long fromId, long toId) {}
 
   public record DeadLetterKey(long groupId, Subject subject, long id) {}
+
+  /** Stores or deletes a timer. If the timer is null, deletes all of the cursor's timers. */
+  public record TimerChange(CursorKey key, Cursor.@Nullable Open timer, boolean isDeleted) {}
 
   public record WorkerKey(long epoch, long session) {}
 

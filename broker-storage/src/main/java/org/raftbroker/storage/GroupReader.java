@@ -3,8 +3,10 @@ package org.raftbroker.storage;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Pending;
+import org.raftbroker.group.Timers;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogDeadLetter;
@@ -61,6 +63,16 @@ public interface GroupReader extends GroupView, SubjectReader {
 
   /** Returns the first resent dead letter in a range of IDs, or null if there is none. */
   @Nullable StoredMessage resent(Group group, Subject subject, long fromId, long toId);
+
+  /** Returns a cursor's timers, starting at the given position. */
+  List<Cursor.Open> timers(
+      Group group, Subject subject, Timers.Order order, Cursor.Open from, int limit);
+
+  /**
+   * Returns a cursor's open IDs and timers in ID order. A message that moves between the two during
+   * the call is not missed.
+   */
+  List<Cursor.Open> unsettled(Group group, Subject subject, long fromId, int limit);
 
   record Failure(Subject subject, long id, String reason) {}
 }

@@ -24,4 +24,7 @@ public interface GroupView {
 
   /** Returns a dead letter with its body and headers, or null if it does not exist. */
   @Nullable LogDeadLetter deadLetter(Group group, Subject subject, long id);
+
+  /** Returns a message's timer, or null if it has none. */
+  Cursor.@Nullable Open timer(Group group, Subject subject, long id);
 }

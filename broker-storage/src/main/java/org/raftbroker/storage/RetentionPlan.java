@@ -94,7 +94,7 @@ public record RetentionPlan(long upToId, boolean forgets) {
       Cursor cursor = groups.cursor(group, subject);
       boolean hasResent =
           cursor.backlog(state.firstId(), state.head().messageId()) > 0
-              && cursor.mayBeResent(cursor.firstId());
+              && cursor.mayBeResent(cursor.lowWatermark());
       if (cursor.isStopped() || hasResent) {
         return true;
       }
@@ -111,7 +111,7 @@ public record RetentionPlan(long upToId, boolean forgets) {
     for (Group group : groups.groupsOf(subject)) {
       // Until its scan completes, a group may have work that is missing from its index.
       if (group.progress().isSearching() || groups.pending(group, subject) != null) {
-        settledId = Math.min(settledId, groups.cursor(group, subject).firstId() - 1);
+        settledId = Math.min(settledId, groups.cursor(group, subject).lowWatermark() - 1);
       }
     }
     return settledId;

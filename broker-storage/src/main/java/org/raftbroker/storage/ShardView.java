@@ -3,7 +3,9 @@ package org.raftbroker.storage;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
+import org.raftbroker.group.Timers;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.proto.log.LogDeadLetter;
@@ -119,4 +121,8 @@ public interface ShardView extends MetadataView, GroupView {
    * @param dueMillis the log time at which some of the row's keys expire
    */
   record ExpiringKeys(long subjectNumber, String beginning, long dueMillis) {}
+
+  /** Returns a cursor's timers, starting at the given position. */
+  List<Cursor.Open> timers(
+      Group group, Subject subject, Timers.Order order, Cursor.Open from, int limit);
 }

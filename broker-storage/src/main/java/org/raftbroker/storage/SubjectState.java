@@ -295,7 +295,8 @@ public record SubjectState(
       return ids;
     }
     long reserved = Math.max(0, head.messageId - kept.firstId + 1 - kept.messages);
-    return Math.max(1, cursor.unsettled(kept.firstId, head.messageId) - reserved);
+    return Math.max(1, cursor.unsettled(kept.firstId, head.messageId) - reserved)
+        + cursor.timers().count();
   }
 
   /**

@@ -26,6 +26,7 @@ final class GroupReport {
   /** Returns the description of one group, one property per line. */
   static String text(GroupDescription group) {
     GroupSettings settings = group.getSettings();
+    String about = group.getEstimated() ? "about " : "";
     String oldest =
         group.getOldestSubject().isEmpty()
             ? "none is due"
@@ -40,7 +41,12 @@ final class GroupReport {
             + (group.getSearching() ? " so far; still scanning the subjects" : ""),
         "oldest: " + oldest,
         "stopped subjects: " + group.getStoppedSubjects(),
+        "ready: " + about + group.getReady(),
+        "delayed: " + about + group.getDelayed(),
+        "retrying: " + about + group.getRetrying(),
+        "blocked: " + about + group.getBlocked(),
         "in flight: " + group.getInFlight(),
+        "limited by: " + (group.getLimitedBy().isEmpty() ? "nothing" : group.getLimitedBy()),
         "settled: " + group.getSettled(),
         "removed before settled: " + group.getRemoved(),
         "dead letters: " + group.getDeadLetters(),

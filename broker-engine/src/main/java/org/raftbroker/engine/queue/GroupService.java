@@ -37,6 +37,7 @@ import org.raftbroker.message.Reason;
 import org.raftbroker.message.Share;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
+import org.raftbroker.proto.GroupStatus;
 import org.raftbroker.proto.SettleRequest;
 import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.admin.DeadLetter;
@@ -48,6 +49,7 @@ import org.raftbroker.proto.admin.Position;
 import org.raftbroker.proto.admin.Retry;
 import org.raftbroker.proto.admin.SubjectId;
 import org.raftbroker.proto.admin.WorkerDescription;
+import org.raftbroker.proto.peer.BacklogCounts;
 import org.raftbroker.proto.peer.GetGroupQuery;
 import org.raftbroker.proto.peer.GroupRequest;
 import org.raftbroker.proto.peer.GroupResponse;
@@ -383,15 +385,48 @@ public record GroupService(
         sum.setOldestAgeMillis(part.getOldest().getAgeMillis())
             .setOldestSubject(part.getOldest().getSubject());
       }
+      addCounts(sum, part, progress.backlog());
       sum.setBacklog(sum.getBacklog() + progress.backlog())
           .setSettled(sum.getSettled() + progress.settled())
           .setRemoved(sum.getRemoved() + progress.removed())
           .setStoppedSubjects(sum.getStoppedSubjects() + progress.stoppedSubjects())
           .setDeadLetters(sum.getDeadLetters() + progress.deadLetters())
           .setSearching(sum.getSearching() || progress.isSearching() || part.getPruning())
-          .setInFlight(sum.getInFlight() + part.getInFlight())
           .setWorkers(Math.max(sum.getWorkers(), part.getWorkers()));
     }
+  }
+
+  /**
+   * Divides a shard's backlog by state. The counts are capped, because the census is older than the
+   * backlog.
+   */
+  private static void addCounts(GroupDescription.Builder sum, GroupState part, long backlog) {
+    BacklogCounts counts = part.getCounts();
+    // A new leader finds the durable leases of earlier leaders only in the store.
+    long inFlight =
+        part.getInFlight()
+            + within(
+                counts.getDurableInFlight() - part.getDurableInFlight(),
+                backlog - part.getInFlight());
+    long retrying = within(counts.getRetrying(), backlog - inFlight);
+    long delayed = within(counts.getDelayed(), backlog - inFlight - retrying);
+    long rest = Math.max(0, backlog - inFlight - retrying - delayed);
+    long blocked = within(counts.getBlocked(), rest);
+    if (part.getLimitedBy() != GroupStatus.Limit.LIMIT_UNSPECIFIED) {
+      sum.setLimitedBy(part.getLimitedBy().name());
+    } else if (counts.getAtSubjectLimit() && rest > 0) {
+      sum.setLimitedBy(GroupStatus.Limit.SUBJECT_IN_FLIGHT.name());
+    }
+    sum.setInFlight(sum.getInFlight() + inFlight)
+        .setRetrying(sum.getRetrying() + retrying)
+        .setDelayed(sum.getDelayed() + delayed)
+        .setBlocked(sum.getBlocked() + blocked)
+        .setReady(sum.getReady() + rest - blocked)
+        .setEstimated(sum.getEstimated() || counts.getEstimated());
+  }
+
+  private static long within(long count, long max) {
+    return Math.max(0, Math.min(count, max));
   }
 
   /** Applies validated settlements, and returns their statuses in the same order. */

@@ -66,6 +66,9 @@ public final class Relay {
   final long groupId;
   final boolean isDurable;
 
+  /** The lease duration of a {@link Pull}, which sets it before the relay starts; otherwise 0. */
+  long visibilityMillis;
+
   private final Client client;
   private final List<ShardLink> links = new ArrayList<>();
   private Layout layout;
@@ -206,6 +209,8 @@ public final class Relay {
         || isBack
         || frame.getBatchesCount() > 0
         || frame.getLostCount() > 0
+        || frame.getExhausted()
+        || frame.getDrained()
         || !results.isEmpty()) {
       ConsumeResponse.Builder rest = response().addAllLost(frame.getLostList());
       client.send(
@@ -313,7 +318,17 @@ public final class Relay {
             .setHeldMillis(Math.max(1, TimeUnit.NANOSECONDS.toMillis(heldNanos)));
   }
 
-  private GroupStatus status() {
+  /** Returns whether every leader has sent all batches that it can send now. */
+  boolean isExhausted() {
+    return links.stream().allMatch(ShardLink::isExhausted);
+  }
+
+  /** Returns whether no leader will send further batches, and all settlements have a result. */
+  boolean isDrained() {
+    return links.stream().allMatch(ShardLink::isDrained);
+  }
+
+  GroupStatus status() {
     boolean busy = draining || links.stream().mapToInt(ShardLink::batches).sum() >= handlers();
     GroupStatus.Builder sum =
         GroupStatus.newBuilder()
@@ -321,6 +336,7 @@ public final class Relay {
     for (ShardLink link : links) {
       GroupStatus part = link.status();
       sum.setIdleBecauseValue(Math.max(sum.getIdleBecauseValue(), part.getIdleBecauseValue()))
+          .setLimitedByValue(Math.max(sum.getLimitedByValue(), part.getLimitedByValue()))
           .setBacklog(sum.getBacklog() + part.getBacklog())
           .setOldestAgeMillis(Math.max(sum.getOldestAgeMillis(), part.getOldestAgeMillis()))
           .setInFlight(sum.getInFlight() + part.getInFlight())

@@ -80,6 +80,8 @@ final class ShardLink {
   private int lent;
   private boolean hasWork;
   private boolean hasLeft;
+  private boolean isExhausted;
+  private boolean isDrained;
   private long pingedNanos;
   // The time until which the worker may rely on its leases, as confirmed by a leader.
   private long heldUntilNanos;
@@ -164,6 +166,7 @@ final class ShardLink {
                 .setModulus(range.modulus())
                 .setBorrows(relay.lends())
                 .setDurable(relay.isDurable)
+                .setVisibilityMillis(relay.visibilityMillis)
                 .build(),
             frame -> relay.loop.execute(() -> receive(thisAttempt, frame)));
     ping();
@@ -202,6 +205,8 @@ final class ShardLink {
     unconfirmedBytes = 0;
     lent = 0;
     hasWork = false;
+    isExhausted = false;
+    isDrained = false;
     isolation = 0;
     confirmedIsolation = 0;
   }
@@ -250,6 +255,8 @@ final class ShardLink {
     lent = Math.max(0, lent - frame.getBatchesCount() - frame.getReturned());
     hasWork = frame.getHasWork() || (hasWork && frame.getReturned() == 0);
     hasLeft = frame.getLeft();
+    isExhausted = frame.hasExhausted() ? frame.getExhausted() : isExhausted;
+    isDrained |= frame.getDrained();
     status = frame.hasStatus() ? frame.getStatus() : status;
     List<Relay.Result> results = new ArrayList<>(frame.getSettleStatusesCount());
     for (SettleStatus result : frame.getSettleStatusesList()) {
@@ -399,6 +406,14 @@ final class ShardLink {
 
   boolean hasWork() {
     return hasWork;
+  }
+
+  boolean isExhausted() {
+    return isExhausted;
+  }
+
+  boolean isDrained() {
+    return isDrained && inFlight.isEmpty();
   }
 
   boolean hasLeft() {

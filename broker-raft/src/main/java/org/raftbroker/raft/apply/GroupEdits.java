@@ -11,6 +11,7 @@ import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Pending;
 import org.raftbroker.group.Progress;
+import org.raftbroker.group.Timers;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.storage.GroupChanges;
@@ -21,6 +22,7 @@ import org.raftbroker.storage.GroupChanges.Resent;
 import org.raftbroker.storage.GroupChanges.Wakeup;
 import org.raftbroker.storage.GroupChanges.WorkerKey;
 import org.raftbroker.storage.GroupView;
+import org.raftbroker.storage.ShardView;
 
 /**
  * A view of the group rows, overlaid with the pending changes of the entry being applied. The
@@ -40,9 +42,11 @@ final class GroupEdits implements GroupView {
   final List<Long> endedEpochs = new ArrayList<>();
   final List<Long> endedGroups = new ArrayList<>();
 
-  private final GroupView view;
+  private final ShardView view;
   private final List<GroupChanges.ReasonRange> deletedReasons = new ArrayList<>();
   private final Map<String, Optional<Group>> replaced = new LinkedHashMap<>();
+  private final Map<CursorKey, TimerEdits> timers = new HashMap<>();
+  private final List<GroupChanges.TimerChange> timerChanges = new ArrayList<>();
   private final Map<String, Counts> counts = new LinkedHashMap<>();
   private final Map<CursorKey, Cursor> cursors = new LinkedHashMap<>();
   private final Map<CursorKey, Optional<Pending>> pending = new LinkedHashMap<>();
@@ -74,7 +78,7 @@ final class GroupEdits implements GroupView {
     }
   }
 
-  GroupEdits(GroupView view) {
+  GroupEdits(ShardView view) {
     this.view = view;
   }
 
@@ -152,6 +156,37 @@ final class GroupEdits implements GroupView {
     pending.put(new CursorKey(group.epoch(), subject), Optional.empty());
   }
 
+  /** Returns a cursor's timers; after changing them, the caller must {@link #put} the cursor. */
+  TimerEdits timers(Group group, Subject subject) {
+    return timers.computeIfAbsent(
+        new CursorKey(group.epoch(), subject),
+        key -> new TimerEdits(view, group, key, timerChanges));
+  }
+
+  @Override
+  public Cursor.@Nullable Open timer(Group group, Subject subject, long id) {
+    return timers(group, subject).get(id);
+  }
+
+  /** Deletes all timers of a cursor, and all failure reasons in their ID range. */
+  void clearTimers(Group group, Subject subject, Cursor cursor) {
+    Timers all = cursor.timers();
+    if (all.failed() > 0) {
+      reasons
+          .keySet()
+          .removeIf(
+              key ->
+                  key.epoch() == group.epoch()
+                      && key.subject().equals(subject)
+                      && key.id() <= all.lastId());
+      deletedReasons.add(
+          new GroupChanges.ReasonRange(group.epoch(), subject, all.firstId(), all.lastId()));
+    }
+    if (all.count() > 0) {
+      timers(group, subject).clear(cursor);
+    }
+  }
+
   void setReason(Group group, Subject subject, long id, @Nullable String reason) {
     reasons.put(new ReasonKey(group.epoch(), subject, id), Optional.ofNullable(reason));
   }
@@ -214,6 +249,7 @@ final class GroupEdits implements GroupView {
         deletedReasons,
         deadLetters,
         resent,
+        timerChanges,
         workers,
         endedEpochs,
         endedGroups,

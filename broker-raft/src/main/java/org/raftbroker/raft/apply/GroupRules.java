@@ -113,12 +113,13 @@ final class GroupRules {
     boolean isIndexed = cursor.isStarted() || groups.pending(group, subject) != null;
     long backlog = isIndexed ? state.backlog(cursor) : 0;
     boolean wasStopped = cursor.isStopped();
+    boolean hasResumed = resume(group, step, cursor, state);
     Cursor.Open open = cursor.unsettled(step.id());
     if (!isIndexed && step.kind() == Step.Kind.RESEND) {
       edits.work.start(group, subject, cursor, state);
     }
     StepResult result = change(group, step, cursor, state);
-    if (!result.isApplied() || cursor.isEmpty()) {
+    if (!(result.isApplied() || hasResumed) || cursor.isEmpty()) {
       return result;
     }
     groups.put(group, subject, cursor);
@@ -139,12 +140,39 @@ final class GroupRules {
   }
 
   /**
+   * Moves a step's message from its timer to the cursor, and returns whether it did. Any delivery
+   * step can do that, because the leader may deliver a new message before it learns of the
+   * message's timer.
+   */
+  private boolean resume(Group group, Step step, Cursor cursor, SubjectState state) {
+    long id = step.id();
+    if (id > cursor.timers().lastId() || cursor.unsettled(id) != null || step.isAdministrative()) {
+      return false;
+    }
+    boolean isRemoved = cursor.isRemoved(id, state.firstId());
+    TimerEdits timers = groups.timers(group, step.subject());
+    Cursor.Open timer = timers.get(id);
+    if (timer != null) {
+      timers.remove(cursor, timer);
+      cursor.resume(timer);
+      groups.counts(group).removed += isRemoved ? 1 : 0;
+      if (isRemoved && timer.hasFailed()) {
+        groups.setReason(group, step.subject(), id, null);
+      }
+    } else if (isRemoved || step.kind() == Step.Kind.RESUME) {
+      // The message was removed or skipped after the leader had read its timer.
+      cursor.resume(new Cursor.Open(id, Math.max(0, step.attempt() - 1), 0, 0, 0));
+    }
+    return cursor.unsettled(id) != null;
+  }
+
+  /**
    * Sets the subject's due time to the value that the leader computed, unless a later purge or
    * publish has invalidated that value.
    */
   private StepResult schedule(Group group, Step step, Cursor cursor, SubjectState state) {
     boolean isCurrent =
-        !cursor.isRemoved(cursor.firstId(), state.firstId())
+        !cursor.isRemoved(cursor.lowWatermark(), state.firstId())
             && (group.isOrdered() || step.toId() >= cursor.head(state.head().messageId()));
     if (!isCurrent || cursor.isStopped() || groups.pending(group, step.subject()) == null) {
       return StepResult.REJECTED;
@@ -166,7 +194,7 @@ final class GroupRules {
       cursor.apply(group, step); // resumes the subject if this dead letter stopped it
       return StepResult.APPLIED;
     }
-    long firstId = cursor.firstId();
+    long firstId = cursor.lowWatermark();
     boolean mayBeResent = cursor.mayBeResent(step.kind() == Step.Kind.SEEK ? firstId : step.id());
     // Do not count the first skip of a group that has a start time, because that skip covers
     // messages from before the group's start.
@@ -177,11 +205,17 @@ final class GroupRules {
             ? edits.work.unsettledMessages(subject, state, cursor, step.id(), step.toId())
             : 0;
     boolean isForgotten = state.number() == 0 && step.id() <= state.lastId();
+    Cursor.Open deferred = step.kind() == Step.Kind.DEFER ? cursor.unsettled(step.id()) : null;
     List<Long> forgiven = new ArrayList<>(0);
     if (isForgotten || !cursor.apply(group, step, forgiven::add)) {
       return StepResult.REJECTED;
     }
     groups.deleteReasons(group, subject, forgiven);
+    if (deferred != null && !cursor.isRemoved(step.id(), state.firstId())) {
+      groups.timers(group, subject).add(cursor, deferred.dueAt(step.dueMillis()));
+    } else if (step.kind() == Step.Kind.SEEK) {
+      groups.clearTimers(group, subject, cursor);
+    }
     if (step.isFailure()) {
       groups.setReason(group, subject, step.id(), step.reason());
     } else if (step.kind() == Step.Kind.ACK || step.kind() == Step.Kind.DEAD_LETTER) {

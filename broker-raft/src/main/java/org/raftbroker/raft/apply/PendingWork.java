@@ -7,12 +7,16 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableSet;
+import java.util.Objects;
 import java.util.TreeSet;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Pending;
+import org.raftbroker.group.Step;
+import org.raftbroker.group.Timers;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.GroupChanges.CursorKey;
 import org.raftbroker.storage.GroupChanges.Wakeup;
@@ -33,11 +37,18 @@ final class PendingWork {
    */
   static final int SEARCHED_SUBJECTS = 2_000;
 
+  /**
+   * The number of timers that one entry deletes individually; the leader removes the rest. Must be
+   * identical on all replicas.
+   */
+  private static final int REMOVED_TIMERS = 4_096;
+
   private final ShardView view;
   private final GroupEdits edits;
   private final long nowMillis;
   private final Map<CursorKey, Group> woken = new LinkedHashMap<>();
   private int searchBudget = SEARCHED_SUBJECTS;
+  private int timerBudget = REMOVED_TIMERS;
 
   PendingWork(ShardView view, GroupEdits edits, long nowMillis) {
     this.view = view;
@@ -65,7 +76,24 @@ final class PendingWork {
       if (!group.isOrdered() && dueMillis < pending.dueMillis()) {
         edits.schedule(group, subject, dueMillis);
       }
+      if (!group.isOrdered() && dueMillis > nowMillis && view.level() >= FeatureLevel.ISOLATION) {
+        defer(group, subject, after.lastId(), dueMillis);
+      }
       wake(group, subject);
+    }
+  }
+
+  /**
+   * Creates a new message's timer, so that the leader never has to read past delayed messages. If
+   * the cursor is too far behind, the leader creates the timer when it reaches the message.
+   */
+  private void defer(Group group, Subject subject, long id, long dueMillis) {
+    Cursor cursor = edits.cursor(group, subject);
+    if (cursor.isStarted() || group.startMillis() == 0) {
+      if (cursor.apply(group, Step.defer(subject, id, dueMillis))) {
+        edits.timers(group, subject).add(cursor, Cursor.Open.untried(id).dueAt(dueMillis));
+      }
+      edits.put(group, subject, cursor); // also saves decoding the cursor for the next message
     }
   }
 
@@ -126,9 +154,14 @@ final class PendingWork {
         continue;
       }
       Cursor cursor = edits.cursor(group, subject);
+      long backlog = before.backlog(cursor);
+      boolean losesTimers = cursor.timers().firstId() < after.firstId();
+      if (losesTimers) {
+        removeTimers(group, subject, cursor, after.firstId());
+      }
       long left = after.backlog(cursor);
-      long gone = before.backlog(cursor) - left;
-      if (gone == 0) {
+      long gone = backlog - left;
+      if (gone == 0 && !losesTimers) {
         continue;
       }
       long fromId = Math.max(before.firstId(), cursor.firstId());
@@ -155,6 +188,26 @@ final class PendingWork {
       }
       wake(group, subject);
     }
+  }
+
+  private void removeTimers(Group group, Subject subject, Cursor cursor, long firstKeptId) {
+    Timers before = cursor.timers();
+    if (cursor.mayBeResent(before.firstId())) {
+      edits.dropResent(group, subject, before.firstId(), firstKeptId - 1);
+    }
+    if (before.lastId() < firstKeptId) {
+      edits.clearTimers(group, subject, cursor);
+    }
+    TimerEdits timers = edits.timers(group, subject);
+    for (; timerBudget > 0 && cursor.timers().firstId() < firstKeptId; timerBudget--) {
+      Cursor.Open timer = Objects.requireNonNull(timers.get(cursor.timers().firstId()));
+      timers.remove(cursor, timer);
+      if (timer.hasFailed()) {
+        edits.setReason(group, subject, timer.id(), null);
+      }
+    }
+    edits.counts(group).removed += before.count() - cursor.timers().count();
+    edits.put(group, subject, cursor);
   }
 
   /**
@@ -207,6 +260,9 @@ final class PendingWork {
   /** Deletes the group cursors of a deleted subject, which has no unsettled messages. */
   void forgotten(Subject subject) {
     for (Group group : edits.groupsOf(subject)) {
+      if (!group.isOrdered()) {
+        edits.clearTimers(group, subject, edits.cursor(group, subject));
+      }
       edits.put(group, subject, Cursor.decode(null));
       wake(group, subject);
     }

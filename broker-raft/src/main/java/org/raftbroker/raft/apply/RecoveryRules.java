@@ -178,6 +178,15 @@ public final class RecoveryRules {
         Cursor cursor = Cursor.decode(row.getCursor().toByteArray());
         groups.put(group, subject, cursor);
         groups.counts(group).stoppedSubjects += cursor.isStopped() ? 1 : 0;
+      } else if (row.hasTimer() && view.subject(subject) != null) {
+        Cursor cursor = groups.cursor(group, subject);
+        LogMetadataPage.Timer timer = row.getTimer();
+        groups
+            .timers(group, subject)
+            .add(
+                cursor,
+                new Cursor.Open(timer.getId(), timer.getFailures(), 0, timer.getDueMillis(), 0));
+        groups.put(group, subject, cursor);
       }
     }
     return changes();

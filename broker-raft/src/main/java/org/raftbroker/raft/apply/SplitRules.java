@@ -158,9 +158,10 @@ final class SplitRules {
         group,
         subject,
         cursor.open(0).filter(Cursor.Open::hasFailed).map(Cursor.Open::id).toList());
-    if (cursor.mayBeResent(cursor.firstId())) {
-      groups.dropResent(group, subject, cursor.firstId(), state.lastId());
+    if (cursor.mayBeResent(cursor.lowWatermark())) {
+      groups.dropResent(group, subject, cursor.lowWatermark(), state.lastId());
     }
+    groups.clearTimers(group, subject, cursor);
     groups.put(group, subject, Cursor.decode(null));
   }
 

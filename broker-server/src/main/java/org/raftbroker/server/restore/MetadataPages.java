@@ -10,6 +10,7 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
+import org.raftbroker.group.Timers;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
@@ -84,6 +85,8 @@ final class MetadataPages {
   private void addCursor(Group group, Subject subject) {
     Cursor cursor = reader.cursor(group, subject);
     cursor.clearResent();
+    Timers timers = cursor.timers();
+    cursor.setTimers(Timers.NONE);
     SubjectState state = reader.subject(subject);
     // If the group started after the subject's last message, save an explicit cursor. A restore
     // could not derive the cursor, because the catalog has no publish times.
@@ -97,6 +100,33 @@ final class MetadataPages {
               .setSubject(subject.name())
               .setCursor(ByteString.copyFrom(cursor.encode()))
               .build());
+    }
+    addTimers(group, subject, cursor, timers);
+  }
+
+  /**
+   * Saves the messages that had timers when the cursor was read, even if they were resumed since.
+   */
+  private void addTimers(Group group, Subject subject, Cursor cursor, Timers timers) {
+    for (long fromId = timers.firstId(); fromId <= timers.lastId(); ) {
+      List<Cursor.Open> unsettled = reader.unsettled(group, subject, fromId, READ_ROWS);
+      for (Cursor.Open open : unsettled) {
+        if (cursor.unsettled(open.id()) == null) {
+          var timer =
+              LogMetadataPage.Timer.newBuilder()
+                  .setId(open.id())
+                  .setFailures(open.failures())
+                  .setDueMillis(open.dueMillis());
+          add(
+              Row.newBuilder()
+                  .setGroup(group.name())
+                  .setSubject(subject.name())
+                  .setTimer(timer)
+                  .build());
+        }
+      }
+      fromId =
+          unsettled.size() < READ_ROWS ? Long.MAX_VALUE : unsettled.get(READ_ROWS - 1).id() + 1;
     }
   }
 
@@ -153,7 +183,10 @@ final class MetadataPages {
     page.addRows(row);
     pageBytes += row.getSerializedSize();
     if (pageBytes >= MAX_PAGE_BYTES
-        || Objects.hash(row.getGroup(), row.getSubject(), row.getDeadLetter().getId())
+        || Objects.hash(
+                    row.getGroup(),
+                    row.getSubject(),
+                    row.getDeadLetter().getId() + row.getTimer().getId())
                 % AVERAGE_PAGE_ROWS
             == 0) {
       flush();

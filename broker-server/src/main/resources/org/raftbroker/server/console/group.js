@@ -99,12 +99,18 @@ export class Group {
     setText(this.pause, this.paused ? "Resume" : "Pause");
     show(this.pause, this.mayAdminister);
     show(this.warning, lacksWorker(group));
+    const about = group.estimated ? "about " : "";
     setFacts(this.facts, [
       ["State", this.paused ? "paused" : "active"],
       ["Backlog", backlogOf(group)],
       ["Oldest due for", oldestAgeOf(group)],
       ["Oldest on subject", group.oldestSubject || "–"],
+      ["Ready", about + count(group.ready)],
+      ["Delayed", about + count(group.delayed)],
+      ["Retrying", about + count(group.retrying)],
+      ["Blocked", about + count(group.blocked)],
       ["In flight", count(group.inFlight)],
+      ["Limited by", group.limitedBy || "–"],
       ["Settled", count(group.settled)],
       ["Removed before settled", count(group.removed)],
       ["Dead letters", count(group.deadLetters)],

@@ -13,6 +13,7 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Pending;
+import org.raftbroker.group.Timers;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
@@ -515,6 +516,31 @@ abstract class RocksShardReader implements ShardReader {
         subject,
         store ->
             Cursor.decode(store.cursors.get(new GroupChanges.CursorKey(group.epoch(), subject))));
+  }
+
+  @Override
+  public Cursor.@Nullable Open timer(Group group, Subject subject, long id) {
+    return read(
+        subject, store -> store.timers.get(new GroupChanges.CursorKey(group.epoch(), subject), id));
+  }
+
+  @Override
+  public List<Cursor.Open> timers(
+      Group group, Subject subject, Timers.Order order, Cursor.Open from, int limit) {
+    return read(
+        subject,
+        store ->
+            store.timers.list(
+                new GroupChanges.CursorKey(group.epoch(), subject), order, from, limit));
+  }
+
+  @Override
+  public List<Cursor.Open> unsettled(Group group, Subject subject, long fromId, int limit) {
+    return read(
+        subject,
+        store ->
+            store.timers.withOpenIds(
+                store.cursors, new GroupChanges.CursorKey(group.epoch(), subject), fromId, limit));
   }
 
   @Override

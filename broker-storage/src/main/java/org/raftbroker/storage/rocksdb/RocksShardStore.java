@@ -70,6 +70,7 @@ public final class RocksShardStore implements AutoCloseable {
   final RecentSubjects subjects;
   final SubjectRows subjectRows;
   final GroupRows groups;
+  final TimerRows timers;
   final DeltaRows cursors;
   final PendingRows pending;
   final Journal journal;
@@ -104,6 +105,7 @@ public final class RocksShardStore implements AutoCloseable {
     byte[] lastSplit = db.get(Rows.numbers(Rows.SPLIT));
     this.split = lastSplit == null ? SplitState.NONE : Rows.split(lastSplit);
     this.groups = new GroupRows(db);
+    this.timers = new TimerRows(db);
     this.garbage = new GarbageTracker(db);
     this.tier = new TierRows(db);
     this.cursors =
@@ -277,6 +279,7 @@ public final class RocksShardStore implements AutoCloseable {
       keys.write(batch, changes);
       garbage.write(batch, changes, groups.deletedBytes(changes.groups()));
       groups.write(batch, changes.groups());
+      timers.write(batch, changes.groups());
       Runnable cursorsWritten =
           cursors.write(
               batch,
@@ -313,8 +316,13 @@ public final class RocksShardStore implements AutoCloseable {
               changes.archive(),
               count);
       batch.put(Rows.numbers(Rows.POSITION), next.value());
-      db.write(batch);
-      cursorsWritten.run();
+      long stamp = timers.lock.writeLock();
+      try {
+        db.write(batch);
+        cursorsWritten.run();
+      } finally {
+        timers.lock.unlockWrite(stamp);
+      }
       pendingWritten.run();
       groups.remember(changes.groups());
       position = next;

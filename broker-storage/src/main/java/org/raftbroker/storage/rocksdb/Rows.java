@@ -66,6 +66,8 @@ import org.raftbroker.storage.VersionedMap;
  * i epoch bucket dueAt subject         (empty) the pending-work index: {@link PendingRows}
  * s epoch session                      generation of a worker that may hold leases
  * r epoch subject 0 id                 frame of a dead letter that was resent and is not settled
+ * t epoch subject 0 id                 delivery state of a message that is not due: {@link TimerRows}
+ * u epoch subject 0 dueAt id           the same state, ordered by due time
  * Y epoch subject 0 id                 reason for the last failed attempt to process an unsettled message
  * E groupId subject 0 id               dead letter, without its content
  * F groupId subject 0 id               dead letter body and headers
@@ -107,6 +109,8 @@ final class Rows {
   static final byte DUE = 'i';
   static final byte WORKER = 's';
   static final byte RESENT = 'r';
+  static final byte TIMER = 't';
+  static final byte TIMER_DUE = 'u';
   static final byte RETENTION = 'p';
   static final byte GARBAGE = 'Z';
   static final byte SPLIT = 'h';

@@ -18,6 +18,7 @@ import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.MessageFrame;
@@ -39,15 +40,19 @@ import org.raftbroker.storage.GroupChanges;
 
 /**
  * Checks leader responses and client observations against the guarantees of docs/guides/groups.md.
- * It tracks messages and dead letters from the log, but never reads the engine's cursors.
+ * It tracks messages and dead letters from the log, and reads only durable leases from the engine's
+ * cursors.
  */
 final class Checker {
   private static final long MOMENT_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
+  private static final long PULLED_BITS = 3;
 
   /** The subjects that have ever had a dead letter. */
   final Set<String> subjectsWithDeadLetters = new TreeSet<>();
 
   private final World world;
+  private final Set<Long> pulledTokens = new HashSet<>();
   private final Map<String, SortedMap<Long, StoredMessage>> messages = new TreeMap<>();
   private final Set<ByteString> bodies = new HashSet<>();
   private final Map<String, Long> purgedIds = new HashMap<>();
@@ -90,6 +95,7 @@ final class Checker {
 
     int confirmedFailures;
     boolean wasResent;
+    boolean wasPulled;
 
     /** Whether a handler has asked to dead-letter the job. */
     boolean givenUp;
@@ -163,6 +169,7 @@ final class Checker {
         .groups()
         .values()
         .forEach(changed -> changed.ifPresent(group -> changed(shard, group)));
+    changes.groups().cursors().forEach(this::recordVisibilityTimeouts);
     changes
         .groups()
         .deadLetters()
@@ -192,6 +199,28 @@ final class Checker {
     changes.subjects().entrySet().stream()
         .filter(changed -> range.contains(changed.getKey()))
         .forEach(changed -> keptFrom(changed.getKey(), changed.getValue().firstId()));
+  }
+
+  /**
+   * Records the leases of {@code Pull} calls. Their expiry counts as an attempt, even if a fault
+   * has kept the message from the caller.
+   */
+  private void recordVisibilityTimeouts(GroupChanges.CursorKey key, Cursor cursor) {
+    cursor
+        .open(0)
+        .filter(
+            open -> (open.token() & PULLED_BITS) == PULLED_BITS && pulledTokens.add(open.token()))
+        .forEach(
+            open -> {
+              History history =
+                  history(
+                      new Job(
+                          requireNonNull(groupsByEpoch.get(key.epoch())),
+                          key.subject().name(),
+                          open.id()));
+              history.evidence++;
+              history.wasPulled = true;
+            });
   }
 
   private void resent(Job job, StoredMessage message) {
@@ -341,7 +370,9 @@ final class Checker {
       long waitedMillis =
           TimeUnit.NANOSECONDS.toMillis(world.nanos() - history.attemptBeganNanos) + 1;
       Violation.unless(
-          clocksWereWrong || waitedMillis >= settings(group).getRetryMinMillis(),
+          clocksWereWrong
+              || history.wasPulled
+              || waitedMillis >= settings(group).getRetryMinMillis(),
           "a retry is early",
           job,
           attempt);

@@ -41,6 +41,7 @@ final class Clients {
   private final List<SimulatedSubscriber> subscribers = new ArrayList<>();
   private final Set<SimulatedWorker> ended = new HashSet<>();
   private final int subjects;
+  private final double delayedShare;
   final boolean cleansUp;
   private boolean hasFaults = true;
   private int published;
@@ -50,6 +51,7 @@ final class Clients {
     this.cluster = cluster;
     this.world = cluster.world;
     this.operator = new SimulatedProcess(world, "operator");
+    this.delayedShare = world.anyOf(List.of(0.05, 0.05, 0.6));
     this.cleansUp = world.chance(0.4);
     this.subjects = world.anyOf(List.of(1, 3, 3, 12));
   }
@@ -156,7 +158,11 @@ final class Clients {
   }
 
   private NewMessage message(String subject) {
-    return message(subject, world.chance(0.05) ? world.between(1, 5_000) : Duration.ZERO);
+    return message(
+        subject,
+        world.chance(delayedShare)
+            ? world.between(1, world.chance(0.3) ? 30 : 12_000)
+            : Duration.ZERO);
   }
 
   private NewMessage message(String subject, Duration delay) {
@@ -325,6 +331,13 @@ final class Clients {
   long publishOne(String name, String kind, Duration delay) {
     NewMessage message = message(name, kind, 0, delay);
     return await(engine -> engine.shards.of(message.subject()).publish(List.of(message))).id(0);
+  }
+
+  /** Publishes jobs to one subject in a single batch. */
+  void publishMany(String name, int count, Duration delay) {
+    List<NewMessage> messages =
+        Stream.generate(() -> message(name, "job", 0, delay)).limit(count).toList();
+    await(engine -> engine.shards.of(new Subject(name)).publish(messages));
   }
 
   void killWorkers() {

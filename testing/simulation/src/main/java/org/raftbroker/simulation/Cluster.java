@@ -27,6 +27,9 @@ final class Cluster implements AutoCloseable {
   /** The simulated database tier, or null with embedded storage. */
   final @Nullable SimulatedTier tier;
 
+  /** When the shards are raised to the latest feature level; in some seeds, amid the faults. */
+  final long finalizeAtNanos;
+
   /** The target shard count, as in the cluster map. */
   int targetShards;
 
@@ -50,6 +53,7 @@ final class Cluster implements AutoCloseable {
     this.first = Layout.of(shards);
     this.targetShards = shards;
     this.directory = directory;
+    this.finalizeAtNanos = world.chance(0.25) ? world.between(10_000, 30_000).toNanos() : 0;
     this.hasShortJournal = world.chance(0.3);
     long journalBytes = hasShortJournal ? 2_000 : 1 << 20;
     world.trace("shards", shards, "journal", journalBytes);

@@ -26,6 +26,7 @@ import org.raftbroker.engine.subscription.DeliveryConfig;
 import org.raftbroker.engine.subscription.Feeds;
 import org.raftbroker.engine.subscription.pattern.PatternDelivery;
 import org.raftbroker.engine.subscription.pattern.PatternReader;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Layout;
 import org.raftbroker.proto.peer.Attach;
 import org.raftbroker.proto.peer.DispatchRequest;
@@ -128,6 +129,7 @@ final class Engine
         .ifPresent(tier -> shards.watch(shard -> tier.start(node, shard)));
     process.main.every(ofSeconds(1), ofSeconds(1), this::removeExpired);
     process.main.every(ofSeconds(1), ofSeconds(1), this::split);
+    process.main.every(ofSeconds(1), ofSeconds(1), this::finalizeUpgrade);
   }
 
   /**
@@ -142,6 +144,16 @@ final class Engine
       Splitter splitter = new Splitter(shard, shards);
       var unused = splitter.splitIfNext(cluster.targetShards, Map.of());
       var unusedToo = splitter.pruneSome();
+    }
+  }
+
+  private void finalizeUpgrade() {
+    for (ReplicatedShard shard : shards.all()) {
+      if (cluster.world.nanos() >= cluster.finalizeAtNanos
+          && shard.leads()
+          && shard.reader().level() < FeatureLevel.supported()) {
+        var unused = shard.propose(Command.raiseLevel(FeatureLevel.supported()));
+      }
     }
   }
 

@@ -5,6 +5,7 @@ import static java.time.Duration.ofSeconds;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.engine.queue.Pull;
 import org.raftbroker.engine.queue.Relay;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.proto.ConsumeResponse;
@@ -15,7 +16,10 @@ import org.raftbroker.proto.peer.DispatchedBatch;
 import org.raftbroker.proto.peer.SettleStatus;
 import org.raftbroker.time.Scheduler;
 
-/** A client that receives one message, closes its call, and later settles it via any node. */
+/**
+ * A client that obtains messages with {@code Receive} or {@code Pull}, and later settles them via
+ * any node, often after their leases have expired.
+ */
 final class SimulatedReceiver {
   private final Cluster cluster;
   private final World world;
@@ -39,8 +43,38 @@ final class SimulatedReceiver {
             .build();
     var unused =
         cluster
-            .call(process, engine -> receive(engine, worker))
+            .call(
+                process,
+                engine ->
+                    world.chance(0.3)
+                        ? receive(engine, worker)
+                        : pull(engine, 2, world.anyOf(List.of(0, 2_000)), world.chance(0.8)))
             .thenAccept(batches -> batches.forEach(this::handle));
+  }
+
+  /** Pulls messages. If the response is not delivered, returns no messages. */
+  CompletableFuture<List<DispatchedBatch>> pull(
+      Engine engine, int count, long leaseMillis, boolean isDelivered) {
+    Scheduler loop = engine.process.main;
+    Worker worker =
+        Worker.newBuilder()
+            .setGroup(group)
+            .setName("puller")
+            .setSession(world.random.nextLong())
+            .setConcurrency(count)
+            .build();
+    return engine
+        .groups
+        .get(group)
+        .thenComposeAsync(
+            found -> {
+              Pull pull =
+                  new Pull(engine.observedLeaders(), loop, worker, found, leaseMillis, bytes -> {});
+              return pull.start(ofSeconds(1))
+                  .whenCompleteAsync((result, failure) -> pull.close(isDelivered), loop)
+                  .thenApply(result -> isDelivered ? result.batches() : List.of());
+            },
+            loop);
   }
 
   private CompletableFuture<List<DispatchedBatch>> receive(Engine engine, Worker worker) {

@@ -76,8 +76,8 @@ final class PlantedBugsTest {
         DISPATCH + "Leases", "!batch.countsAsAttempt()", "true", "kills workers for ever"),
     RETENTION_IGNORES_A_GROUP(
         "broker-storage/src/main/java/org/raftbroker/storage/RetentionPlan",
-        "firstId() - 1",
-        "firstId()",
+        "lowWatermark() - 1",
+        "lowWatermark()",
         "an unsettled message is removed"),
     CONFIRMED_BEFORE_THE_COMMIT(
         DISPATCH + "SettleResults",
@@ -108,6 +108,16 @@ final class PlantedBugsTest {
         "!group().settings().getPaused() &&",
         "",
         "a paused group continues"),
+    TIMERS_ARE_NOT_READ(
+        DISPATCH + "UnorderedQueue",
+        "cursor.timers().nextDueMillis();",
+        "Long.MAX_VALUE;",
+        "work is not finished"),
+    RETENTION_IGNORES_TIMERS(
+        "broker-model/src/main/java/org/raftbroker/group/Cursor",
+        "Math.min(firstId(), timers.firstId())",
+        "firstId()",
+        "an unsettled message is removed"),
     NO_STOP(DISPATCH + "OrderedQueue", "cursor.isStopped() ||", "", "a stopped subject continues"),
     SUBJECTS_HAVE_NO_LIMIT(
         DISPATCH + "MemoryBudget", "2 * freeBytes", "(1L << 30)", "too many subjects"),

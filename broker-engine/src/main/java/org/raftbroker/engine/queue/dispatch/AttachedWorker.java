@@ -71,6 +71,9 @@ final class AttachedWorker {
   private boolean leaving;
 
   private int messages;
+  private int unsentBatches;
+  private boolean isExhausted;
+  private boolean isDrained;
   // Whether the worker was offered work and has not responded yet.
   private boolean isAsked;
   private int stuckHandlers;
@@ -120,6 +123,33 @@ final class AttachedWorker {
    */
   boolean isDurable() {
     return attach.getDurable();
+  }
+
+  /** Returns the lease duration of a {@code Pull} call, or 0 for other workers. */
+  long visibilityMillis() {
+    return attach.getVisibilityMillis();
+  }
+
+  boolean pulls() {
+    return visibilityMillis() > 0;
+  }
+
+  /** Tells a {@code Pull} call when it need not wait for further batches. */
+  void reportSupply(boolean isGroupExhausted) {
+    if (pulls() && unsentBatches == 0) {
+      setExhausted(isExhausted || isGroupExhausted);
+      if (draining && !isDrained) {
+        isDrained = true;
+        frame().setDrained(true);
+      }
+    }
+  }
+
+  private void setExhausted(boolean exhausted) {
+    if (exhausted != isExhausted) {
+      isExhausted = exhausted;
+      frame().setExhausted(exhausted);
+    }
   }
 
   /** Returns whether the worker has been out of contact long enough to lose its leases. */
@@ -231,6 +261,8 @@ final class AttachedWorker {
 
   /** Accounts for a batch that {@link #send} will send. */
   void expect(DispatchedBatch content, long nowNanos) {
+    unsentBatches++;
+    setExhausted(false);
     sentNanos = nowNanos;
     unreadBytes += content.getSerializedSize();
     lent = Math.max(0, lent - 1);
@@ -239,11 +271,13 @@ final class AttachedWorker {
 
   /** Reverts {@link #expect} for a batch that will not be sent. */
   void abandon(DispatchedBatch content) {
+    unsentBatches--;
     unreadBytes -= content.getSerializedSize();
     lent += attach.getBorrows() ? 1 : 0;
   }
 
   void send(DispatchedBatch content) {
+    unsentBatches--;
     frame().addBatches(content);
   }
 
@@ -275,6 +309,7 @@ final class AttachedWorker {
     }
     hasKnownWork = true;
     isAsked = true;
+    setExhausted(false);
     frame().setHasWork(true);
     return true;
   }

@@ -6,6 +6,7 @@ import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Map;
 import java.util.Queue;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
@@ -16,6 +17,7 @@ import org.raftbroker.group.Pending;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
+import org.raftbroker.proto.peer.BacklogCounts;
 import org.raftbroker.proto.peer.OldestMessage;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.storage.MessageRange;
@@ -23,8 +25,9 @@ import org.raftbroker.time.BackgroundTask;
 import org.raftbroker.time.Scheduler;
 
 /**
- * Finds the oldest due message of each group in a shard, including groups without workers. It reads
- * only the front of the pending-work index. Thread-safe and non-blocking.
+ * Finds the oldest due message and takes the {@link BacklogCensus} of each group in a shard,
+ * including groups without workers. It reads only the front of the pending-work index. Thread-safe
+ * and non-blocking.
  */
 final class BacklogAges {
 
@@ -49,6 +52,8 @@ final class BacklogAges {
   private final Scheduler threads;
   private final BackgroundTask task;
   private final Map<Long, OldestMessage> byEpoch = new ConcurrentHashMap<>();
+  private final Map<Long, BacklogCounts> countsByEpoch = new ConcurrentHashMap<>();
+
   // Requested measurements that have not started yet, by group epoch. Concurrent callers share one
   // measurement.
   private final Map<Long, CompletableFuture<Void>> wanted = new ConcurrentHashMap<>();
@@ -71,6 +76,11 @@ final class BacklogAges {
   OldestMessage last(Group group) {
     OldestMessage oldest = group.progress().backlog() == 0 ? null : byEpoch.get(group.epoch());
     return oldest == null ? OldestMessage.getDefaultInstance() : oldest;
+  }
+
+  /** Returns the group's last census. */
+  BacklogCounts counts(Group group) {
+    return countsByEpoch.getOrDefault(group.epoch(), BacklogCounts.getDefaultInstance());
   }
 
   /**
@@ -101,9 +111,9 @@ final class BacklogAges {
                     groups.addAll(shard.reader().groups("", Integer.MAX_VALUE));
                   }
                   groups.removeIf(group -> group.progress().backlog() == 0);
-                  byEpoch
-                      .keySet()
-                      .retainAll(groups.stream().map(Group::epoch).collect(Collectors.toSet()));
+                  Set<Long> epochs = groups.stream().map(Group::epoch).collect(Collectors.toSet());
+                  byEpoch.keySet().retainAll(epochs);
+                  countsByEpoch.keySet().retainAll(epochs);
                   CompletableFuture<Boolean> round = new CompletableFuture<>();
                   measureNext(groups, round, null);
                   return round;
@@ -141,6 +151,7 @@ final class BacklogAges {
    */
   private CompletableFuture<Void> measure(Group group) {
     long nowMillis = clock.millis();
+    countsByEpoch.put(group.epoch(), new BacklogCensus(shard.reader(), group, nowMillis).take());
     CompletableFuture<Due> oldest = CompletableFuture.completedFuture(new Due("", nowMillis));
     long oldestMillis = nowMillis; // excludes archive reads, which are still in flight
     for (int bucket = 0; bucket < group.buckets(); bucket++) {
@@ -188,15 +199,20 @@ final class BacklogAges {
             : firstId.thenComposeAsync(id -> read(subject, id), threads))
         .thenApply(
             messages -> {
-              long dueMillis = pending.dueMillis();
+              long timerMillis = cursor.timers().nextDueMillis();
+              long dueMillis =
+                  messages.isEmpty() && cursor.timers().count() > 0
+                      ? timerMillis
+                      : pending.dueMillis();
               for (StoredMessage first : messages) {
                 dueMillis = Math.max(dueMillis, MessageFrame.publishedAtMillis(first.frame()));
                 // A delayed message blocks later messages only in an ordered group.
-                if (group.isOrdered()) {
+                if (group.isOrdered()
+                    || cursor.unsettled(first.id(), shard.reader().head(subject)) == 1) {
                   dueMillis = Math.max(dueMillis, MessageFrame.deliverAtMillis(first.frame()));
                 }
               }
-              return new Due(subject.name(), dueMillis);
+              return new Due(subject.name(), Math.min(dueMillis, timerMillis));
             });
   }
 

@@ -57,6 +57,7 @@ final class BatchReader {
   private final MemoryBudget.Account archiveReads;
   private int reads;
   private boolean waitsForMemory;
+  private boolean isFailing;
 
   BatchReader(
       LeaderTerm term,
@@ -114,6 +115,11 @@ final class BatchReader {
         : frame;
   }
 
+  /** Returns whether the last read from the archive failed. */
+  boolean isFailing() {
+    return isFailing;
+  }
+
   boolean isIdle() {
     return reads == 0;
   }
@@ -143,6 +149,10 @@ final class BatchReader {
   private List<StoredMessage> nextBatch(SubjectQueue queue, int maxSize, long nowMillis) {
     SubjectQueue.Next next = queue.isBlocked() ? null : queue.next(nowMillis);
     if (next == null || next.dueMillis() > nowMillis) {
+      return List.of();
+    }
+    if (queue instanceof UnorderedQueue unordered && next.id() == UnorderedQueue.TIMERS) {
+      cursors.deferrals.advance(unordered, nowMillis);
       return List.of();
     }
     long startMillis = cursors.group().startMillis();
@@ -220,7 +230,8 @@ final class BatchReader {
     if (first.isExpiredAt(nowMillis)) {
       skip(queue, first.id(), first.id());
     } else if (deliverAtMillis > nowMillis) {
-      queue.delay(first.id(), beforeExpiry(deliverAtMillis, first.expiresAtMillis()));
+      cursors.deferrals.delay(
+          queue, first.id(), beforeExpiry(deliverAtMillis, first.expiresAtMillis()));
     } else if (queue.learnSince(sinceMillis) && scheduler.hasOlderWork(queue, sinceMillis)) {
       queue.ahead.putBack(first);
     } else if (cursors.group().isOrdered() && queue.hasUncommittedSkip()) {
@@ -251,7 +262,10 @@ final class BatchReader {
     List<StoredMessage> batch = new ArrayList<>(List.of(first));
     int bytes = first.frame().length;
     for (long id = first.id() + 1;
-        batch.size() < maxSize && queue.isFree(id) && queue.dueMillis(id) <= nowMillis;
+        batch.size() < maxSize
+            && queue.isFree(id)
+            && queue.dueMillis(id) <= nowMillis
+            && !queue.wasPulled(id);
         id++) {
       StoredMessage message = message(queue, id);
       if (message == null
@@ -303,6 +317,7 @@ final class BatchReader {
         read,
         (result, failure) -> {
           reads--;
+          isFailing = result == null;
           queue.unblock();
           if (queue.isDropped()) {
             return; // an administrator moved the subject's cursor

@@ -19,6 +19,7 @@ final class Cursors {
   private final Proposer proposer;
   private final Runnable wake;
   final SubjectScheduler scheduler;
+  final Deferrals deferrals;
   private Consumer<SubjectQueue> revoke = queue -> {};
   private Group group;
   private boolean closed;
@@ -28,6 +29,7 @@ final class Cursors {
     this.group = group;
     this.proposer = proposer;
     this.wake = wake;
+    this.deferrals = new Deferrals(term, this);
     this.scheduler =
         new SubjectScheduler(
             group,

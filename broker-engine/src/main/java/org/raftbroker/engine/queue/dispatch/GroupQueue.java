@@ -199,16 +199,21 @@ final class GroupQueue {
       leases.storeNextDeadLetter();
     }
     suspects.serve(this::mayLease);
+    boolean hasMore = false;
     if (mayLease && !workers.isEmpty()) {
       boolean hasLoaded = !proposer.isFull() && scheduler.load(nowMillis);
-      if (dispatchRoundRobin(nowMillis) || hasLoaded) {
-        wake.run();
-      }
+      hasMore = dispatchRoundRobin(nowMillis) || hasLoaded;
+    }
+    if (hasMore) {
+      wake.run();
     }
     scheduler.trim();
 
     int ready = mayLease ? scheduler.ready() : 0;
     workers.offerWork(ready);
+    boolean isExhausted =
+        mayLease && !hasMore && ready == 0 && reader.isIdle() && !leases.isExpiring();
+    workers.all().forEach(worker -> worker.reportSupply(isExhausted));
     // Flush sooner in a fair group, because a tenant with a single subject cannot be served again
     // until its cursor updates are committed.
     proposer.flushIfDue(group().settings().getFairnessDepth() == 0 ? ready : 0, leases.inFlight());
@@ -245,12 +250,15 @@ final class GroupQueue {
       AttachedWorker worker = workers.first();
       int maxSize = worker.isDurable() ? 1 : group().settings().getMaxBatchSize();
       List<StoredMessage> batch = reader.read(subject, maxSize, nowMillis);
-      if (!batch.isEmpty() && BatchReader.needsIsolation(subject, batch.get(0).id())) {
+      if (!batch.isEmpty() && subject.wasPulled(batch.get(0).id())) {
+        leases.expireInherited(subject, batch.get(0).id());
+      } else if (!batch.isEmpty()
+          && !worker.pulls()
+          && BatchReader.needsIsolation(subject, batch.get(0).id())) {
         suspects.add(subject, batch.get(0).id());
         scheduler.place(subject, nowMillis);
         return true;
-      }
-      if (!batch.isEmpty()) {
+      } else if (!batch.isEmpty()) {
         int granted = leases.grant(subject, batch, worker);
         bytes += granted;
         countTransit(transitBytes + granted);
@@ -284,11 +292,27 @@ final class GroupQueue {
     Progress progress = stored == null ? Progress.NONE : stored.progress();
     return GroupStatus.newBuilder()
         .setIdleBecause(idle(progress))
+        .setLimitedBy(limit())
         .setBacklog(progress.backlog())
         .setOldestAgeMillis(ages.last(stored == null ? group() : stored).getAgeMillis())
         .setInFlight(leases.inFlight())
         .setDeadLetters(progress.deadLetters())
         .build();
+  }
+
+  private GroupStatus.Limit limit() {
+    if (payloads.isFull() || scheduler.isFull()) {
+      return GroupStatus.Limit.LEADER_MEMORY;
+    }
+    if (proposer.isFull()) {
+      return GroupStatus.Limit.LOG_THROUGHPUT;
+    }
+    if (reader.isFull() || reader.isFailing()) {
+      return GroupStatus.Limit.ARCHIVE_READS;
+    }
+    return scheduler.hasSubjectAtLimit()
+        ? GroupStatus.Limit.SUBJECT_IN_FLIGHT
+        : GroupStatus.Limit.LIMIT_UNSPECIFIED;
   }
 
   private GroupStatus.Idle idle(Progress progress) {
@@ -315,6 +339,8 @@ final class GroupQueue {
   GroupState state() {
     return GroupState.newBuilder()
         .setInFlight(leases.inFlight())
+        .setDurableInFlight(leases.durableInFlight())
+        .setLimitedBy(limit())
         .setWorkers(workers.connected())
         .build();
   }

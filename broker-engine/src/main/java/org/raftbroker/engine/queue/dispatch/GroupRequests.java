@@ -6,6 +6,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -225,8 +226,9 @@ record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
       // List the message even if it has just been settled. Omitting it would shorten the page, and
       // only the last page may be short.
       Cursor.Open open =
-          Objects.requireNonNullElse(
-              cursor.unsettled(failure.id()), Cursor.Open.untried(failure.id()));
+          Optional.ofNullable(cursor.unsettled(failure.id()))
+              .or(() -> Optional.ofNullable(reader().timer(group, failure.subject(), failure.id())))
+              .orElse(Cursor.Open.untried(failure.id()));
       retries.add(
           Retry.newBuilder()
               .setSubject(failure.subject().name())
@@ -248,7 +250,9 @@ record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
       boolean hasWork = group.progress().isSearching() || reader().pending(group, subject) != null;
       long backlog = hasWork ? state.backlog(cursor) : 0;
       long firstId =
-          cursor.isRemoved(cursor.firstId(), state.firstId()) ? state.firstId() : cursor.firstId();
+          cursor.isRemoved(cursor.lowWatermark(), state.firstId())
+              ? state.firstId()
+              : cursor.lowWatermark();
       positions.add(
           Position.newBuilder()
               .setGroup(group.name())
@@ -308,6 +312,7 @@ record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
                 queues.state(group).toBuilder()
                     .setGroup(group.toProto())
                     .setOldest(ages.last(group))
+                    .setCounts(ages.counts(group))
                     .setPruning(reader().split().isPruning())
                     .build())
         .toList();

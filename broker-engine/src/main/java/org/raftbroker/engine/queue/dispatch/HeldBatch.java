@@ -30,6 +30,9 @@ final class HeldBatch {
   /** When the batch was granted or claimed, or its previous message was settled. */
   long sinceNanos;
 
+  /** Whether the batch is waiting for its durable lease to be committed. */
+  boolean isUnsent;
+
   /** Whether this is the worker's only batch. */
   boolean isAlone;
 
@@ -68,7 +71,8 @@ final class HeldBatch {
    * Returns whether the message is charged a failed attempt if the lease ends without a settlement.
    */
   boolean countsAsAttempt() {
-    return isAlone && worker != null && (hasStarted || !worker.worker().getReportsStart());
+    return LeaderTerm.isPulled(token)
+        || (isAlone && worker != null && (hasStarted || !worker.worker().getReportsStart()));
   }
 
   String workerName() {

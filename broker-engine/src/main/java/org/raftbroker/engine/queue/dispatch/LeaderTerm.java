@@ -177,11 +177,17 @@ final class LeaderTerm {
         });
   }
 
-  /** Returns a new token, whose lowest bit indicates whether the lease is durable. */
-  long nextToken(boolean isDurable) {
+  /** Returns a new token, whose two lowest bits record the kind of lease. */
+  long nextToken(boolean isDurable, boolean isPulled) {
     return tokenPrefix << BATCH_BITS
-        | ((++batches << 1) & ((1L << BATCH_BITS) - 1))
+        | ((++batches << 2) & ((1L << BATCH_BITS) - 1))
+        | (isPulled ? 2 : 0)
         | (isDurable ? 1 : 0);
+  }
+
+  /** Returns whether a lease is a visibility timeout, which is always durable. */
+  static boolean isPulled(long token) {
+    return (token & 3) == 3;
   }
 
   static boolean isDurable(long token) {

@@ -60,6 +60,7 @@ final class Leases {
    */
   private static final long OVER_QUOTA_DELAY_MILLIS = 5_000;
 
+  private static final String EXPIRED = "the lease expired";
   private static final String OVER_QUOTA =
       "not dead-lettered, because the tenant's dead letters have reached its quota of stored bytes; drop dead letters, or raise the quota";
 
@@ -78,7 +79,9 @@ final class Leases {
   private record PendingLetter(
       SubjectQueue queue, LogDeadLetter letter, Consumer<SettleStatus> response) {}
 
+  private int expiring;
   private int inFlight;
+  private int durableInFlight;
 
   Leases(
       LeaderTerm term,
@@ -98,6 +101,17 @@ final class Leases {
     return inFlight;
   }
 
+  int durableInFlight() {
+    return durableInFlight;
+  }
+
+  /**
+   * Returns whether messages become available as soon as the expiry of their leases is committed.
+   */
+  boolean isExpiring() {
+    return expiring > 0;
+  }
+
   boolean isEmpty() {
     return batches.isEmpty() && pendingLetters.isEmpty();
   }
@@ -112,7 +126,7 @@ final class Leases {
   /** Sends messages with consecutive IDs to a worker, as one batch. Returns its size in bytes. */
   int grant(SubjectQueue queue, List<StoredMessage> messages, AttachedWorker worker) {
     Group group = cursors.group();
-    long token = term.nextToken(worker.isDurable());
+    long token = term.nextToken(worker.isDurable(), worker.pulls());
     DispatchedBatch.Builder content =
         DispatchedBatch.newBuilder()
             .setLeaseMillis(group.settings().getLeaseMillis())
@@ -121,13 +135,7 @@ final class Leases {
     Map<Long, Long> expiries = new HashMap<>(0);
     for (StoredMessage message : messages) {
       Cursor.Open open = requireNonNull(queue.cursor.unsettled(message.id()));
-      Lease lease =
-          Lease.newBuilder()
-              .setSubject(queue.subject.name())
-              .setId(message.id())
-              .setAttempt(open.failures() + 1)
-              .setToken(token)
-              .build();
+      Lease lease = lease(queue, open, token);
       granted.add(lease);
       content.addMessages(
           DispatchedMessage.newBuilder()
@@ -143,16 +151,37 @@ final class Leases {
     }
     DispatchedBatch built = content.build();
     HeldBatch batch = add(token, queue, granted);
+    renew(batch, worker.visibilityMillis());
     batch.expiries = expiries.isEmpty() ? Map.of() : expiries;
     assign(batch, worker);
     worker.expect(built, term.nanos());
     if (worker.isDurable()) {
       // If the commit is slow, the worker gets only the remaining lease time, or no batch at all.
+      batch.isUnsent = true;
       log(batch, applied -> sendLogged(batch, built, worker));
     } else {
       send(batch, built, worker);
     }
     return built.getSerializedSize();
+  }
+
+  private static Lease lease(SubjectQueue queue, Cursor.Open open, long token) {
+    return Lease.newBuilder()
+        .setSubject(queue.subject.name())
+        .setId(open.id())
+        .setAttempt(open.failures() + 1)
+        .setToken(token)
+        .build();
+  }
+
+  /**
+   * Counts the attempt of a message whose visibility timeout from an earlier leader has expired.
+   */
+  void expireInherited(SubjectQueue queue, long id) {
+    Cursor.Open open = requireNonNull(queue.cursor.unsettled(id));
+    HeldBatch batch = add(open.token(), queue, List.of(lease(queue, open, open.token())));
+    abandon(batch, EXPIRED);
+    end(batch);
   }
 
   private static void send(HeldBatch batch, DispatchedBatch content, AttachedWorker worker) {
@@ -167,6 +196,7 @@ final class Leases {
   }
 
   private void sendLogged(HeldBatch batch, DispatchedBatch content, AttachedWorker worker) {
+    batch.isUnsent = false;
     long leftMillis = TimeUnit.NANOSECONDS.toMillis(batch.deadlineNanos - term.nanos());
     if (batch.leases.isEmpty() || worker.isClosed() || leftMillis <= 0) {
       worker.abandon(content);
@@ -194,6 +224,7 @@ final class Leases {
     HeldBatch batch = new HeldBatch(token, queue, leases);
     leases.forEach(lease -> queue.take(lease.getId()));
     inFlight += leases.size();
+    durableInFlight += batch.isDurable() ? leases.size() : 0;
     cursors.scheduler.countLeases(queue.subject, 1, BATCH_BYTES + LEASE_BYTES * leases.size());
     batches.put(token, batch);
     batch.sinceNanos = term.nanos();
@@ -262,9 +293,13 @@ final class Leases {
     cursors.claim(
         subject,
         queue -> {
+          claimed.forEach(lease -> cursors.deferrals.recall(queue, lease.getId()));
           List<Lease> accepted = acceptable(queue, claimed);
           if (!accepted.isEmpty()) {
-            add(any.getToken(), queue, accepted);
+            HeldBatch batch = add(any.getToken(), queue, accepted);
+            if (LeaderTerm.isPulled(batch.token) && !queue.isRemoved(any.getId())) {
+              renew(batch, Math.max(1, queue.dueMillis(any.getId()) - term.millis()));
+            }
           }
         });
     return batches.get(any.getToken());
@@ -332,7 +367,7 @@ final class Leases {
       end(batch); // the batch expired, and its handler is now known to be free
     }
     if (batch == null || !batch.leases.contains(lease)) {
-      response.accept(SettleStatus.LEASE_LOST);
+      settleLate(settlement, response);
     } else if (isRenewal || settlement.getAction() == Settlement.Action.START) {
       batch.hasStarted |= !isRenewal;
       renew(batch, settlement.getLeaseMillis());
@@ -354,6 +389,36 @@ final class Leases {
         renew(batch, 0);
       }
     }
+  }
+
+  /**
+   * Rejects a settlement whose lease has ended, unless it acknowledges a pulled message of an
+   * unordered group that is still unsettled.
+   */
+  private void settleLate(Settlement settlement, Consumer<SettleStatus> response) {
+    Lease lease = settlement.getLease();
+    Subject subject = Subject.accepted(lease.getSubject());
+    if (settlement.getAction() != Settlement.Action.ACK
+        || !LeaderTerm.isPulled(lease.getToken())
+        || cursors.group().isOrdered()
+        || !cursors.group().covers(subject)) {
+      response.accept(SettleStatus.LEASE_LOST);
+      return;
+    }
+    long id = lease.getId();
+    cursors.claim(
+        subject,
+        queue -> {
+          cursors.deferrals.recall(queue, id);
+          Cursor.Open open = queue.cursor.unsettled(id);
+          if (open == null || open.failures() < lease.getAttempt()) {
+            response.accept(SettleStatus.LEASE_LOST);
+            return;
+          }
+          // A worker that holds the message now learns of this when it settles the message.
+          queue.take(id);
+          propose(queue, Step.ack(subject, id, open.failures() + 1), response);
+        });
   }
 
   /**
@@ -406,6 +471,12 @@ final class Leases {
           queue, Step.suspect(queue.subject, id, attempt, lastId, dueMillis, reason), result -> {});
     } else if (isLastAttempt(lease)) {
       deadLetter(batch, queue, lease, reason, result -> {});
+    } else if (LeaderTerm.isPulled(batch.token)) {
+      expiring++;
+      propose(
+          queue,
+          Step.retry(queue.subject, id, attempt, term.millis(), reason),
+          result -> expiring--);
     } else {
       long dueMillis = dueMillis(batch, id, backoffMillis(attempt));
       propose(queue, Step.expire(queue.subject, id, attempt, dueMillis, reason), result -> {});
@@ -544,6 +615,7 @@ final class Leases {
 
   private Lease drop(HeldBatch batch) {
     inFlight--;
+    durableInFlight -= batch.isDurable() ? 1 : 0;
     int ended = batch.leases.size() == 1 ? 1 : 0;
     cursors.scheduler.countLeases(
         batch.queue().subject, -ended, -LEASE_BYTES - ended * BATCH_BYTES);
@@ -621,8 +693,11 @@ final class Leases {
     long nowNanos = term.nanos();
     for (HeldBatch batch : List.copyOf(batches.values())) {
       batch.deadlineNanos += pausedNanos;
+      if (batch.isUnsent) {
+        continue; // the worker cannot be blamed for a slow commit
+      }
       if (!batch.leases.isEmpty() && batch.deadlineNanos - nowNanos <= 0) {
-        abandon(batch, "the lease expired");
+        abandon(batch, EXPIRED);
       } else if (!batch.leases.isEmpty()
           && !batch.isDurable()
           && batch.worker != null

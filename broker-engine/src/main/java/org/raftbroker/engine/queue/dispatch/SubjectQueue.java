@@ -1,8 +1,10 @@
 package org.raftbroker.engine.queue.dispatch;
 
+import java.util.Collections;
 import java.util.HashSet;
 import java.util.NavigableSet;
 import java.util.Set;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
@@ -65,10 +67,11 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
     this.begun = cursor.isStarted();
   }
 
-  static SubjectQueue of(Group group, Subject subject, Cursor cursor, long nowMillis) {
+  static SubjectQueue of(
+      Group group, Subject subject, Cursor cursor, long nowMillis, BooleanSupplier mayDefer) {
     return group.isOrdered()
         ? new OrderedQueue(subject, cursor)
-        : new UnorderedQueue(group, subject, cursor, nowMillis);
+        : new UnorderedQueue(group, subject, cursor, nowMillis, mayDefer);
   }
 
   /**
@@ -134,6 +137,15 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
     return taken.contains(id);
   }
 
+  Set<Long> takenIds() {
+    return Collections.unmodifiableSet(taken);
+  }
+
+  /** Returns whether the in-flight limit holds back messages of this subject. */
+  boolean isAtLimit() {
+    return false;
+  }
+
   boolean hasTakenIds() {
     return !taken.isEmpty();
   }
@@ -147,6 +159,12 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
   long dueMillis(long id) {
     Cursor.Open open = cursor.unsettled(id);
     return open == null || isRemoved(id) ? 0 : open.dueMillis();
+  }
+
+  /** Returns whether the log's last record for an ID is the lease of a {@code Pull} call. */
+  boolean wasPulled(long id) {
+    Cursor.Open open = cursor.unsettled(id);
+    return open != null && LeaderTerm.isPulled(open.token());
   }
 
   int heapBytes() {
@@ -193,6 +211,10 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
 
   void unblock() {
     blocked = false;
+  }
+
+  boolean awaitsCommit() {
+    return awaitsCommit;
   }
 
   boolean isBlocked() {

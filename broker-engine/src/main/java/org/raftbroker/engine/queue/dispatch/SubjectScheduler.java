@@ -5,10 +5,12 @@ import static java.util.Objects.requireNonNull;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableSet;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -17,6 +19,7 @@ import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Pending;
 import org.raftbroker.group.Step;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.GroupStatus;
 import org.raftbroker.storage.GroupReader;
@@ -70,6 +73,7 @@ final class SubjectScheduler {
   private final NavigableSet<SubjectQueue> waiting = new TreeSet<>(OLDEST_FIRST);
   // The due subjects by tenant share, or null if the group has no fairness depth.
   private final @Nullable Shares shares;
+  private final Set<SubjectQueue> atLimit = new HashSet<>();
   private long sequence;
   private int ready;
   private int polledBucket;
@@ -180,7 +184,9 @@ final class SubjectScheduler {
   }
 
   private SubjectQueue add(Subject subject, Cursor cursor, long nowMillis) {
-    SubjectQueue queue = SubjectQueue.of(group, subject, cursor, nowMillis);
+    SubjectQueue queue =
+        SubjectQueue.of(
+            group, subject, cursor, nowMillis, () -> reader.level() >= FeatureLevel.ISOLATION);
     queue.placement.bucket = group.bucket(subject);
     queues.put(subject, queue);
     return queue;
@@ -275,6 +281,9 @@ final class SubjectScheduler {
     }
     SubjectQueue.Next next = queue.isBlocked() ? null : queue.next(nowMillis);
     count(queue, queue.mayBeForgotten() ? idle : busy, queue.heapBytes());
+    if (queue.isAtLimit()) {
+      atLimit.add(queue);
+    }
     long dueMillis = next == null ? 0 : queue.dueSince(next);
     Placement place = queue.placement;
     if (next != null
@@ -334,7 +343,7 @@ final class SubjectScheduler {
     boolean isExact = pending == null || pending.dueMillis() >= queue.placement.dueMillis;
     // Skip the index update if the due time is already exact. Also skip it if the first unsettled
     // message was removed, because the update would be rejected.
-    if (isExact || queue.isRemoved(queue.cursor.firstId())) {
+    if (isExact || queue.isRemoved(queue.cursor.lowWatermark())) {
       drop(queue);
       Optional.ofNullable(pending).ifPresent(this::leaveToIndex);
       return true;
@@ -435,6 +444,10 @@ final class SubjectScheduler {
     return 2L * queues.size() * ReadAhead.MAX_BYTES < idle.limitBytes();
   }
 
+  boolean hasSubjectAtLimit() {
+    return !atLimit.isEmpty();
+  }
+
   /** Returns how many queues are waiting for a worker. */
   int ready() {
     return ready;
@@ -443,6 +456,7 @@ final class SubjectScheduler {
   /** Marks the queues that have become due as ready. */
   void tick(long nowMillis) {
     hasEvictedWaiting = false;
+    atLimit.removeIf(queue -> !queue.isAtLimit());
     while (!waiting.isEmpty() && waiting.first().placement.dueMillis <= nowMillis) {
       place(waiting.first(), nowMillis);
     }

@@ -4,6 +4,8 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.PriorityQueue;
 import java.util.Queue;
+import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
@@ -15,6 +17,9 @@ import org.raftbroker.storage.SubjectState;
  * messages.
  */
 final class UnorderedQueue extends SubjectQueue {
+  /** The ID that {@link #next} returns when {@link Deferrals} has work to do. */
+  static final long TIMERS = 0;
+
   /** Heap usage of an entry of {@link #returned}. */
   private static final int NEXT_BYTES = 40;
 
@@ -27,6 +32,7 @@ final class UnorderedQueue extends SubjectQueue {
   private final Group group;
 
   private final long loadedMillis;
+  private final BooleanSupplier mayDefer;
   // Unsettled IDs below newId that are not in any batch. Entries that a batch or a claim has made
   // obsolete are removed when they reach the front.
   private final Queue<Next> returned =
@@ -35,10 +41,19 @@ final class UnorderedQueue extends SubjectQueue {
   // The lowest ID that has not been considered for delivery yet.
   private long newId;
 
-  UnorderedQueue(Group group, Subject subject, Cursor cursor, long nowMillis) {
+  /** When to read the timers next. */
+  long timersDueMillis;
+
+  /** The number of uncommitted {@code RESUME} steps, whose timers are still in the store. */
+  int resuming;
+
+  UnorderedQueue(
+      Group group, Subject subject, Cursor cursor, long nowMillis, BooleanSupplier mayDefer) {
     super(subject, cursor);
     this.group = group;
     this.loadedMillis = nowMillis;
+    this.mayDefer = mayDefer;
+    this.timersDueMillis = cursor.timers().nextDueMillis();
   }
 
   @Override
@@ -49,8 +64,69 @@ final class UnorderedQueue extends SubjectQueue {
       returned.remove();
       first = returned.peek();
     }
-    boolean isDue = first != null && first.dueMillis() <= nowMillis;
-    return !isDue && isFree(newId) ? new Next(newId, 0) : first;
+    if (first != null && first.dueMillis() <= nowMillis) {
+      return first;
+    }
+    long timerMillis = resuming > 0 ? Long.MAX_VALUE : timersDueMillis;
+    if (timerMillis <= nowMillis && canMakeRoom(nowMillis)) {
+      return new Next(TIMERS, timerMillis);
+    }
+    if (isFree(newId)) {
+      return new Next(newId, 0);
+    }
+    if (newId <= head() && deferrable(nowMillis).findAny().isPresent()) {
+      return new Next(TIMERS, 0);
+    }
+    boolean isTimerFirst =
+        timerMillis > nowMillis
+            && timerMillis < (first == null ? Long.MAX_VALUE : first.dueMillis());
+    return isTimerFirst ? new Next(TIMERS, timerMillis) : first;
+  }
+
+  private boolean canMakeRoom(long nowMillis) {
+    return freeSlots() > 0 || deferrable(nowMillis).findAny().isPresent();
+  }
+
+  /** Returns how many IDs can be resumed without pushing a leased ID out of the cursor's reach. */
+  int freeSlots() {
+    long lastId = Math.max(cursor.passedId(), newId - 1);
+    for (long id : takenIds()) {
+      lastId = Math.max(lastId, id);
+    }
+    return (int) Math.max(0, cursor.reach(group) - lastId);
+  }
+
+  boolean mayDefer() {
+    return mayDefer.getAsBoolean();
+  }
+
+  /** Returns the open IDs that are neither due nor leased. */
+  Stream<Cursor.Open> deferrable(long nowMillis) {
+    return returned.isEmpty() || !mayDefer()
+        ? Stream.empty()
+        : cursor
+            .open(firstKeptId())
+            .filter(
+                open -> open.dueMillis() > nowMillis && open.token() == 0 && !isTaken(open.id()));
+  }
+
+  /** Adopts the timers of the stored cursor. Leased messages stay open. */
+  void follow(Cursor stored) {
+    List<Long> leased = takenIds().stream().filter(id -> id > cursor.passedId()).toList();
+    cursor.follow(stored);
+    leased.forEach(id -> cursor.resume(Cursor.Open.untried(id)));
+    timersDueMillis = isRemoved(stored.timers().firstId()) ? 0 : stored.timers().nextDueMillis();
+  }
+
+  /** Reopens the ID of a timer. */
+  void resume(Cursor.Open timer) {
+    cursor.resume(timer);
+    returned.add(new Next(timer.id(), dueMillis(timer.id())));
+  }
+
+  @Override
+  boolean isAtLimit() {
+    return takenIds().size() >= Cursor.MAX_OPEN;
   }
 
   private void passKnownIds() {
@@ -85,6 +161,11 @@ final class UnorderedQueue extends SubjectQueue {
   @Override
   void learn(SubjectState state, long nowMillis) {
     boolean hasLostMessages = state.firstId() > Math.max(firstKeptId(), cursor.firstId());
+    if (state.firstId() > Math.max(1, firstKeptId())
+        && timersDueMillis != Long.MAX_VALUE
+        && (firstKeptId() > 0 || state.firstId() > cursor.timers().firstId())) {
+      timersDueMillis = 0; // the removal may have left timers behind
+    }
     super.learn(state, nowMillis);
     if (hasLostMessages) {
       List<Next> removed = returned.stream().filter(next -> isRemoved(next.id())).toList();

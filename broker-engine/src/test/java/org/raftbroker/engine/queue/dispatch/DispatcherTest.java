@@ -41,6 +41,7 @@ import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Progress;
 import org.raftbroker.group.Step;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
@@ -61,6 +62,7 @@ import org.raftbroker.proto.peer.GroupResponse;
 import org.raftbroker.proto.peer.GroupState;
 import org.raftbroker.proto.peer.PageQuery;
 import org.raftbroker.proto.peer.SettleStatus;
+import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Command.AdvanceGroup;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
 import org.raftbroker.raft.command.CommandCodec;
@@ -633,6 +635,45 @@ final class DispatcherTest {
     worker.awaitIdle(Idle.WAITING);
     leader.moveClock(Duration.ofMinutes(75));
     assertThat(worker.finish(1_100).stream().map(Lease::getId).distinct()).hasSize(1_100);
+    assertThat(describe().getGroup().getBacklog()).isZero();
+  }
+
+  /** Regression test: 1,024 retrying messages stopped an unordered subject. */
+  @Test
+  void retryingMessagesDoNotBlockDueOnes() {
+    leader.apply(Command.raiseLevel(FeatureLevel.ISOLATION));
+    create(settings().setUnordered(true).setRetryMinMillis(600_000).setRetryMaxMillis(600_000));
+    leader.publish(Collections.nCopies(3_001, "a").stream());
+    TestWorker worker = new TestWorker(50);
+    IntStream.range(0, 3_000).forEach(i -> worker.send(worker.next(), RETRY));
+
+    assertThat(worker.finish(1).get(0).getId()).isEqualTo(3_001);
+    assertThat(describe().getCounts().getRetrying()).isEqualTo(3_000);
+
+    leader.moveClock(Duration.ofHours(1));
+    assertThat(worker.finish(3_000)).allMatch(lease -> lease.getAttempt() == 2);
+    assertThat(worker.lastFailure).isEqualTo("because");
+    assertThat(describe().getGroup().getBacklog()).isZero();
+  }
+
+  @Test
+  void remindersThatPredateTheGroupDoNotBlockADueJobAndSurviveASeek() {
+    leader.apply(Command.raiseLevel(FeatureLevel.ISOLATION));
+    var reminder =
+        new NewMessage(
+            new Subject("a"), ByteString.EMPTY, 0, Map.of(), null, NewMessage.ANY_HEAD, 600_000);
+    leader.shard.publish(Collections.nCopies(3_000, reminder)).join();
+    leader.publish(Stream.of("a"));
+    create(settings().setUnordered(true));
+    TestWorker worker = new TestWorker(50);
+
+    assertThat(worker.finish(1).get(0).getId()).isEqualTo(3_001);
+    step(Step.Kind.SEEK, 1_001);
+    assertThat(worker.finish(1).get(0).getId()).isEqualTo(3_001);
+    assertThat(describe().getCounts().getDelayed()).isEqualTo(2_000);
+
+    leader.moveClock(Duration.ofHours(1));
+    assertThat(worker.finish(2_000)).allMatch(lease -> lease.getId() > 1_000);
     assertThat(describe().getGroup().getBacklog()).isZero();
   }
 

@@ -131,6 +131,7 @@ public final class BrokerService {
         .unary(Kind.WRITE, BrokerGrpc.getIncIdxMethod(), this::reserve)
         .encoded(BrokerGrpc.getConsumeMethod(), streams.bound(workers::consume))
         .encoded(BrokerGrpc.getReceiveMethod(), streams.bound(workers::receive))
+        .encoded(BrokerGrpc.getPullMethod(), streams.bound(workers::pull))
         .unary(Kind.WRITE, BrokerGrpc.getSettleMethod(), workers::settle)
         .build();
   }

@@ -4,16 +4,19 @@ import io.grpc.Metadata;
 import io.grpc.ServerCall;
 import io.grpc.Status;
 import io.netty.util.concurrent.EventExecutor;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.engine.queue.GroupService;
+import org.raftbroker.engine.queue.Pull;
 import org.raftbroker.engine.queue.Relay;
 import org.raftbroker.engine.quota.Quotas;
 import org.raftbroker.group.Group;
@@ -21,6 +24,8 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.proto.ConsumeRequest;
 import org.raftbroker.proto.ConsumeResponse;
+import org.raftbroker.proto.PullRequest;
+import org.raftbroker.proto.PullResponse;
 import org.raftbroker.proto.SettleRequest;
 import org.raftbroker.proto.SettleResponse;
 import org.raftbroker.proto.SettleResult;
@@ -69,13 +74,19 @@ final class ConsumeCalls {
 
   ServerCall.Listener<Request<ConsumeRequest>> consume(
       ServerCall<Request<ConsumeRequest>, Encoded> call, Metadata headers) {
-    return new Call<>(call, request -> request, true).start();
+    return new StreamingCall<>(call, request -> request, true).start();
   }
 
   ServerCall.Listener<Request<Worker>> receive(
       ServerCall<Request<Worker>, Encoded> call, Metadata headers) {
-    return new Call<>(call, worker -> ConsumeRequest.newBuilder().setWorker(worker).build(), false)
+    return new StreamingCall<>(
+            call, worker -> ConsumeRequest.newBuilder().setWorker(worker).build(), false)
         .start();
+  }
+
+  ServerCall.Listener<Request<PullRequest>> pull(
+      ServerCall<Request<PullRequest>, Encoded> call, Metadata headers) {
+    return new PullCall(call).start();
   }
 
   CompletableFuture<SettleResponse> settle(Caller caller, SettleRequest request) {
@@ -132,30 +143,17 @@ final class ConsumeCalls {
     open.forEach(call -> call.loop.execute(() -> call.end(reason)));
   }
 
-  /** The stream of one worker. Confined to its event loop. */
-  private final class Call<Q> extends ServerCall.Listener<Request<Q>> implements Relay.Client {
-    private final ServerCall<Request<Q>, Encoded> call;
-    private final Function<Q, ConsumeRequest> asConsumeRequest;
-    private final boolean streamsRequests;
-    private final Caller caller = Authentication.caller();
-    private final EventExecutor loop = loops.current();
-    private final MeteredCall meter = MeteredCall.current();
-    private final List<Runnable> onEnd = new ArrayList<>();
+  /** The call of one worker. Confined to its event loop. */
+  private abstract class Call<Q> extends ServerCall.Listener<Request<Q>> {
+    final ServerCall<Request<Q>, Encoded> call;
+    final Caller caller = Authentication.caller();
+    final EventExecutor loop = loops.current();
+    final MeteredCall meter = MeteredCall.current();
+    final List<Runnable> onEnd = new ArrayList<>();
+    boolean closed;
 
-    private @Nullable Relay relay;
-    private long firstFrameBytes;
-    private boolean hasWorker;
-    private boolean isReading = true;
-    private boolean leaves;
-    private boolean closed;
-
-    Call(
-        ServerCall<Request<Q>, Encoded> call,
-        Function<Q, ConsumeRequest> asConsumeRequest,
-        boolean streamsRequests) {
+    Call(ServerCall<Request<Q>, Encoded> call) {
       this.call = call;
-      this.asConsumeRequest = asConsumeRequest;
-      this.streamsRequests = streamsRequests;
     }
 
     Call<Q> start() {
@@ -170,6 +168,184 @@ final class ConsumeCalls {
         end(rejection);
       }
       return this;
+    }
+
+    /** Looks up the worker's group, and authorizes the worker for the rest of the call. */
+    void join(Worker worker, Consumer<Group> then) {
+      var unused =
+          groups
+              .get(worker.getGroup())
+              .whenCompleteAsync(
+                  (group, failure) ->
+                      unlessClosed(
+                          () -> {
+                            if (failure != null) {
+                              throw BrokerException.of(failure, Reason.REPLICA_UNAVAILABLE);
+                            }
+                            authorize(group);
+                            then.accept(group);
+                          }),
+                  loops.executorFor(meter.client()));
+    }
+
+    private void authorize(Group group) {
+      Runnable permitted = () -> GroupAccess.permitted(caller, Action.CONSUME, group);
+      caller.requireCredential();
+      permitted.run();
+      onEnd.add(quotas.subscribe(group.patterns().get(0)));
+      onEnd.add(caller.watch(permitted, rejection -> loop.execute(() -> end(rejection))));
+    }
+
+    void unlessClosed(Runnable step) {
+      try {
+        if (!closed) {
+          step.run();
+        }
+      } catch (RuntimeException e) {
+        close(() -> ErrorStatus.of(e).end(call, observer));
+      }
+    }
+
+    void end(@Nullable BrokerException reason) {
+      close(
+          reason == null
+              ? () -> call.close(Status.OK, new Metadata())
+              : () -> ErrorStatus.of(reason).end(call, observer));
+    }
+
+    @Override
+    public void onCancel() {
+      close(() -> {});
+    }
+
+    @Override
+    public void onComplete() {
+      onCancel();
+    }
+
+    void close(Runnable notifyClient) {
+      if (!closed) {
+        closed = true;
+        open.remove(this);
+        onEnd.forEach(Runnable::run);
+        notifyClient.run();
+      }
+    }
+  }
+
+  /** A {@code Pull} call. */
+  private final class PullCall extends Call<PullRequest> {
+    private @Nullable Pull pull;
+    private boolean hasRequest;
+    private boolean hasResponded;
+
+    PullCall(ServerCall<Request<PullRequest>, Encoded> call) {
+      super(call);
+    }
+
+    @Override
+    public void onMessage(Request<PullRequest> frame) {
+      hasRequest = true;
+      unlessClosed(
+          () -> {
+            PullRequest request = frame.message();
+            Worker worker = WorkerFormat.checked(request, StreamOutbound.client(call));
+            meter.spanShards(groups.shardCount());
+            join(worker, group -> begin(request, worker, group));
+          });
+    }
+
+    private void begin(PullRequest request, Worker worker, Group group) {
+      pull =
+          new Pull(
+              groups.leaders(),
+              new SystemScheduler(loop),
+              worker,
+              group,
+              request.getLeaseMillis(),
+              meter::setRetained);
+      onEnd.add(
+          () -> {
+            if (!hasResponded) {
+              closePull(false);
+            }
+          });
+      var unused =
+          pull.start(Duration.ofMillis(request.getWaitMillis()))
+              .whenCompleteAsync(
+                  (result, failure) ->
+                      unlessClosed(
+                          () -> {
+                            if (failure != null) {
+                              throw BrokerException.of(failure, Reason.REPLICA_UNAVAILABLE);
+                            }
+                            respond(result);
+                          }),
+                  loops.executorFor(meter.client()));
+    }
+
+    private void respond(Pull.Result result) {
+      Encoded response =
+          result.batches().isEmpty()
+              ? Encoded.of(
+                  PullResponse.newBuilder().setStatus(result.status()).build().toByteArray())
+              : new Encoded();
+      for (DispatchedBatch batch : result.batches()) {
+        response.add(PullResponse.BATCHES_FIELD_NUMBER, batch.toByteArray());
+        observer.onDelivered(batch.getMessagesCount(), batch.getSerializedSize());
+      }
+      call.sendHeaders(new Metadata());
+      call.sendMessage(response);
+      hasResponded = true;
+      end(null);
+    }
+
+    @Override
+    public void onHalfClose() {
+      if (!hasRequest) {
+        end(
+            WorkerFormat.invalid(
+                "group", "the call ended without a request; send one PullRequest"));
+      }
+    }
+
+    @Override
+    public void onCancel() {
+      super.onCancel();
+      closePull(false);
+    }
+
+    @Override
+    public void onComplete() {
+      closePull(hasResponded);
+      super.onComplete();
+    }
+
+    private void closePull(boolean isDelivered) {
+      if (pull != null) {
+        pull.close(isDelivered);
+      }
+    }
+  }
+
+  /** The stream of one worker. Confined to its event loop. */
+  private final class StreamingCall<Q> extends Call<Q> implements Relay.Client {
+    private final Function<Q, ConsumeRequest> asConsumeRequest;
+    private final boolean streamsRequests;
+
+    private @Nullable Relay relay;
+    private long firstFrameBytes;
+    private boolean hasWorker;
+    private boolean isReading = true;
+    private boolean leaves;
+
+    StreamingCall(
+        ServerCall<Request<Q>, Encoded> call,
+        Function<Q, ConsumeRequest> asConsumeRequest,
+        boolean streamsRequests) {
+      super(call);
+      this.asConsumeRequest = asConsumeRequest;
+      this.streamsRequests = streamsRequests;
     }
 
     @Override
@@ -191,29 +367,16 @@ final class ConsumeCalls {
             firstFrameBytes = frame.heapBytes();
             countRetained();
             Worker worker = WorkerFormat.checked(request.getWorker(), StreamOutbound.client(call));
-            var unused =
-                groups
-                    .get(worker.getGroup())
-                    .whenCompleteAsync(
-                        (group, failure) ->
-                            unlessClosed(
-                                () -> {
-                                  if (failure != null) {
-                                    throw BrokerException.of(failure, Reason.REPLICA_UNAVAILABLE);
-                                  }
-                                  begin(worker, group);
-                                  pass(request, settlements);
-                                }),
-                        loops.executorFor(meter.client()));
+            join(
+                worker,
+                group -> {
+                  begin(worker, group);
+                  pass(request, settlements);
+                });
           });
     }
 
     private void begin(Worker worker, Group group) {
-      Runnable permitted = () -> GroupAccess.permitted(caller, Action.CONSUME, group);
-      caller.requireCredential();
-      permitted.run();
-      onEnd.add(quotas.subscribe(group.patterns().get(0)));
-      onEnd.add(caller.watch(permitted, rejection -> loop.execute(() -> end(rejection))));
       call.sendHeaders(new Metadata());
       Relay started =
           new Relay(
@@ -283,6 +446,11 @@ final class ConsumeCalls {
     }
 
     @Override
+    public void end(@Nullable BrokerException reason) {
+      super.end(reason);
+    }
+
+    @Override
     public boolean isReady() {
       return call.isReady();
     }
@@ -317,43 +485,6 @@ final class ConsumeCalls {
     private void send(Encoded frame) {
       if (!closed) {
         call.sendMessage(frame);
-      }
-    }
-
-    private void unlessClosed(Runnable step) {
-      try {
-        if (!closed) {
-          step.run();
-        }
-      } catch (RuntimeException e) {
-        close(() -> ErrorStatus.of(e).end(call, observer));
-      }
-    }
-
-    @Override
-    public void end(@Nullable BrokerException reason) {
-      close(
-          reason == null
-              ? () -> call.close(Status.OK, new Metadata())
-              : () -> ErrorStatus.of(reason).end(call, observer));
-    }
-
-    @Override
-    public void onCancel() {
-      close(() -> {});
-    }
-
-    @Override
-    public void onComplete() {
-      onCancel();
-    }
-
-    private void close(Runnable notifyClient) {
-      if (!closed) {
-        closed = true;
-        open.remove(this);
-        onEnd.forEach(Runnable::run);
-        notifyClient.run();
       }
     }
   }

@@ -7,6 +7,7 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.Lease;
+import org.raftbroker.proto.PullRequest;
 import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.Worker;
 import org.raftbroker.proto.peer.SettleStatus;
@@ -19,11 +20,36 @@ import org.raftbroker.server.grpc.call.WireFormat;
  */
 public final class WorkerFormat {
   private static final int MAX_CONCURRENCY = 10_000;
+  private static final long MAX_WAIT_MILLIS = 3_600_000;
+  private static final long MIN_LEASE_MILLIS = 1_000;
   private static final int MAX_NAME_BYTES = 128;
   private static final int MAX_SETTLEMENTS = 10_000;
   private static final int MAX_REASON_CHARACTERS = 256;
 
   private WorkerFormat() {}
+
+  /** Validates a {@code Pull} request, and returns its worker. */
+  static Worker checked(PullRequest request, String address) {
+    requireRange("max_messages", request.getMaxMessages(), 1, MAX_CONCURRENCY);
+    requireRange("wait_millis", request.getWaitMillis(), 1, MAX_WAIT_MILLIS);
+    requireRange(
+        "lease_millis", request.getLeaseMillis(), MIN_LEASE_MILLIS, WireFormat.MAX_DELAY_MILLIS);
+    return checked(
+        Worker.newBuilder()
+            .setGroup(request.getGroup())
+            .setName(request.getWorker())
+            .setConcurrency(request.getMaxMessages())
+            .build(),
+        address);
+  }
+
+  private static void requireRange(String field, long value, long min, long max) {
+    if (value != 0 && (value < min || value > max)) {
+      throw invalid(
+          field,
+          "%s is %s; omit it, or set it between %s and %s".formatted(field, value, min, max));
+    }
+  }
 
   /** Validates a worker's options and fills in the defaults. */
   public static Worker checked(Worker worker, String address) {
