@@ -62,7 +62,7 @@ spec:
               keys: https://kubernetes.default.svc/openid/v1/jwks
               name: kubernetes
               tokenFile: /var/run/secrets/kubernetes.io/serviceaccount/token
-        checksum/envoy: 02cc945a558e40fbc2bef1781586c40366be4e701ac9599997ee45626b92e828
+        checksum/envoy: 1f6f3c39b85effa3e12ee8f785b186173305f806f5487e0373e49896ea4a314f
     spec:
       serviceAccountName: broker
       automountServiceAccountToken: true

@@ -487,4 +487,8 @@ public final class TestShard
     store.close();
     stores.close();
   }
+
+  public RocksShardStore store() {
+    return store;
+  }
 }

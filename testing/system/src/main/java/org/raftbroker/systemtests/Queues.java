@@ -28,7 +28,8 @@ public final class Queues implements Callable<Integer> {
 
   enum Scenario {
     FAILURES,
-    REMINDERS
+    REMINDERS,
+    TIMERS
   }
 
   @Parameters(
@@ -36,7 +37,8 @@ public final class Queues implements Callable<Integer> {
       defaultValue = "failures",
       description = {
         "failures: N failed messages must not delay another group.",
-        "reminders: N settled subjects must not delay due messages."
+        "reminders: N settled subjects must not delay due messages.",
+        "timers: N reminders on one unordered subject must not delay a due job."
       })
   private Scenario scenario = Scenario.FAILURES;
 
@@ -45,7 +47,7 @@ public final class Queues implements Callable<Integer> {
       paramLabel = "N",
       defaultValue = "1000000",
       converter = PositiveNumber.class,
-      description = "Number of failed messages or settled subjects.")
+      description = "Number of failed messages, settled subjects or reminders.")
   private int count;
 
   @Option(names = "--help", usageHelp = true, description = "Prints this help message.")
@@ -82,6 +84,7 @@ public final class Queues implements Callable<Integer> {
       passed =
           switch (scenario) {
             case FAILURES -> new FailingGroup(cluster, clients, out).passes(count);
+            case TIMERS -> new Reminders(cluster, clients.get(WORKERS), out).blockNoJob(count);
             case REMINDERS -> new Reminders(cluster, clients.get(WORKERS), out).passes(count);
           };
     } finally {

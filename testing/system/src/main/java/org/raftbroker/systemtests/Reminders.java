@@ -39,6 +39,32 @@ record Reminders(LocalCluster cluster, BrokerClient client, PrintStream out) {
     return oldestGoesFirst() && areOnTime;
   }
 
+  /** Checks that a due job overtakes the reminders of its subject, also after a leader change. */
+  boolean blockNoJob(int reminders) throws InterruptedException {
+    client
+        .groups()
+        .create(GROUP, GroupSettings.newBuilder().addSubjects("mail").setUnordered(true).build())
+        .join();
+    publish(reminders, i -> "mail", i -> Duration.ofDays(1).toMillis());
+    boolean passes = jobOvertakes("at first", reminders);
+    cluster.killLeader(0);
+    cluster.leaderOf(0);
+    return jobOvertakes("after a leader change", reminders) && passes;
+  }
+
+  private boolean jobOvertakes(String when, int reminders) throws InterruptedException {
+    publish(1, i -> "mail", i -> 0);
+    long beginNanos = System.nanoTime();
+    var jobs = client.receive(GROUP, 1, TIMEOUT);
+    long millis = millisSince(beginNanos);
+    jobs.get(0).ack().join();
+    long delayed = client.groups().describe(GROUP).join().getDelayed();
+    return report(
+        millis < 1_000 && delayed == reminders,
+        "%s, a due job arrived in %s ms behind %,d delayed messages"
+            .formatted(when, millis, delayed));
+  }
+
   private void settle(int subjects) throws InterruptedException {
     try (Worker worker =
         client.consume(WorkerOptions.of(GROUP).withConcurrency(1_000), delivery -> {})) {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.stream.IntStream;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -12,10 +13,12 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.raftbroker.client.BrokerClient;
+import org.raftbroker.proto.admin.DescribeSubjectRequest;
 import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.admin.GroupStart;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.support.ClientProgram;
+import org.raftbroker.systemtests.support.Receiver;
 import org.raftbroker.systemtests.support.SharedCluster;
 import org.raftbroker.systemtests.support.Shell;
 
@@ -123,6 +126,42 @@ class ClientsTest {
       assertThat(rejected.awaitEnd(TIMEOUT)).isNotZero();
       assertThat(rejected.errorOutput())
           .contains("Code: InvalidArgument", "subject is empty", "\"reason\": \"SUBJECT_INVALID\"");
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void shellWorkerFinishesItsJobsWhileTheLeaderIsKilled(LocalCluster cluster)
+      throws InterruptedException {
+    ClientProgram.build("grpcurl");
+    Receiver.create(
+        cluster.client(1),
+        "shell",
+        GroupSettings.newBuilder().addSubjects("shell").setUnordered(true));
+    List<String> jobs = IntStream.range(0, 200).mapToObj(i -> "job " + i).toList();
+    jobs.forEach(job -> cluster.client(1).publish("shell", job));
+    int shard =
+        cluster
+            .client(1)
+            .admin(TIMEOUT)
+            .describeSubject(DescribeSubjectRequest.newBuilder().setSubject("shell").build())
+            .getShard();
+
+    try (ClientProgram worker =
+        ClientProgram.start(
+            "shell-worker",
+            "shell",
+            address(cluster, 1),
+            address(cluster, 2),
+            address(cluster, 3))) {
+      Awaitility.await()
+          .atMost(TIMEOUT)
+          .until(() -> worker.printed().size() >= 30 || !worker.isRunning());
+      cluster.killLeader(shard);
+      assertThat(worker.printed()).hasSizeLessThan(jobs.size());
+
+      assertThat(worker.awaitEnd(TIMEOUT)).as("exit code: %s", worker.errorOutput()).isZero();
+      assertThat(worker.printed()).hasSameElementsAs(jobs);
     }
   }
 
