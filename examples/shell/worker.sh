@@ -5,24 +5,24 @@ set -euo pipefail
 group=$1
 servers=("${@:2}")
 
-# Calls a method on each node in turn, until a call succeeds.
+# Calls a method, and sets $response. After a failure, continues with the next node.
 call() {
-  for _ in {1..10}; do
-    for server in "${servers[@]}"; do
-      grpcurl -plaintext -connect-timeout 1 -max-time 10 -d "$2" "$server" "broker.Broker/$1" && return
-    done
-    sleep 1
+  for _ in {1..30}; do
+    response=$(grpcurl -plaintext -connect-timeout 1 -max-time 10 -d "$2" "${servers[0]}" "broker.Broker/$1") && return
+    servers=("${servers[@]:1}" "${servers[0]}")
+    sleep 0.5
   done
   return 1
 }
 
 request=$(jq -n --arg group "$group" '{group: $group, maxMessages: 10, waitMillis: 2000, leaseMillis: 10000}')
 while true; do
-  response=$(call Pull "$request")
+  call Pull "$request"
   if jq -e .batches <<<"$response" >/dev/null; then
     jq -r '.batches[].messages[].message.body // "" | @base64d' <<<"$response"
     acks=$(jq --arg group "$group" '{group: $group, settlements: [.batches[].messages[] | {lease, action: "ACK"}]}' <<<"$response")
-    call Settle "$acks" | jq -r '.results[].error.message // empty' >&2
+    call Settle "$acks"
+    jq -r '.results[].error.message // empty' <<<"$response" >&2
   elif jq -e '.status | .idleBecause == "NOTHING_NEW" and .backlog == null' <<<"$response" >/dev/null; then
     exit 0
   fi
