@@ -48,6 +48,11 @@ public record Health(
     return freeBytes - reserveBytes / 2;
   }
 
+  /** Returns this report for a replica that, unknown to itself, needs a snapshot. */
+  public Health catchingUp() {
+    return new Health(freeBytes, reserveBytes, isLow, delayMillis, reachesLeader, false, true);
+  }
+
   public static Health of(HealthReport proto) {
     return new Health(
         proto.getFreeBytes(),

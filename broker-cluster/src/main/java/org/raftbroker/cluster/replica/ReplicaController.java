@@ -1,5 +1,6 @@
 package org.raftbroker.cluster.replica;
 
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
@@ -41,11 +42,15 @@ public final class ReplicaController {
   /** The number of decisions between attempts to restart a failed replica. */
   private static final int RESTART_INTERVAL = 5;
 
+  /** The number of decisions for which a surplus leader waits for the preferred leader. */
+  private static final int HAND_OVER_DELAY = 15;
+
   private final String selfId;
   private final ObservedReplica replica;
   private final ProgressDeadline deadline;
   private ReplicaAction previous = Local.WAIT;
   private int failedDecisions;
+  private int handOverDecisions;
 
   public ReplicaController(String selfId, ObservedReplica replica, LongSupplier nanoClock) {
     this.selfId = selfId;
@@ -137,6 +142,7 @@ public final class ReplicaController {
 
   private ReplicaAction lead(List<String> placement) {
     if (!hasSurplusVoters(placement)) {
+      handOverDecisions = 0;
       return Local.WAIT;
     }
     if (isSurplus(placement)) {
@@ -148,13 +154,20 @@ public final class ReplicaController {
         : Local.WAIT;
   }
 
-  /** Replaces an unresponsive preferred leader. A responsive one requests leadership itself. */
+  /**
+   * Chooses a successor if the preferred leader is unresponsive, or too unhealthy to request
+   * leadership.
+   */
   private ReplicaAction handOver(List<String> placement) {
-    if (replica.lagByFollower().containsKey(placement.get(0))) {
+    if (replica.lagByFollower().containsKey(placement.get(0))
+        && ++handOverDecisions % HAND_OVER_DELAY != 0) {
       return Local.WAIT;
     }
-    return placement.stream()
-        .filter(id -> areCaughtUp(replica, List.of(id)))
+    return replica.shardHealth().followers().entrySet().stream()
+        .filter(follower -> !follower.getValue().isLow())
+        .sorted(Comparator.comparingLong(follower -> follower.getValue().delayMillis()))
+        .map(Map.Entry::getKey)
+        .filter(id -> placement.contains(id) && areCaughtUp(replica, List.of(id)))
         .findFirst()
         .<ReplicaAction>map(TransferLeadership::new)
         .orElse(Local.WAIT);
@@ -211,6 +224,7 @@ public final class ReplicaController {
               Health report = health.followers().get(id);
               return report != null
                   && !report.isCatchingUp()
+                  && !health.holdsBack(id)
                   && lags.getOrDefault(id, Long.MAX_VALUE) < MAX_LAG_ENTRIES;
             });
   }
@@ -231,7 +245,8 @@ public final class ReplicaController {
               + " check this node's disk space and its connection to the leader");
     } else if (replica.leads() && hasSurplusVoters(placement)) {
       deadline.check(
-          0, "the old replica cannot be removed while another replica lags or is unreachable");
+          0,
+          "the old replica cannot be removed while another replica lags, is unreachable or lacks disk space");
     } else {
       deadline.reset();
     }

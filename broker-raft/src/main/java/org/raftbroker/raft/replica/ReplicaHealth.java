@@ -147,11 +147,14 @@ public final class ReplicaHealth {
   }
 
   private synchronized ShardHealth update() {
+    reportByFollower
+        .values()
+        .removeIf(report -> System.nanoTime() - report.receivedNanos >= FRESH_NANOS);
     List<String> voters = replica.voterIds();
     Map<String, Health> followers = new HashMap<>();
     reportByFollower.forEach(
         (id, report) -> {
-          if (voters.contains(id) && System.nanoTime() - report.receivedNanos < FRESH_NANOS) {
+          if (voters.contains(id)) {
             followers.put(id, report.health);
           }
         });
@@ -202,7 +205,11 @@ public final class ReplicaHealth {
   /** Records a follower's health report, and the size of the snapshot that it needs, or 0. */
   public void heard(String followerId, Health health, long snapshotBytes) {
     reportByFollower.put(
-        followerId, new Report(health, System.nanoTime(), snapshotBytes > health.freeBytes()));
+        followerId,
+        new Report(
+            snapshotBytes > 0 ? health.catchingUp() : health,
+            System.nanoTime(),
+            snapshotBytes > health.freeBytes()));
     update();
   }
 
