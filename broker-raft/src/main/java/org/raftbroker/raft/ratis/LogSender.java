@@ -136,13 +136,13 @@ final class LogSender extends LogAppenderBase {
         connection()
             .call(RaftMethod.HEALTH.number, health().request(follower).toByteArray(), () -> {});
     askedNanos = System.nanoTime();
-    Health reported = Health.of(HealthReport.parseFrom(response));
-    health()
-        .heard(
-            follower,
-            reported,
-            shouldInstallSnapshot() instanceof VerifiedSnapshot needed ? needed.bytes() : 0);
-    followerFreeBytes = reported.freeBytes();
+    HealthReport report = HealthReport.parseFrom(response);
+    long neededBytes =
+        shouldInstallSnapshot() instanceof VerifiedSnapshot snapshot
+            ? snapshot.bytes() + report.getIncomingBytes()
+            : 0;
+    health().heard(follower, Health.of(report), neededBytes);
+    followerFreeBytes = report.getFreeBytes() - report.getIncomingBytes();
     isHeldBack = health().holdsBack(follower);
   }
 

@@ -4,10 +4,8 @@ import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.util.Collections;
 import java.util.Map;
-import java.util.Set;
 import java.util.WeakHashMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -44,6 +42,7 @@ import org.apache.ratis.util.ProtoUtils;
 import org.raftbroker.proto.cluster.HealthReport;
 import org.raftbroker.proto.cluster.HealthRequest;
 import org.raftbroker.raft.replica.CatchUpThrottle;
+import org.raftbroker.raft.replica.SnapshotReservations;
 import org.raftbroker.raft.rpc.RpcServer;
 
 /**
@@ -56,12 +55,12 @@ final class RaftRequestHandler implements RpcServer.Responses {
 
   private final RaftServer server;
   private final CatchUpThrottle pace;
+  private final SnapshotReservations<RaftGroupId> snapshots;
   private final Predicate<RaftGroupId> isLearner;
   private final Predicate<RaftGroupId> started;
   private final Function<RaftGroupId, TermRecord> terms;
   private final Function<HealthRequest, HealthReport> health;
   private final ClientId clientId = ClientId.randomId();
-  private final Set<RaftGroupId> installing = ConcurrentHashMap.newKeySet();
 
   /**
    * One lock per running group, which serializes log writes and snapshot installations. A request
@@ -79,12 +78,14 @@ final class RaftRequestHandler implements RpcServer.Responses {
   RaftRequestHandler(
       RaftServer server,
       CatchUpThrottle pace,
+      SnapshotReservations<RaftGroupId> snapshots,
       Predicate<RaftGroupId> isLearner,
       Predicate<RaftGroupId> started,
       Function<RaftGroupId, TermRecord> terms,
       Function<HealthRequest, HealthReport> health) {
     this.server = server;
     this.pace = pace;
+    this.snapshots = snapshots;
     this.isLearner = isLearner;
     this.started = started;
     this.terms = terms;
@@ -155,7 +156,7 @@ final class RaftRequestHandler implements RpcServer.Responses {
     RaftServer.Division division = server.getDivision(group);
     synchronized (lock(division)) {
       AppendEntriesReplyProto reply = written(division, server.appendEntriesAsync(request));
-      if (reply.getResult() != AppendResult.NOT_LEADER && installing.remove(group)) {
+      if (reply.getResult() != AppendResult.NOT_LEADER && snapshots.release(group)) {
         // The leader has stopped sending the snapshot. A partial copy could leave no room for the
         // next attempt.
         SnapshotDirectory.deleteInterrupted(division.getRaftStorage());
@@ -207,12 +208,15 @@ final class RaftRequestHandler implements RpcServer.Responses {
   private MessageLite install(String from, InstallSnapshotRequestProto request) throws IOException {
     requireSender(from, request.getServerRequest());
     pace.acquire(request.getSerializedSize());
-    RaftServer.Division division = server.getDivision(startedGroup(request.getServerRequest()));
+    RaftGroupId group = startedGroup(request.getServerRequest());
+    RaftServer.Division division = server.getDivision(group);
+    var chunk = request.getSnapshotChunk();
     synchronized (lock(division)) {
-      if (request.getSnapshotChunk().getRequestIndex() == 0) {
+      if (chunk.getRequestIndex() == 0) {
         SnapshotDirectory.deleteInterrupted(division.getRaftStorage());
+        snapshots.reserve(group, chunk.getTotalSize());
       }
-      installing.add(division.getMemberId().getGroupId());
+      chunk.getFileChunksList().forEach(file -> snapshots.received(group, file.getData().size()));
       return server.installSnapshot(request);
     }
   }

@@ -52,6 +52,7 @@ import org.raftbroker.raft.replica.BootstrapRecord;
 import org.raftbroker.raft.replica.CatchUpThrottle;
 import org.raftbroker.raft.replica.DataDirectory;
 import org.raftbroker.raft.replica.Scrubber;
+import org.raftbroker.raft.replica.SnapshotReservations;
 import org.raftbroker.raft.staging.ReplicaCloner;
 import org.raftbroker.storage.rocksdb.RocksStores;
 import org.raftbroker.time.Scheduler;
@@ -260,17 +261,21 @@ public final class RatisNode implements AutoCloseable {
     return replica;
   }
 
-  private HealthReport health(HealthRequest request) {
+  private HealthReport health(HealthRequest request, SnapshotReservations<RaftGroupId> snapshots) {
     ReplicatedShard shard = Shards.get(shards.all(), request.getShard());
     RatisReplica replica = replicas.get(shard.number());
     return request.hasLeader()
-        ? replica.health.response(request, shard.reachesLeader())
+        ? replica.health.response(request, shard.reachesLeader()).toBuilder()
+            .setIncomingBytes(snapshots.reservedByOthers(replica.group.id))
+            .build()
         : HealthReport.newBuilder().setReplicaBytes(replica.copyBytes()).build();
   }
 
   private RaftServer newServer(Settings settings, PeerCalls calls, RaftProperties properties)
       throws IOException {
     CatchUpThrottle pace = new CatchUpThrottle(settings.raft.catchUpBytesPerSecond());
+    var snapshots =
+        new SnapshotReservations<RaftGroupId>(data.diskMonitor()::freeBytes, System::nanoTime);
     RaftTransport.Settings transport =
         new RaftTransport.Settings(
             new InetSocketAddress(settings.bindHost, settings.bindPort),
@@ -279,10 +284,11 @@ public final class RatisNode implements AutoCloseable {
                 new RaftRequestHandler(
                     raft,
                     pace,
+                    snapshots,
                     group -> has(group, RatisReplica::isLearner),
                     group -> !closing && has(group, replica -> replica.group.isStarted()),
                     group -> replica(group).term,
-                    this::health));
+                    request -> health(request, snapshots)));
     // Give Ratis an empty directory, and add the groups one by one later. Ratis would otherwise
     // start all groups on disk together, and one failure would prevent all of them from starting.
     RaftServerConfigKeys.setStorageDir(properties, List.of(data.raft().resolve("none").toFile()));

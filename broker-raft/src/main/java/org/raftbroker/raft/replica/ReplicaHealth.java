@@ -202,7 +202,7 @@ public final class ReplicaHealth {
     return own(reachesLeader).toProto();
   }
 
-  /** Records a follower's health report, and the size of the snapshot that it needs, or 0. */
+  /** Records a follower's health report, and the free space that it needs for a snapshot, or 0. */
   public void heard(String followerId, Health health, long snapshotBytes) {
     reportByFollower.put(
         followerId,

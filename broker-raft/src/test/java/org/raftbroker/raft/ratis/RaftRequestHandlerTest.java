@@ -22,6 +22,7 @@ import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.raftbroker.raft.replica.CatchUpThrottle;
+import org.raftbroker.raft.replica.SnapshotReservations;
 
 /**
  * Tests two leaders that send entries concurrently. The server only counts its in-flight requests.
@@ -38,6 +39,7 @@ final class RaftRequestHandlerTest {
       new RaftRequestHandler(
           server(),
           new CatchUpThrottle(1 << 20),
+          new SnapshotReservations<>(() -> Long.MAX_VALUE, System::nanoTime),
           group -> false,
           group -> started,
           group -> {
