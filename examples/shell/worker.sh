@@ -23,7 +23,7 @@ while true; do
     acks=$(jq --arg group "$group" '{group: $group, settlements: [.batches[].messages[] | {lease, action: "ACK"}]}' <<<"$response")
     call Settle "$acks"
     jq -r '.results[].error.message // empty' <<<"$response" >&2
-  elif jq -e '.status | .idleBecause == "NOTHING_NEW" and .backlog == null' <<<"$response" >/dev/null; then
+  elif jq -e '.status | (.idle_because // .idleBecause) == "NOTHING_NEW" and .backlog == null' <<<"$response" >/dev/null; then
     exit 0
   fi
 done
