@@ -18,6 +18,8 @@ const (
 	// per node.
 	moveBefore  = 3 * time.Second
 	moveAttempt = 2 * time.Second
+	// postponement is the redelivery delay of a message whose timed-out handler may still return.
+	postponement = time.Second
 )
 
 // batches tracks a worker's batches from arrival until their last settlement is confirmed. It decides which message to
@@ -26,15 +28,18 @@ type batches struct {
 	concurrency    int
 	handlerTimeout time.Duration
 	warnings       warnings
+	// grace is how long a timed-out handler has to return before it counts as hung.
+	grace time.Duration
 	// tickPeriod is how often tick must be called. The interval never increases.
 	tickPeriod time.Duration
 
 	byToken map[uint64]*batch
 	// waiting holds the batches whose next message is waiting for a free handler.
-	waiting        []*batch
-	unsent         []*unanswered
-	running, stuck int
-	draining       bool
+	waiting  []*batch
+	unsent   []*unanswered
+	running  int
+	stuck    []*run
+	draining bool
 	// deadline is the session deadline, after which the batches may be reassigned to another worker. It is zero until a
 	// node sets it.
 	deadline time.Time
@@ -114,7 +119,7 @@ func (b *batches) add(arrived *contract.Batch, now time.Time) {
 	if arrived.Alone && !b.draining {
 		b.settle(batch, &contract.Settlement{Lease: batch.current(), Action: contract.Settlement_START})
 	} else {
-		b.queue(batch)
+		b.queue(batch, now)
 	}
 }
 
@@ -146,7 +151,7 @@ func (b *batches) answer(batch *batch, result *contract.SettleResult, now time.T
 		if result.Error != nil {
 			b.lose(batch, now)
 		}
-		b.queue(batch)
+		b.queue(batch, now)
 		return
 	}
 	// Do not warn about a resent settlement, because it is rejected even if the original succeeded.
@@ -159,7 +164,7 @@ func (b *batches) answer(batch *batch, result *contract.SettleResult, now time.T
 }
 
 func (b *batches) canStart(now time.Time) bool {
-	return b.connected && len(b.waiting) > 0 && b.running+b.stuck < b.concurrency && !b.isOverdue(now)
+	return b.connected && len(b.waiting) > 0 && b.running+len(b.stuck) < b.concurrency && !b.isOverdue(now)
 }
 
 func (b *batches) start(now time.Time, cancel context.CancelCauseFunc) *run {
@@ -174,7 +179,8 @@ func (b *batches) start(now time.Time, cancel context.CancelCauseFunc) *run {
 func (b *batches) finish(run *run, outcome *contract.Settlement, now time.Time) {
 	batch := run.batch
 	if batch.run != run {
-		b.stuck--
+		i := slices.Index(b.stuck, run)
+		b.stuck = slices.Delete(b.stuck, i, i+1)
 		return
 	}
 	batch.run, batch.renewedAt = nil, now
@@ -186,7 +192,7 @@ func (b *batches) finish(run *run, outcome *contract.Settlement, now time.Time) 
 	}
 	b.settle(batch, outcome)
 	if len(batch.left) > 0 {
-		b.queue(batch)
+		b.queue(batch, now)
 	}
 }
 
@@ -209,7 +215,7 @@ func (b *batches) tick(now time.Time) {
 	}
 	// Release the waiting batches if stuck handlers leave no free slot. The node sent these batches before it was
 	// notified of the stuck handlers.
-	if b.stuck > 0 && b.running+b.stuck >= b.concurrency {
+	if len(b.stuck) > 0 && b.running+len(b.stuck) >= b.concurrency {
 		b.releaseWaiting()
 	}
 }
@@ -243,21 +249,21 @@ func (b *batches) drain() {
 }
 
 func (b *batches) hasUnsent() bool {
-	return len(b.unsent) > 0 || b.stuck != b.sentStuck || b.draining != b.sentDrain
+	return len(b.unsent) > 0 || len(b.stuck) != b.sentStuck || b.draining != b.sentDrain
 }
 
 // nextFrame returns a frame with the updates not yet sent on the current stream.
 func (b *batches) nextFrame() *contract.ConsumeRequest {
 	count := min(len(b.unsent), frameSettlements)
 	frame := &contract.ConsumeRequest{Drain: b.draining, Settlements: make([]*contract.Settlement, count)}
-	if b.stuck != b.sentStuck {
-		frame.StuckHandlers = new(int32(b.stuck))
+	if len(b.stuck) != b.sentStuck {
+		frame.StuckHandlers = new(int32(len(b.stuck)))
 	}
 	for i, next := range b.unsent[:count] {
 		next.sends++
 		frame.Settlements[i] = next.Settlement
 	}
-	b.unsent, b.sentStuck, b.sentDrain = b.unsent[count:], b.stuck, b.draining
+	b.unsent, b.sentStuck, b.sentDrain = b.unsent[count:], len(b.stuck), b.draining
 	return frame
 }
 
@@ -296,18 +302,44 @@ func (b *batches) renew(batch *batch, now time.Time) {
 // abandon settles a message without waiting for its handler.
 func (b *batches) abandon(batch *batch, settlement *contract.Settlement, cause error) {
 	batch.run.cancel(cause)
+	b.stuck = append(b.stuck, batch.run)
 	batch.run = nil
 	b.running--
-	b.stuck++
 	b.settle(batch, settlement)
 }
 
-func (b *batches) queue(batch *batch) {
+func (b *batches) queue(batch *batch, now time.Time) {
 	if b.draining || batch.lost {
 		b.release(batch)
+	} else if outcome := b.decline(batch.current(), now); outcome != nil {
+		b.settle(batch, settlementOf(batch.current(), outcome))
 	} else {
 		b.waiting = append(b.waiting, batch)
 	}
+}
+
+// decline returns an outcome if the message's timed-out handler is still running, so that one message cannot occupy
+// every handler.
+func (b *batches) decline(lease *contract.Lease, now time.Time) error {
+	for _, run := range b.stuck {
+		switch {
+		case run.Lease.Subject != lease.Subject || run.Lease.Id != lease.Id:
+		case b.isHung(run, now):
+			return errStillStuck
+		case now.Sub(run.startedAt) >= b.handlerTimeout:
+			return Release(postponement)
+		}
+	}
+	return nil
+}
+
+// allHung returns whether every handler has outlasted its timeout and the grace period.
+func (b *batches) allHung(now time.Time) bool {
+	return len(b.stuck) >= b.concurrency && !slices.ContainsFunc(b.stuck, func(r *run) bool { return !b.isHung(r, now) })
+}
+
+func (b *batches) isHung(run *run, now time.Time) bool {
+	return now.Sub(run.startedAt)-b.handlerTimeout >= b.grace
 }
 
 func (b *batches) releaseWaiting() {

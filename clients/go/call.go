@@ -24,6 +24,11 @@ const (
 // call sends a request to each node in turn until a node responds or rejects it, or the timeout expires.
 func call[Answer any](ctx context.Context, nodes *nodes, method string, request proto.Message, repeat repetition) (*Answer, error) {
 	retries := newRetries(nodes)
+	var wait time.Duration // a long poll extends the timeouts
+	if pull, ok := request.(*contract.PullRequest); ok {
+		wait = time.Duration(pull.WaitMillis) * time.Millisecond
+		retries.giveUpAt = retries.giveUpAt.Add(wait)
+	}
 	for {
 		node := nodes.acquire(method == contract.Broker_Publish_FullMethodName)
 		limit := retries.left()
@@ -33,7 +38,7 @@ func call[Answer any](ctx context.Context, nodes *nodes, method string, request 
 		var answer Answer
 		var receiver peer.Peer // stays empty if the request is never sent
 		began := time.Now()
-		attempt, cancel := context.WithTimeout(ctx, limit)
+		attempt, cancel := context.WithTimeout(ctx, limit+wait)
 		err := node.connection.Invoke(attempt, method, request, &answer, grpc.Peer(&receiver))
 		cancel()
 		nodes.release(node)

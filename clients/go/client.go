@@ -3,6 +3,7 @@ package raftbroker
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"maps"
 	"math"
 	"strconv"
@@ -29,6 +30,8 @@ type Client struct {
 	closing    context.Context
 	beginClose context.CancelFunc
 	workers    sync.WaitGroup
+	// publishers has the open publishers as its keys.
+	publishers sync.Map
 }
 
 // New returns a client with default settings for the nodes at these addresses (host:port); see [NewWith].
@@ -48,14 +51,18 @@ func NewWith(config Config) (*Client, error) {
 	return client, nil
 }
 
-// Close drains the workers and waits for them, then cancels all calls and closes all connections. A handler must not
-// call it, because it would deadlock.
+// Close drains the workers and closes the publishers, then cancels all calls and closes all connections. It returns the
+// publishers' unread failures. A handler must not call it, because it would deadlock.
 func (c *Client) Close() error {
 	c.mutex.Lock()
 	c.beginClose()
 	c.mutex.Unlock()
 	c.workers.Wait()
-	return c.nodes.close()
+	var err error
+	for publisher := range c.publishers.Range {
+		err = errors.Join(err, publisher.(*Publisher).Close())
+	}
+	return errors.Join(err, c.nodes.close())
 }
 
 // PublishOption sets an optional field of a message.

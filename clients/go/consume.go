@@ -30,6 +30,8 @@ const (
 
 var (
 	fatalForWorkers = []codes.Code{codes.InvalidArgument, codes.NotFound, codes.PermissionDenied, codes.Unauthenticated}
+	errStillStuck   = errors.New("the handler of an earlier attempt timed out and is still running")
+	errAllStuck     = status.Error(codes.Aborted, "all handlers are stuck, so the worker has stopped; restart the process, and add timeouts to the calls that the handler makes")
 	errEnded        = status.Error(codes.Unavailable, "the node ended the stream")
 	errNotDrained   = status.Error(codes.DeadlineExceeded, "the worker did not drain in time; its messages may be delivered again")
 )
@@ -75,16 +77,16 @@ func OnStatus(onStatus func(*GroupStatus)) ConsumeOption {
 //
 // When ctx is done or the client is closed, Consume drains the worker: it stops passing messages to the handler and
 // returns nil once the messages in progress are settled. It returns an [Error], without waiting for handlers, if a node
-// rejects the worker (GROUP_NOT_FOUND), if no node accepts its initial connection, or if draining exceeds the
-// [DrainTimeout].
+// rejects the worker (GROUP_NOT_FOUND), if no node accepts its initial connection, if all handlers are stuck, or if
+// draining exceeds the [DrainTimeout].
 func (c *Client) Consume(ctx context.Context, group string, handler Handler, options ...ConsumeOption) error {
 	if !c.addWorker() {
 		return &Error{Code: codes.Canceled, Message: "the client is closed"}
 	}
 	defer c.workers.Done()
-	ctx, drain := context.WithCancel(ctx)
-	defer drain()
-	defer context.AfterFunc(c.closing, drain)()
+	ctx, drain := context.WithCancelCause(ctx)
+	defer drain(nil)
+	defer context.AfterFunc(c.closing, func() { drain(nil) })()
 	life, end := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer end(nil)
 	w := &worker{
@@ -115,18 +117,24 @@ func (c *Client) Consume(ctx context.Context, group string, handler Handler, opt
 		case <-life.Done():
 		}
 	})()
-	go w.tick()
-	return w.run(identity(group, w.batches.concurrency))
+	w.batches.grace = w.drainTimeout
+	go w.tick(drain)
+	err := w.run(&contract.Worker{Group: group, Name: processName(), Concurrency: int32(w.batches.concurrency), Session: rand.Uint64() | 1})
+	if errors.Is(context.Cause(ctx), errAllStuck) {
+		node := c.nodes.acquire(false)
+		defer c.nodes.release(node)
+		return errorOf(errAllStuck, node.address)
+	}
+	return err
 }
 
-// identity returns the worker identity that this process presents to a group, with a new session.
-func identity(group string, concurrency int) *contract.Worker {
-	self := &contract.Worker{Group: group, Concurrency: int32(concurrency), Session: rand.Uint64() | 1}
-	// If the host name is unavailable, leave the name empty. The node then uses the worker's address.
-	if host, err := os.Hostname(); err == nil {
-		self.Name = fmt.Sprintf("%.100s:%d", host, os.Getpid())
+// processName returns an empty name if the host name is unavailable. The node then uses the worker's address.
+func processName() string {
+	host, err := os.Hostname()
+	if err != nil {
+		return ""
 	}
-	return self
+	return fmt.Sprintf("%.100s:%d", host, os.Getpid())
 }
 
 // addWorker registers a worker that Close must wait for. It returns false if Close has already been called.
@@ -198,7 +206,7 @@ func (w *worker) run(self *contract.Worker) error {
 }
 
 // tick runs a single timer for all of the worker's leases, which avoids the cost of a timer per message.
-func (w *worker) tick() {
+func (w *worker) tick(drain context.CancelCauseFunc) {
 	for {
 		select {
 		case <-w.life.Done():
@@ -207,6 +215,9 @@ func (w *worker) tick() {
 			w.change(func(b *batches, now time.Time) {
 				if b.tick(now); b.mustMove(now) {
 					w.move(errSilent)
+				}
+				if b.allHung(now) {
+					drain(errAllStuck)
 				}
 			})
 		}

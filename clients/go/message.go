@@ -112,3 +112,8 @@ func (s Start) after(frame *contract.MessageResponse) Start {
 	}
 	return s
 }
+
+// isBeyond returns whether the frame reports a head below an ID that the subscription has already passed.
+func (s Start) isBeyond(frame *contract.MessageResponse) bool {
+	return s.lastReceivedMillis != nil && frame.Progress != nil && frame.Progress.HeadId < s.requestFor("").GetFromId()-1
+}

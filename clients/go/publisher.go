@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"maps"
 	"slices"
 	"sync"
@@ -44,8 +45,9 @@ var (
 // (TOO_MANY_PENDING, ARCHIVE_BACKLOG_FULL): it is resent after the accepted messages. A Publisher is safe for
 // concurrent use.
 type Publisher struct {
-	client *Client
-	window *semaphore.Weighted
+	client   *Client
+	failures unreadFailures
+	window   *semaphore.Weighted
 	// ctx is cancelled by Close.
 	ctx context.Context
 	end context.CancelFunc
@@ -77,22 +79,43 @@ type Pending struct {
 	answered chan struct{}
 	id       int64
 	err      error
+
+	failures *unreadFailures
+	// tally counts this message while its failure is unread. It is guarded by the mutex of failures.
+	tally *tally
 }
 
 // NewPublisher starts a publisher. Close it before closing the client.
 func (c *Client) NewPublisher() *Publisher {
 	p := &Publisher{client: c, window: semaphore.NewWeighted(windowBytes), added: make(chan struct{}, 1)}
 	p.ctx, p.end = context.WithCancel(context.Background())
+	c.publishers.Store(p, nil)
 	go p.run()
 	return p
 }
 
-// Close waits until all messages have been acknowledged or have failed, then closes the stream.
-func (p *Publisher) Close() {
+// Flush waits until all messages have been acknowledged or have failed. If there are failures that [Pending.ID] has not
+// returned, Flush returns the first error with their count. Each failure is reported once.
+func (p *Publisher) Flush(ctx context.Context) error {
+	if err := p.window.Acquire(ctx, windowBytes); err != nil {
+		return err
+	}
+	p.window.Release(windowBytes)
+	return p.failures.report()
+}
+
+// Close flushes the publisher and closes the stream. It also logs its error, which a deferred call would discard.
+func (p *Publisher) Close() error {
 	// Cannot fail: this context is never cancelled.
 	_ = p.window.Acquire(context.Background(), windowBytes)
 	p.end()
 	p.window.Release(windowBytes)
+	p.client.publishers.Delete(p)
+	err := p.failures.report()
+	if err != nil {
+		slog.Error("the publisher was closed with unread failures", "error", err)
+	}
+	return err
 }
 
 // Publish publishes one message without waiting for the response. It blocks only while 10 MiB or 5,120 messages are in
@@ -100,7 +123,7 @@ func (p *Publisher) Close() {
 func (p *Publisher) Publish(ctx context.Context, subject string, body []byte, options ...PublishOption) *Pending {
 	request := p.client.keyed(p.client.request(ctx, subject, slices.Clone(body), options))
 	request.Headers = maps.Clone(request.Headers)
-	message := &Pending{request: request, answered: make(chan struct{})}
+	message := &Pending{request: request, failures: &p.failures, answered: make(chan struct{})}
 	if err := p.admit(ctx, message); err != nil {
 		message.answer(0, err)
 	} else {
@@ -355,6 +378,9 @@ func (p *Publisher) answer(message *Pending, id int64, err error) {
 func (m *Pending) ID(ctx context.Context) (int64, error) {
 	select {
 	case <-m.answered:
+		if m.err != nil {
+			m.failures.read(m)
+		}
 		return m.id, m.err
 	case <-ctx.Done():
 		return 0, ctx.Err()
@@ -363,6 +389,9 @@ func (m *Pending) ID(ctx context.Context) (int64, error) {
 
 func (m *Pending) answer(id int64, err error) {
 	m.id, m.err = id, err
+	if err != nil {
+		m.failures.add(m)
+	}
 	close(m.answered)
 }
 

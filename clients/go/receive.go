@@ -1,139 +1,64 @@
 package raftbroker
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"time"
 
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
 
 	"raftbroker.org/raftbroker/contract"
 )
 
-const (
-	receiveMethod = "Receive"
-	// shortestWait is the minimum wait time. Granting a lease requires a commit, so a shorter wait could miss messages
-	// that are ready.
-	shortestWait = 250 * time.Millisecond
-	// linger is how long to wait for more messages after the first arrives.
-	linger = 50 * time.Millisecond
-)
+// longestPoll limits the wait time of one call, so that an unresponsive node is detected.
+const longestPoll = 10 * time.Second
+
+var errOutdated = status.Error(codes.Unimplemented, "receive needs the Pull method of RaftBroker 1.2; upgrade the nodes, or use consume")
+
+// ReceiveOption configures a [Client.Receive] call.
+type ReceiveOption func(*contract.PullRequest)
+
+// WithLease sets the lease duration of the received messages. The default is the group's lease duration.
+func WithLease(lease time.Duration) ReceiveOption {
+	return func(request *contract.PullRequest) { request.LeaseMillis = millisOf(lease) }
+}
 
 // Receive returns messages from a group for the caller to settle later. The "most" parameter is the maximum number of
 // messages (1 to 10,000). Receive returns shortly after the first message arrives. The result is empty if none arrives
-// within the wait time, which is at least 250 ms. An ordered group returns at most one message per subject. Unlike
+// within the wait time. An ordered group returns at most one message per subject. Unlike
 // [Client.Consume], this method does not renew leases.
-func (c *Client) Receive(ctx context.Context, group string, most int, wait time.Duration) ([]ReceivedMessage, error) {
+func (c *Client) Receive(ctx context.Context, group string, most int, wait time.Duration, options ...ReceiveOption) ([]ReceivedMessage, error) {
 	if most < 1 {
 		return nil, fmt.Errorf("the maximum message count is %d; the minimum is 1", most)
 	}
-	r := &receive{nodes: c.nodes, self: identity(group, most), wait: max(wait, shortestWait)}
-	err := r.run(ctx)
-	if err != nil {
-		r.messages = nil
+	request := &contract.PullRequest{Group: group, MaxMessages: int32(most), Worker: processName()}
+	for _, option := range options {
+		option(request)
 	}
-	if !r.endAt.IsZero() && len(r.messages) < most {
-		r.releaseUnread(context.WithoutCancel(ctx))
-	}
-	return r.messages, err
-}
-
-// receive executes a single [Client.Receive] call. Each call has its own session, so that releasing its messages does
-// not affect other calls.
-type receive struct {
-	nodes    *nodes
-	self     *contract.Worker
-	wait     time.Duration
-	messages []ReceivedMessage
-	// endAt is when to stop waiting for messages. It is zero until the first frame arrives.
-	endAt time.Time
-}
-
-func (r *receive) run(ctx context.Context) error {
-	for retries := newRetries(r.nodes); ; {
-		node := r.nodes.acquire(false)
-		served, err := r.receiveAt(ctx, node, min(retries.allowance(0), retries.left()))
-		r.nodes.release(node)
-		r.self.Reconnects++
-		if ctx.Err() == nil && r.isDone() {
-			return nil
+	for endAt, outdated := time.Now().Add(wait), 0; ; {
+		request.WaitMillis = millisOf(min(max(time.Until(endAt), 0), longestPoll))
+		response, err := call[contract.PullResponse](ctx, c.nodes, contract.Broker_Pull_FullMethodName, request, repeatable)
+		if failure, ok := errors.AsType[*Error](err); ok && failure.Code == codes.Unimplemented {
+			if outdated++; outdated >= c.nodes.count() {
+				return nil, errorOf(errOutdated, failure.Node)
+			}
+			node := c.nodes.acquire(false)
+			if node.address == failure.Node {
+				c.nodes.leave(node)
+			}
+			c.nodes.release(node)
+			continue
 		}
-		failure := r.nodes.failed(ctx, node, Event{Method: receiveMethod}, cmp.Or(err, ctx.Err()))
-		if ctx.Err() == nil && len(r.messages) > 0 {
-			return nil
+		var messages []ReceivedMessage
+		for _, batch := range response.GetBatches() {
+			for _, leased := range batch.Messages {
+				messages = append(messages, ReceivedMessage{deliveryOf(leased), c.nodes, group, leased.Lease})
+			}
 		}
-		if served {
-			retries = newRetries(r.nodes)
-		}
-		if err := retries.wait(ctx, failure); err != nil {
-			return err
-		}
-	}
-}
-
-func (r *receive) isDone() bool {
-	return len(r.messages) >= int(r.self.Concurrency) || (!r.endAt.IsZero() && time.Until(r.endAt) <= 0)
-}
-
-// receiveAt reads until the call is done or the stream breaks, and returns whether a frame has arrived.
-func (r *receive) receiveAt(ctx context.Context, node *node, firstFrame time.Duration) (served bool, err error) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	watchdog := time.AfterFunc(firstFrame, func() { cancel(errSilent) })
-	defer watchdog.Stop()
-	stream, err := node.broker.Receive(ctx, proto.CloneOf(r.self))
-	for err == nil && !r.isDone() {
-		var frame *contract.ConsumeResponse
-		if frame, err = stream.Recv(); err == nil {
-			served = true
-			r.take(frame)
-			r.nodes.report(node, Event{Method: receiveMethod, Count: len(frame.Batches)})
-			watchdog.Reset(min(silence, time.Until(r.endAt)))
-		}
-	}
-	if errors.Is(err, io.EOF) {
-		return served, errEnded
-	}
-	return served, cmp.Or(context.Cause(ctx), err)
-}
-
-func (r *receive) take(frame *contract.ConsumeResponse) {
-	if len(r.messages) == 0 && len(frame.Batches) > 0 {
-		r.endAt = time.Now().Add(linger)
-	} else if r.endAt.IsZero() {
-		r.endAt = time.Now().Add(r.wait)
-	}
-	for _, batch := range frame.Batches {
-		for _, leased := range batch.Messages {
-			r.messages = append(r.messages, ReceivedMessage{deliveryOf(leased), r.nodes, r.self.Group, leased.Lease})
-		}
-	}
-}
-
-// releaseUnread releases the messages that were in flight when the call ended, by opening a new stream in the same
-// session. To avoid receiving more messages, the new stream either declares no free capacity or drains and closes. If
-// the release fails, the leases simply expire.
-func (r *receive) releaseUnread(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
-	defer cancel()
-	node := r.nodes.acquire(false)
-	defer r.nodes.release(node)
-	for _, message := range r.messages {
-		r.self.Held = append(r.self.Held, message.lease)
-	}
-	r.self.Concurrency = int32(len(r.messages))
-	if len(r.messages) > 0 {
-		if stream, err := node.broker.Receive(ctx, r.self); err == nil {
-			_, _ = stream.Recv()
-		}
-	} else if stream, err := node.broker.Consume(ctx); err == nil {
-		err = errors.Join(stream.Send(&contract.ConsumeRequest{Worker: r.self, Drain: true}), stream.CloseSend())
-		for err == nil {
-			_, err = stream.Recv()
+		if err != nil || len(messages) > 0 || time.Until(endAt) <= 0 {
+			return messages, err
 		}
 	}
 }

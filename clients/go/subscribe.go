@@ -6,6 +6,7 @@ import (
 	"io"
 	"iter"
 	"log/slog"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -120,6 +121,9 @@ func (s *subscription) follow(ctx context.Context, node *node, deliver func(Mess
 		}
 		if err != nil {
 			return err
+		}
+		if !served && slices.ContainsFunc(batch.Messages, s.next.isBeyond) {
+			slog.Warn(warnHeadBehind, "subject", s.subject)
 		}
 		served = true
 		s.nodes.report(node, Event{Method: subscribeMethod, Count: countMessages(batch)})

@@ -72,6 +72,7 @@ final class Driver {
       }
       case "consume" ->
           consume(words[1], Integer.parseInt(words[2]), millis(words[3]), millis(words[4]));
+      case "forget" -> forget(words[1], Integer.parseInt(words[2]), words[3]);
       case "ungroup" -> client.groups().delete(words[1]).join();
       case "unsubscribe" -> {
         subscriber.interrupt();
@@ -120,7 +121,8 @@ final class Driver {
               .join()
               .getName();
       case "backlog" -> client.groups().describe(subject).join().getBacklog();
-      case "receive" -> receive(subject, Integer.parseInt(words[2]), millis(words[3]));
+      case "receive" ->
+          receive(subject, Integer.parseInt(words[2]), millis(words[3]), millis(words[4]));
       case "settle" -> settle(received.get(Integer.parseInt(words[1])), words[2]);
       case "inspect" -> inspect(subject, words[2]);
       case "repair" -> repair(subject, words[2]);
@@ -161,6 +163,18 @@ final class Driver {
   private long pipe(String subject, String body) throws InterruptedException {
     try (Publisher publisher = client.publisher()) {
       return publisher.publish(subject, ByteString.copyFromUtf8(body)).join();
+    }
+  }
+
+  private void forget(String subject, int count, String ending) throws InterruptedException {
+    Publisher publisher = client.publisher();
+    for (int i = 0; i < count; i++) {
+      publisher.publish(subject, ByteString.EMPTY);
+    }
+    switch (ending) {
+      case "flush" -> publisher.flush();
+      case "close" -> publisher.close();
+      default -> client.close();
     }
   }
 
@@ -207,8 +221,9 @@ final class Driver {
     }
   }
 
-  private String receive(String group, int max, Duration wait) throws InterruptedException {
-    received = client.receive(group, max, wait);
+  private String receive(String group, int max, Duration wait, Duration lease)
+      throws InterruptedException {
+    received = client.receive(group, max, wait, lease);
     return join(
         ",", received.stream().map(m -> text(m.message()) + " " + m.attempt() + m.lastFailure()));
   }
@@ -321,6 +336,11 @@ final class Driver {
           say("stopped", delivery.isLost());
         }
         freed.acquireUninterruptibly();
+      }
+      case "forever" -> new Semaphore(0).acquireUninterruptibly();
+      case "forward" -> {
+        trace.set(message.getHeadersMap());
+        client.publish(group, ByteString.copyFromUtf8("forwarded")).join();
       }
       case "free" -> freed.release();
       default -> {}

@@ -1,5 +1,6 @@
 // Exposes the client to the tests. The ClientDriver test class defines the commands.
 import { rejects } from "node:assert/strict";
+import { AsyncLocalStorage } from "node:async_hooks";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
@@ -15,6 +16,7 @@ import {
 
 let client: Client;
 let trace = {};
+const handlerTrace = new AsyncLocalStorage<object>();
 let released = false;
 let received: ReceivedMessage[];
 let free = () => {};
@@ -67,6 +69,13 @@ async function handle(group: string, message: Delivery): Promise<void> {
     await once(message.signal, "abort");
     say("stopped", message.signal.aborted);
     await new Promise<void>((resolve) => (free = resolve));
+  } else if (body === "forever") {
+    await new Promise(() => {});
+  } else if (body === "forward") {
+    if (message.headers.traceparent) {
+      handlerTrace.enterWith(message.headers);
+    }
+    await client.publish(group, "forwarded");
   } else if (body === "free") {
     free();
   }
@@ -86,7 +95,7 @@ const commands: Record<string, (...words: string[]) => Promise<unknown>> = {
     trace = {};
     client = new Client(addresses.includes(";") ? (addresses as never) : addresses.split(","), {
       timeoutMillis: Number(millis),
-      inject: (headers) => Object.assign(headers, trace),
+      inject: (headers) => Object.assign(headers, trace, handlerTrace.getStore()),
       observe: (e) => say("event", e.method, e.node, e.count, e.millis > 0, e.error === undefined),
       ...(secrets && {
         tls: { ca: read("ca.crt"), cert: read("tls.crt"), key: read("tls.key") },
@@ -121,6 +130,15 @@ const commands: Record<string, (...words: string[]) => Promise<unknown>> = {
     const { id } = await publisher.publish(subject, body);
     await publisher.close();
     return id;
+  },
+  async forget(subject, count, ending) {
+    const publisher = client.publisher();
+    for (let i = 0; i < Number(count); i++) {
+      await publisher.publish(subject, "");
+    }
+    await (ending === "flush"
+      ? publisher.flush()
+      : (ending === "close" ? publisher : client).close());
   },
   async awkward(subject) {
     const headers = [
@@ -179,12 +197,9 @@ const commands: Record<string, (...words: string[]) => Promise<unknown>> = {
     const message = await client.fetch(subject, await client.publish(subject, "", options));
     const publisher = client.publisher();
     const { id } = await publisher.publish(subject, "", options);
+    const head = await id.catch((error: BrokerError) => error.lastId);
     await publisher.close();
-    const delay = Number(message.deliverAt) - Number(message.publishedAt);
-    return `${delay} ${await id.then(
-      () => "published",
-      (error: BrokerError) => error.lastId,
-    )}`;
+    return `${Number(message.deliverAt) - Number(message.publishedAt)} ${head}`;
   },
   async resume(pattern) {
     const { subject, position } = await first(pattern, "earliest");
@@ -193,8 +208,10 @@ const commands: Record<string, (...words: string[]) => Promise<unknown>> = {
   group: async (name, pattern) => (await client.groups.create(name, { subjects: [pattern] })).name,
   backlog: async (group) => (await client.groups.describe(group)).backlog,
   ungroup: (group) => client.groups.delete(group),
-  async receive(group, max, millis) {
-    received = await client.receive(group, Number(max), Number(millis));
+  async receive(group, max, millis, lease) {
+    received = await client.receive(group, Number(max), Number(millis), {
+      leaseMillis: Number(lease),
+    });
     return received.map((m) => `${m.id} ${m.text()} ${m.attempt}${m.lastFailure}`);
   },
   settle(index, action) {

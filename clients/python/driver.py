@@ -137,7 +137,9 @@ class Driver:
             case "consume":
                 await self.consume(subject, *map(int, rest))
             case "receive":
-                call: Any = self.client.receive(subject, int(rest[0]), int(rest[1]) / 1000)
+                call: Any = self.client.receive(
+                    subject, int(rest[0]), int(rest[1]) / 1000, lease_seconds=int(rest[2]) / 1000
+                )
                 self.received = await result(call)
                 return ",".join(f"{m.id} {m.body.decode()} {m.attempt}{m.last_failure}" for m in self.received)
             case "settle":
@@ -150,6 +152,13 @@ class Driver:
                 return await self.retain(subject)
             case "pipe":
                 return (await self.stream(subject, rest))[0]
+            case "forget":
+                publisher: Any = self.client.publisher()
+                for _ in range(int(rest[0])):
+                    await result(publisher.publish(subject, b""))
+                await result(
+                    {"flush": publisher.flush, "close": publisher.close, "client": self.client.close}[rest[1]]()
+                )
             case "awkward":
                 return await self.awkward(subject)
             case "trap":
@@ -234,7 +243,8 @@ class Driver:
         if isinstance(self.client, Client):
             async with self.client.publisher() as publisher:
                 answer = await publisher.publish(subject, b"", **options)
-            refusal = answer.exception()
+                await asyncio.wait([answer])
+                refusal = answer.exception()
         else:
             with self.client.publisher() as blocking:
                 refusal = blocking.publish(subject, b"", **options).exception()
@@ -326,6 +336,14 @@ class Driver:
                     while not self.freed:  # noqa: ASYNC110 (handlers may have different loops)
                         await asyncio.sleep(0.01)
                     self.freed = False
+                case b"forever":
+                    with suppress(asyncio.CancelledError):
+                        await hang(message)
+                    await asyncio.sleep(3600)
+                case b"forward":
+                    if message.headers:
+                        TRACE.set(dict(message.headers))
+                    await result(self.client.publish(group, "forwarded"))
                 case b"free":
                     self.freed = True
 

@@ -2830,7 +2830,9 @@ type GroupDescription struct {
 	// True if these counts are extrapolated from a sample, which happens above 1,000 subjects per shard.
 	Estimated bool `protobuf:"varint,18,opt,name=estimated,proto3" json:"estimated,omitempty"`
 	// The limit that currently holds back messages, as the name of a broker.GroupStatus.Limit value; empty if none does.
-	LimitedBy     string `protobuf:"bytes,19,opt,name=limited_by,json=limitedBy,proto3" json:"limited_by,omitempty"`
+	LimitedBy string `protobuf:"bytes,19,opt,name=limited_by,json=limitedBy,proto3" json:"limited_by,omitempty"`
+	// The number of stuck handlers in all connected workers; see WorkerDescription.
+	StuckHandlers int64 `protobuf:"varint,20,opt,name=stuck_handlers,json=stuckHandlers,proto3" json:"stuck_handlers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2998,6 +3000,13 @@ func (x *GroupDescription) GetLimitedBy() string {
 	return ""
 }
 
+func (x *GroupDescription) GetStuckHandlers() int64 {
+	if x != nil {
+		return x.StuckHandlers
+	}
+	return 0
+}
+
 type ListWorkersRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Group         string                 `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
@@ -3096,7 +3105,9 @@ type WorkerDescription struct {
 	// The number of messages leased to the worker.
 	InFlight int64 `protobuf:"varint,4,opt,name=in_flight,json=inFlight,proto3" json:"in_flight,omitempty"`
 	// The first message of each leased batch, oldest first. A response contains at most 1,000 per shard.
-	Held          []*HeldMessage `protobuf:"bytes,5,rep,name=held,proto3" json:"held,omitempty"`
+	Held []*HeldMessage `protobuf:"bytes,5,rep,name=held,proto3" json:"held,omitempty"`
+	// The number of handlers that are still running after a timeout or a lost lease, and so cannot take messages.
+	StuckHandlers int32 `protobuf:"varint,6,opt,name=stuck_handlers,json=stuckHandlers,proto3" json:"stuck_handlers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3164,6 +3175,13 @@ func (x *WorkerDescription) GetHeld() []*HeldMessage {
 		return x.Held
 	}
 	return nil
+}
+
+func (x *WorkerDescription) GetStuckHandlers() int32 {
+	if x != nil {
+		return x.StuckHandlers
+	}
+	return 0
 }
 
 type HeldMessage struct {
@@ -6958,7 +6976,7 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\x03now\x18\x02 \x01(\bH\x00R\x03now\x12!\n" +
 	"\vtime_millis\x18\x03 \x01(\x03H\x00R\n" +
 	"timeMillisB\a\n" +
-	"\x05start\"\xf2\x04\n" +
+	"\x05start\"\x99\x05\n" +
 	"\x10GroupDescription\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x127\n" +
 	"\bsettings\x18\x02 \x01(\v2\x1b.broker.admin.GroupSettingsR\bsettings\x12*\n" +
@@ -6980,17 +6998,19 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\ablocked\x18\x11 \x01(\x03R\ablocked\x12\x1c\n" +
 	"\testimated\x18\x12 \x01(\bR\testimated\x12\x1d\n" +
 	"\n" +
-	"limited_by\x18\x13 \x01(\tR\tlimitedBy\"*\n" +
+	"limited_by\x18\x13 \x01(\tR\tlimitedBy\x12%\n" +
+	"\x0estuck_handlers\x18\x14 \x01(\x03R\rstuckHandlers\"*\n" +
 	"\x12ListWorkersRequest\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\tR\x05group\"P\n" +
 	"\x13ListWorkersResponse\x129\n" +
-	"\aworkers\x18\x01 \x03(\v2\x1f.broker.admin.WorkerDescriptionR\aworkers\"\xb3\x01\n" +
+	"\aworkers\x18\x01 \x03(\v2\x1f.broker.admin.WorkerDescriptionR\aworkers\"\xda\x01\n" +
 	"\x11WorkerDescription\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vconcurrency\x18\x02 \x01(\x05R\vconcurrency\x12\x1c\n" +
 	"\tconnected\x18\x03 \x01(\bR\tconnected\x12\x1b\n" +
 	"\tin_flight\x18\x04 \x01(\x03R\binFlight\x12-\n" +
-	"\x04held\x18\x05 \x03(\v2\x19.broker.admin.HeldMessageR\x04held\"r\n" +
+	"\x04held\x18\x05 \x03(\v2\x19.broker.admin.HeldMessageR\x04held\x12%\n" +
+	"\x0estuck_handlers\x18\x06 \x01(\x05R\rstuckHandlers\"r\n" +
 	"\vHeldMessage\x12\x18\n" +
 	"\asubject\x18\x01 \x01(\tR\asubject\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\x03R\x02id\x12\x18\n" +

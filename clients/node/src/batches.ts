@@ -8,7 +8,7 @@ import {
   type SettleResult,
 } from "./contract/broker_pb.js";
 import { settlementOf } from "./delivery.js";
-import { CUT_OFF, LOST, TIMED_OUT, type Warnings } from "./warnings.js";
+import { CUT_OFF, LOST, STILL_STUCK, TIMED_OUT, type Warnings } from "./warnings.js";
 
 /**
  * Maximum number of settlements per frame. Keeps a frame within a node's request size limit, even
@@ -17,6 +17,9 @@ import { CUT_OFF, LOST, TIMED_OUT, type Warnings } from "./warnings.js";
 const FRAME_SETTLEMENTS = 1_000;
 
 const LONGEST_TICK_MILLIS = 250;
+
+/** The redelivery delay of a message whose timed-out handler may still return. */
+const POSTPONE_MILLIS = 1_000;
 
 /** How long before its session deadline a worker starts to fail over, and the timeout per node. */
 const MOVE_BEFORE_MILLIS = 3_000;
@@ -46,11 +49,6 @@ interface Held {
   renewedAt: number;
   lost: boolean;
   run?: Run | undefined;
-  /**
-   * The abort controller, which the batch's handler invocations share until it is aborted. Creating
-   * a controller per message would cost more than running a fast handler.
-   */
-  stop?: AbortController;
 }
 
 /** Returns the lease of the message in progress, or else of the next message. */
@@ -85,7 +83,7 @@ export class Batches {
   /** The batches whose next message is waiting for a free handler. */
   private readonly waiting = new Set<Held>();
   private unsent: Unanswered[] = [];
-  private stuck = 0;
+  private readonly stuck = new Set<Run>();
   /** The session deadline, after which the batches may be reassigned to another worker. */
   private deadline = Infinity;
 
@@ -102,6 +100,7 @@ export class Batches {
   constructor(
     private readonly concurrency: number,
     private readonly handlerTimeoutMillis: number,
+    private readonly graceMillis: number,
     readonly reports: boolean,
     private readonly warnings: Warnings,
   ) {}
@@ -136,7 +135,7 @@ export class Batches {
     if (alone && this.reports && !this.draining) {
       this.settle(batch, settlementOf(first, Action.START));
     } else {
-      this.queue(batch);
+      this.queue(batch, now);
     }
   }
 
@@ -171,7 +170,7 @@ export class Batches {
       if (error !== undefined) {
         this.lose(batch, now);
       }
-      this.queue(batch);
+      this.queue(batch, now);
       return;
     }
     // Do not warn about a resent settlement, because it is rejected even if the original succeeded.
@@ -193,23 +192,25 @@ export class Batches {
       return undefined;
     }
     this.waiting.delete(batch);
-    if (batch.stop === undefined || batch.stop.signal.aborted) {
-      batch.stop = new AbortController();
-    }
     this.running++;
-    batch.run = { message: batch.left.shift()!, batch, startedAt: now, stop: batch.stop };
+    batch.run = {
+      message: batch.left.shift()!,
+      batch,
+      startedAt: now,
+      stop: new AbortController(),
+    };
     return batch.run;
   }
 
   private get isFull(): boolean {
-    return this.running + (this.reports ? this.stuck : 0) >= this.concurrency;
+    return this.running + (this.reports ? this.stuck.size : 0) >= this.concurrency;
   }
 
   /** Records a handler's outcome. The outcome of a stuck handler is discarded. */
   finish(run: Run, outcome: Settlement, now: number): void {
     const { batch } = run;
     if (batch.run !== run) {
-      this.stuck--;
+      this.stuck.delete(run);
       return;
     }
     batch.run = undefined;
@@ -221,7 +222,7 @@ export class Batches {
     const excused = failed && run.stop.signal.aborted;
     this.settle(batch, excused ? settlementOf(outcome.lease!, Action.RELEASE) : outcome);
     if (batch.left.length > 0) {
-      this.queue(batch);
+      this.queue(batch, now);
     }
   }
 
@@ -245,7 +246,7 @@ export class Batches {
     }
     // Release the waiting batches if stuck handlers leave no free slot. The node sent these batches
     // before it was notified of the stuck handlers.
-    if (this.reports && this.stuck > 0 && this.isFull) {
+    if (this.reports && this.stuck.size > 0 && this.isFull) {
       this.releaseWaiting();
     }
   }
@@ -286,7 +287,9 @@ export class Batches {
 
   get hasUnsent(): boolean {
     return (
-      this.unsent.length > 0 || this.stuck !== this.sentStuck || this.draining !== this.sentDrain
+      this.unsent.length > 0 ||
+      this.stuck.size !== this.sentStuck ||
+      this.draining !== this.sentDrain
     );
   }
 
@@ -294,8 +297,8 @@ export class Batches {
   nextFrame(): { settlements: Settlement[]; drain: boolean; stuckHandlers?: number } {
     const taken = this.unsent.splice(0, FRAME_SETTLEMENTS);
     taken.forEach((sent) => sent.sends++);
-    const stuck = this.stuck === this.sentStuck ? {} : { stuckHandlers: this.stuck };
-    this.sentStuck = this.stuck;
+    const stuck = this.stuck.size === this.sentStuck ? {} : { stuckHandlers: this.stuck.size };
+    this.sentStuck = this.stuck.size;
     this.sentDrain = this.draining;
     return { settlements: taken.map((sent) => sent.settlement), drain: this.draining, ...stuck };
   }
@@ -334,20 +337,58 @@ export class Batches {
   }
 
   /** Settles a message without waiting for its handler. */
-  private abandon({ batch, stop }: Run, settlement: Settlement, why: string): void {
+  private abandon(run: Run, settlement: Settlement, why: string): void {
+    const { batch, stop } = run;
     batch.run = undefined;
     this.running--;
-    this.stuck++;
+    this.stuck.add(run);
     this.settle(batch, settlement);
     stop.abort(new Error(why));
   }
 
-  private queue(batch: Held): void {
+  private queue(batch: Held, now: number): void {
     if (this.draining || batch.lost) {
       this.release(batch);
-    } else {
+    } else if (!(this.reports && this.decline(batch, now))) {
       this.waiting.add(batch);
     }
+  }
+
+  /**
+   * Settles the next message if its timed-out handler is still running, so that one message cannot
+   * occupy every handler. Returns whether the message was settled.
+   */
+  private decline(batch: Held, now: number): boolean {
+    const lease = batch.left[0]!.lease!;
+    for (const run of this.stuck) {
+      const { subject, id } = run.message.lease!;
+      if (
+        subject === lease.subject &&
+        id === lease.id &&
+        now - run.startedAt >= this.handlerTimeoutMillis
+      ) {
+        this.settle(
+          batch,
+          this.isHung(run, now)
+            ? settlementOf(lease, Action.RETRY, 0, STILL_STUCK)
+            : settlementOf(lease, Action.RELEASE, POSTPONE_MILLIS),
+        );
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /** Returns whether every handler has outlasted its timeout and the grace period. */
+  allHung(now: number): boolean {
+    return (
+      this.reports &&
+      [...this.stuck].filter((run) => this.isHung(run, now)).length >= this.concurrency
+    );
+  }
+
+  private isHung(run: Run, now: number): boolean {
+    return now - run.startedAt >= this.handlerTimeoutMillis + this.graceMillis;
   }
 
   private releaseWaiting(): void {

@@ -9,31 +9,37 @@ import {
 import { Attempt } from "./attempt.js";
 import { Broker, type MessageResponse } from "./contract/broker_pb.js";
 import type { BrokerError } from "./errors.js";
-import { type Start, type Cursor, cursorAfter, subscribeRequest } from "./message.js";
+import { type Start, type Cursor, cursorAfter, isBeyond, subscribeRequest } from "./message.js";
 import type { Nodes } from "./nodes.js";
 import type { CallOptions } from "./options.js";
 import { Retries } from "./retries.js";
+import { HEAD_BEHIND } from "./warnings.js";
 
 /**
  * Sends a request to each node in turn until a node responds or rejects it, or the timeout expires.
- * If `once` is set, a request that may have reached a node is not retried.
+ * If `once` is set, a request that may have reached a node is not retried. `pollMillis` extends the
+ * timeouts for a long poll.
  */
 export async function call<I extends DescMessage, O extends DescMessage>(
   nodes: Nodes,
   method: DescMethodUnary<I, O>,
   request: MessageInitShape<I>,
-  { signal, once }: CallOptions & { readonly once?: boolean },
+  {
+    signal,
+    once,
+    pollMillis = 0,
+  }: CallOptions & { readonly once?: boolean; readonly pollMillis?: number },
 ): Promise<MessageShape<O>> {
   // Encode the request here, because an encoding error inside the transport would look like an outage.
   const bytes = toBinary(method.input, create(method.input, request)).length;
-  const retries = new Retries(nodes);
+  const retries = new Retries(nodes, pollMillis);
   for (;;) {
     const node = method.name === "Publish" ? nodes.toPublishAt : nodes.current;
     const attempt = new Attempt(nodes, node, method, signal);
     let final = false;
     let failure: BrokerError;
     try {
-      attempt.limit(Math.min(retries.allowanceMillis(bytes), retries.leftMillis));
+      attempt.limit(Math.min(retries.allowanceMillis(bytes), retries.leftMillis) + pollMillis);
       if (once) {
         await attempt.run(() => node.connect());
         attempt.limit(retries.leftMillis);
@@ -92,6 +98,9 @@ export async function* batches(
         // Suspend the idle timeout while the caller processes messages.
         attempt.limit(undefined);
         attempt.report(messages.filter((frame) => frame.progress === undefined).length);
+        if (!served && isBeyond(cursor, messages[0]!)) {
+          console.warn(`${HEAD_BEHIND}: subject=${subject}`);
+        }
         served = true;
         cursor = messages.reduce(cursorAfter, cursor);
         yield messages;

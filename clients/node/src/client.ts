@@ -23,6 +23,7 @@ import type { Worker } from "./worker.js";
 export abstract class CommonClient {
   protected readonly nodes: Nodes;
   protected readonly requests: Requests;
+  protected readonly publishers = new Set<{ close(): Promise<void> }>();
   private readonly workers = new Map<Worker, Promise<void>>();
 
   constructor(addresses: readonly string[], options: ClientOptions, connector: Connector) {
@@ -31,8 +32,8 @@ export abstract class CommonClient {
   }
 
   /**
-   * Drains the workers and waits for them, then cancels all calls and closes all connections. Never rejects. A handler
-   * must not await it.
+   * Drains the workers and closes the publishers, then cancels all calls and closes all connections. Rejects only with
+   * a publisher's unread failures. A handler must not await it.
    */
   async close(): Promise<void> {
     while (this.workers.size > 0) {
@@ -40,7 +41,12 @@ export abstract class CommonClient {
       // Ignore worker errors here, because each error is reported to the caller of `consume`.
       await Promise.allSettled(this.workers.values());
     }
+    const closing = [...this.publishers].map((publisher) => publisher.close());
+    if (closing.length > 0) {
+      await Promise.allSettled(closing);
+    }
     this.nodes.close();
+    await Promise.all(closing);
   }
 
   /**
@@ -125,8 +131,8 @@ export abstract class CommonClient {
    *
    * SIGTERM, `options.signal` and `close` drain the worker: it starts no new messages, and the promise resolves once
    * the messages in progress are settled. It rejects with a BrokerError, without waiting for handlers, if a node
-   * rejects the worker (GROUP_NOT_FOUND), if no node accepts its initial connection, or if draining exceeds
-   * `drainTimeoutMillis`.
+   * rejects the worker (GROUP_NOT_FOUND), if no node accepts its initial connection, if all handlers are stuck, or if
+   * draining exceeds `drainTimeoutMillis`.
    */
   abstract consume(group: string, handler: Handler, options?: ConsumeOptions): Promise<void>;
 

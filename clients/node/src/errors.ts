@@ -62,6 +62,16 @@ export class BrokerError extends Error {
     return new BrokerError(node, error);
   }
 
+  /** Returns a copy whose message starts with the given text. */
+  withPrefix(prefix: string): BrokerError {
+    const copy = new BrokerError(this.node, new ConnectError("", this.code, {}, [], this));
+    const message = prefix + this.message;
+    return Object.assign(copy, this, {
+      message,
+      stack: copy.stack?.replace(copy.message, () => message),
+    });
+  }
+
   /** The subject's highest ID if the reason is UNEXPECTED_LAST_ID. */
   get lastId(): number | undefined {
     return this.metadata.lastId === undefined ? undefined : Number(this.metadata.lastId);

@@ -33,12 +33,15 @@ export class Groups {
    * Creates a group, or leaves an existing group unchanged. Fails with GROUP_EXISTS if the existing group has different
    * subjects, ordering or fairness depth.
    */
-  create(
+  async create(
     name: string,
     settings: GroupSettings,
     from: GroupStart = "earliest",
     options: CallOptions = {},
   ): Promise<GroupDescription> {
+    if (typeof settings.subjects === "string") {
+      throw new TypeError(`subjects is a string; pass an array, such as ["${settings.subjects}"]`);
+    }
     const start = startOf(from);
     return call(this.nodes, Admin.method.createGroup, { name, settings, start }, options);
   }

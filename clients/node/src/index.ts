@@ -7,9 +7,9 @@ import type { Handler } from "./delivery.js";
 import { Groups } from "./groups.js";
 import { rotatingLookup } from "./lookup.js";
 import type { Node } from "./nodes.js";
-import type { CallOptions, ClientOptions, ConsumeOptions } from "./options.js";
+import type { ClientOptions, ConsumeOptions, ReceiveOptions } from "./options.js";
 import { Publisher } from "./publisher.js";
-import { Receive, type ReceivedMessage } from "./received.js";
+import { pull, type ReceivedMessage } from "./received.js";
 import { Retention } from "./retention.js";
 import { drainingOnSigterm } from "./sigterm.js";
 import { Subjects } from "./subjects.js";
@@ -60,7 +60,11 @@ export class Client extends CommonClient {
    * closing the client.
    */
   publisher(): Publisher {
-    return new Publisher(this.nodes, this.requests);
+    const publisher: Publisher = new Publisher(this.nodes, this.requests, () =>
+      this.publishers.delete(publisher),
+    );
+    this.publishers.add(publisher);
+    return publisher;
   }
 
   async consume(group: string, handler: Handler, options: ConsumeOptions = {}): Promise<void> {
@@ -71,16 +75,16 @@ export class Client extends CommonClient {
 
   /**
    * Resolves to at most `max` messages of a group (1 to 10,000), which the caller settles later. It resolves shortly
-   * after the first message arrives. The result is empty if none arrives within the wait time, which is at least 250
-   * ms. An ordered group returns at most one message per subject. Unlike `consume`, this method does not renew leases.
+   * after the first message arrives. The result is empty if none arrives within the wait time.
+   * An ordered group returns at most one message per subject. Unlike `consume`, this method does not renew leases.
    */
   async receive(
     group: string,
     max: number,
     waitMillis: number,
-    { signal }: CallOptions = {},
+    options: ReceiveOptions = {},
   ): Promise<ReceivedMessage[]> {
-    return new Receive(this.nodes, group, processName(), max, waitMillis).run(signal);
+    return pull(this.nodes, group, processName(), max, waitMillis, options);
   }
 }
 

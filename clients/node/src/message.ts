@@ -100,6 +100,15 @@ export function cursorAfter(cursor: Cursor, frame: MessageResponse): Cursor {
     : cursor;
 }
 
+/** Returns whether the frame reports a head below an ID that the subscription has already passed. */
+export function isBeyond(
+  { start, lastReceivedMillis }: Cursor,
+  { progress }: MessageResponse,
+): boolean {
+  const resumed = lastReceivedMillis !== undefined && typeof start === "object" && "id" in start;
+  return resumed && progress !== undefined && progress.headId < start.id - 1;
+}
+
 export function subscribeRequest(
   subject: string,
   cursor: Cursor,

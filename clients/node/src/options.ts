@@ -91,3 +91,8 @@ export interface ConsumeOptions {
   /** Receives errors thrown by a handler, unless the handler was told to stop; default: `console.warn`. */
   readonly onFailure?: (error: unknown, message: Delivery) => void;
 }
+
+export interface ReceiveOptions extends CallOptions {
+  /** The lease duration; by default, the group's lease duration. */
+  readonly leaseMillis?: number;
+}

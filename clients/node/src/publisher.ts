@@ -8,6 +8,7 @@ import {
   type PublishResult,
 } from "./contract/broker_pb.js";
 import { BrokerError } from "./errors.js";
+import { Receipt, UnreadFailures } from "./failures.js";
 import { numberOf } from "./message.js";
 import type { Node, Nodes } from "./nodes.js";
 import type { PublishOptions } from "./options.js";
@@ -69,6 +70,7 @@ export class Publisher {
   private moving = false;
   private running = false;
   private closed = false;
+  private readonly failures = new UnreadFailures();
 
   /**
    * The number of bytes in use in the in-flight window. Only one caller acquires capacity at a
@@ -81,21 +83,35 @@ export class Publisher {
   constructor(
     private readonly nodes: Nodes,
     private readonly requests: Requests,
+    private readonly onClose: () => void,
   ) {
     this.retries = new Retries(nodes);
   }
 
-  /** Waits until all messages have been acknowledged or have failed, then closes the stream. */
+  /**
+   * Waits until all messages have been acknowledged or have failed. If messages have failed whose
+   * `id` was not awaited, rejects with the first error and their count. Each failure is reported once.
+   */
+  async flush(): Promise<void> {
+    await this.take(WINDOW_BYTES);
+    this.free(WINDOW_BYTES);
+    this.failures.report();
+  }
+
+  /** Flushes the publisher and closes the stream, even if flushing rejects. */
   async close(): Promise<void> {
     await this.take(WINDOW_BYTES);
     this.closed = true;
     this.attempt?.end();
     this.free(WINDOW_BYTES);
+    this.onClose();
+    this.failures.report();
   }
 
   /**
    * Publishes one message without waiting for the response. It waits only while 10 MiB or 5,120 messages are in flight.
-   * The `id` promise resolves or rejects as in `Client.publish`. You may await it at any later time.
+   * The `id` promise resolves or rejects as in `Client.publish`. If it is not awaited, `flush` or `close` reports
+   * its failure.
    */
   async publish(
     subject: string,
@@ -113,12 +129,11 @@ export class Publisher {
       this.free(bytes);
       throw new Error("the publisher is closed");
     }
-    const id = new Promise<number>((resolve, reject) => {
+    const id = new Receipt((resolve, reject) => {
       const giveUpAt = performance.now() + this.nodes.timeoutMillis;
       this.add([{ request, bytes, giveUpAt, resolve, reject }]);
     });
-    // Prevents an unhandled rejection from terminating Node.js if `id` rejects before the caller awaits it.
-    id.catch(() => {});
+    this.failures.watch(id);
     return { id };
   }
 

@@ -27,10 +27,13 @@ export class Retries {
   private absences = 0;
   private readonly began = performance.now();
 
-  constructor(private readonly nodes: Nodes) {}
+  constructor(
+    private readonly nodes: Nodes,
+    private readonly pollMillis = 0,
+  ) {}
 
   get leftMillis(): number {
-    return this.began + this.nodes.timeoutMillis - performance.now();
+    return this.began + this.nodes.timeoutMillis + this.pollMillis - performance.now();
   }
 
   /** Whether to stop retrying because the client is closed or its addresses are probably wrong. */

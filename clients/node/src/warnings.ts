@@ -6,6 +6,11 @@ export const LOST =
   "the lease was lost, so the message may be processed again; look for pauses of this process or its network, or raise the group's lease";
 export const CUT_OFF =
   "no node confirmed the lease in time, so the handler must stop; check the network and the cluster";
+export const STILL_STUCK = "the handler of an earlier attempt timed out and is still running";
+export const ALL_STUCK =
+  "all handlers are stuck, so the worker has stopped; restart the process, and add timeouts to the calls that the handler makes";
+export const HEAD_BEHIND =
+  "the subject's head is below this subscriber's position, so messages up to that position are skipped; subscribe again if the cluster was replaced";
 
 export function warnOfRollback(subject: string, recoveryPoint: Date): void {
   console.warn(

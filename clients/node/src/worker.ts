@@ -15,14 +15,14 @@ import { BrokerError } from "./errors.js";
 import type { Node, Nodes } from "./nodes.js";
 import type { ConsumeOptions } from "./options.js";
 import { LONGEST_PAUSE_MILLIS, pause, Retries } from "./retries.js";
-import { Warnings } from "./warnings.js";
+import { ALL_STUCK, Warnings } from "./warnings.js";
 
 const FATAL = [Code.InvalidArgument, Code.NotFound, Code.PermissionDenied, Code.Unauthenticated];
 
 /** The maximum reconnect delay while the worker holds leases on unfinished work. */
 const URGENT_PAUSE_MILLIS = 250;
 
-export function newSession(): bigint {
+function newSession(): bigint {
   return crypto.getRandomValues(new BigUint64Array(1))[0]! | 1n;
 }
 
@@ -35,8 +35,8 @@ export abstract class Worker {
   private onChange = () => {};
   private readonly concurrency: number;
   private readonly drainMillis: number;
-  /** The error to report if the handler turns out to be invalid. */
-  private mistake: Error | undefined;
+  /** The error to report once the worker has drained. */
+  private failure: Error | undefined;
   private readonly session = newSession();
   private reconnects = 0;
   /** Aborts if draining takes too long. */
@@ -80,7 +80,13 @@ export abstract class Worker {
       throw new RangeError(`handlerTimeoutMillis is ${handlerTimeoutMillis}; it must be positive`);
     }
     const warnings = new Warnings(group, onWarning);
-    this.batches = new Batches(this.concurrency, handlerTimeoutMillis, reports, warnings);
+    this.batches = new Batches(
+      this.concurrency,
+      handlerTimeoutMillis,
+      this.drainMillis,
+      reports,
+      warnings,
+    );
   }
 
   protected abstract readonly method: DescMethod;
@@ -110,8 +116,8 @@ export abstract class Worker {
       if (!signal?.aborted) {
         await this.search();
       }
-      if (this.mistake !== undefined) {
-        throw this.mistake;
+      if (this.failure !== undefined) {
+        throw this.failure;
       }
     } finally {
       signal?.removeEventListener("abort", this.drain);
@@ -126,6 +132,11 @@ export abstract class Worker {
     this.ticks = setInterval(() => {
       const now = performance.now();
       this.batches.tick(now);
+      if (!this.batches.draining && this.batches.allHung(now)) {
+        const stuck = new ConnectError(ALL_STUCK, Code.Aborted);
+        this.failure = new BrokerError(this.nodes.current.address, stuck);
+        this.drain();
+      }
       if (this.batches.mustMove(now)) {
         this.attempt?.expire();
       }
@@ -232,7 +243,10 @@ export abstract class Worker {
     let chosen: Settlement | undefined;
     const message: Delivery = {
       ...groupMessageOf(run.message),
-      signal: run.stop.signal,
+      // Node.js creates the signal on first access, which costs more than a fast handler.
+      get signal() {
+        return run.stop.signal;
+      },
       retry: (reason, millis) => void (chosen = settlementOf(lease, Action.RETRY, millis, reason)),
       release: (millis) => void (chosen = settlementOf(lease, Action.RELEASE, millis)),
       deadLetter: (reason) => void (chosen = settlementOf(lease, Action.DEAD_LETTER, 0, reason)),
@@ -243,7 +257,7 @@ export abstract class Worker {
         // Release instead of retrying: an invalid handler always fails, so retries would eventually
         // dead-letter every message in the group.
         message.release();
-        this.mistake = new TypeError(
+        this.failure = new TypeError(
           "the handler returned a generator or an observable, whose code would never run; return a promise",
         );
         this.drain();

@@ -13,6 +13,7 @@ from typing import TypeVar
 from weakref import WeakSet
 
 from raftbroker.fork import is_grpc_running, require_grpc
+from raftbroker.greenlets import require_native_threads
 from raftbroker.nodes import Nodes
 
 _Result = TypeVar("_Result")
@@ -54,6 +55,7 @@ class Background:
             return await work()
 
         self.require_other_thread()
+        require_native_threads()
         require_grpc()
         future = asyncio.run_coroutine_threadsafe(run(), self.loop)
         try:

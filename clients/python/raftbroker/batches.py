@@ -16,13 +16,16 @@ from raftbroker.contract.broker_pb2 import (
     Settlement,
     SettleResult,
 )
-from raftbroker.warnings import CUT_OFF, LOST, TIMED_OUT, Warnings
+from raftbroker.warnings import CUT_OFF, LOST, STILL_STUCK, TIMED_OUT, Warnings
 
 _FRAME_SETTLEMENTS = 1000
 """Maximum number of settlements per frame. Keeps a frame within a node's request size limit, even with the longest
 subjects and reasons."""
 
 _LONGEST_TICK = 0.25
+
+_POSTPONE_MILLIS = 1000
+"""The redelivery delay of a message whose timed-out handler may still return."""
 
 _MOVE_BEFORE, _MOVE_ATTEMPT = 3.0, 2.0
 """How long before its session deadline a worker starts to fail over, and the timeout per node."""
@@ -77,15 +80,17 @@ class Batches:
     """Decides which message may start, which handler must stop, and what must be sent. Times are in seconds on a
     monotonic clock."""
 
-    def __init__(self, concurrency: int, handler_timeout: float, warnings: Warnings) -> None:
+    def __init__(self, concurrency: int, handler_timeout: float, grace: float, warnings: Warnings) -> None:
         self._concurrency = concurrency
         self._handler_timeout = handler_timeout
+        self._hung_after = handler_timeout + grace
         self._warnings = warnings
         self._by_token: dict[int, _Held] = {}
         # The batches whose next message is waiting for a free handler.
         self.waiting: deque[_Held] = deque()
         self._unsent: list[_Unanswered] = []
-        self.running = self._stuck = 0
+        self.running = 0
+        self._stuck: set[Run] = set()
         self.draining = False
         # How often `tick` must be called. The interval never increases.
         self.tick_seconds = _LONGEST_TICK
@@ -122,7 +127,7 @@ class Batches:
         if arrived.alone and not self.draining:
             self._settle(batch, Settlement(lease=first, action=Settlement.START))
         else:
-            self._queue(batch, self.waiting.append)
+            self._queue(batch, now, self.waiting.append)
 
     def _lose(self, batch: _Held, now: float) -> None:
         """Marks a batch as lost, so that no more of its messages start. A final settlement is still required to free
@@ -144,7 +149,7 @@ class Batches:
         if action == Settlement.START:
             if refused:
                 self._lose(batch, now)
-            self._queue(batch, self.waiting.append)
+            self._queue(batch, now, self.waiting.append)
             return
         # Do not warn about a resent settlement, because it is rejected even if the original succeeded.
         if refused and sent.sends == 1 and action != Settlement.RELEASE:
@@ -165,7 +170,7 @@ class Batches:
         """Records a handler's outcome. The outcome of a stuck handler is discarded."""
         batch = run.batch
         if batch.run is not run:
-            self._stuck -= 1
+            self._stuck.remove(run)
             return
         batch.run, batch.renewed_at = None, now
         self.running -= 1
@@ -175,7 +180,7 @@ class Batches:
             outcome = Settlement(lease=outcome.lease, action=Settlement.RELEASE)
         self._settle(batch, outcome)
         if batch.left:
-            self._queue(batch, self.waiting.appendleft)
+            self._queue(batch, now, self.waiting.appendleft)
 
     def tick(self, now: float) -> None:
         """Renews leases and stops handlers that have passed their deadline."""
@@ -194,8 +199,12 @@ class Batches:
                 self._renew(batch, now)
         # Release the waiting batches if stuck handlers leave no free slot. The node sent these batches before it was
         # notified of the stuck handlers.
-        if self._stuck and self.running + self._stuck >= self._concurrency:
+        if self._stuck and self.running + len(self._stuck) >= self._concurrency:
             self._release_waiting()
+
+    def all_hung(self, now: float) -> bool:
+        """Returns whether every handler has outlasted its timeout and the grace period."""
+        return sum(now - run.started_at >= self._hung_after for run in self._stuck) >= self._concurrency
 
     def is_urgent(self, now: float) -> bool:
         """Returns whether the worker holds unexpired leases on unfinished work, and so must reconnect quickly."""
@@ -219,7 +228,7 @@ class Batches:
 
     @property
     def has_unsent(self) -> bool:
-        return bool(self._unsent) or self._stuck != self._sent_stuck or self.draining != self._sent_drain
+        return bool(self._unsent) or len(self._stuck) != self._sent_stuck or self.draining != self._sent_drain
 
     def next_frame(self) -> ConsumeRequest:
         """Returns a frame with the updates not yet sent on the current stream."""
@@ -227,8 +236,8 @@ class Batches:
         del self._unsent[:_FRAME_SETTLEMENTS]
         for sent in taken:
             sent.sends += 1
-        stuck = None if self._stuck == self._sent_stuck else self._stuck
-        self._sent_stuck, self._sent_drain = self._stuck, self.draining
+        stuck = None if len(self._stuck) == self._sent_stuck else len(self._stuck)
+        self._sent_stuck, self._sent_drain = len(self._stuck), self.draining
         return ConsumeRequest(settlements=[u.settlement for u in taken], drain=self.draining, stuck_handlers=stuck)
 
     def resume(self, now: float) -> list[Lease]:
@@ -255,15 +264,28 @@ class Batches:
         """Settles a message without waiting for its handler."""
         run.batch.run = None
         self.running -= 1
-        self._stuck += 1
+        self._stuck.add(run)
         self._settle(run.batch, settlement)
         run.stop()
 
-    def _queue(self, batch: _Held, to_waiting: Callable[[_Held], None]) -> None:
+    def _queue(self, batch: _Held, now: float, to_waiting: Callable[[_Held], None]) -> None:
         if self.draining or batch.lost:
             self._release(batch)
+        elif self._stuck and (settlement := self._decline(batch.left[0].lease, now)):
+            self._settle(batch, settlement)
         else:
             to_waiting(batch)
+
+    def _decline(self, lease: Lease, now: float) -> Settlement | None:
+        """Returns a settlement if the message's timed-out handler is still running, so that one message cannot occupy
+        every handler."""
+        for run in self._stuck:
+            if (run.message.lease.subject, run.message.lease.id) == (lease.subject, lease.id):
+                if now - run.started_at >= self._hung_after:
+                    return Settlement(lease=lease, action=Settlement.RETRY, reason=STILL_STUCK)
+                if now - run.started_at >= self._handler_timeout:
+                    return Settlement(lease=lease, action=Settlement.RELEASE, delay_millis=_POSTPONE_MILLIS)
+        return None
 
     def _release_waiting(self) -> None:
         while self.waiting:

@@ -9,7 +9,8 @@ import sys
 import threading
 from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import closing, suppress
+from contextlib import closing
+from contextvars import copy_context
 from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Concatenate, Generic, ParamSpec, Self, TypeVar, Unpack, overload
@@ -19,11 +20,12 @@ from raftbroker.calls import batches
 from raftbroker.client import Client
 from raftbroker.contract.broker_pb2 import PublishRequest, Settlement
 from raftbroker.delivery import Attempt, Delivery
+from raftbroker.failures import Receipt, preserving
 from raftbroker.groups import Groups
 from raftbroker.message import Message, Start, messages_of
 from raftbroker.options import ClientOptions, ConsumeOptions, PublishOptions, require_handler
 from raftbroker.publisher import Publisher
-from raftbroker.receive import Receive, Settler
+from raftbroker.receive import Settler, pull
 from raftbroker.retention import Retention
 from raftbroker.subjects import Subjects
 from raftbroker.worker import LEFT_EARLY, Worker, completion, is_unfinished, settling
@@ -106,8 +108,9 @@ class BlockingClient(_Wrapper[Client]):
     def __enter__(self) -> Self:
         return self
 
-    def __exit__(self, *_: object) -> None:
-        self.close()
+    def __exit__(self, _kind: object, error: BaseException | None, _trace: object) -> None:
+        with preserving(error):
+            self.close()
 
     def publisher(self) -> BlockingPublisher:
         """Returns a publish stream, for rates above a few hundred messages per second. Close it before closing the
@@ -154,9 +157,11 @@ class BlockingClient(_Wrapper[Client]):
         _handle(start(), handler)
         return None
 
-    def receive(self, group: str, max_messages: int, wait_seconds: float) -> list[BlockingReceivedMessage]:
+    def receive(
+        self, group: str, max_messages: int, wait_seconds: float, *, lease_seconds: float = 0
+    ) -> list[BlockingReceivedMessage]:
         """Returns messages like `Client.receive`."""
-        received = _wait(Receive(self._inner._nodes, group, max_messages, wait_seconds).run)
+        received = _wait(lambda: pull(self._inner._nodes, group, max_messages, wait_seconds, lease_seconds))
         return [BlockingReceivedMessage._leased(leased, _settle=settle) for leased, settle in received]
 
 
@@ -196,20 +201,20 @@ def _messages(start: Callable[[], Worker]) -> Generator[Delivery, None, None]:
         finally:
             if not sys.is_finalizing():  # the loop's thread has stopped by then
                 _wait(worker.close)
+                worker.raise_failure()
 
 
 def _handle(worker: Worker, handler: _Handler) -> None:
+    context = copy_context()
+
+    def process(message: Delivery) -> None:
+        with settling(message, worker, worker.loop.call_soon_threadsafe):
+            if is_unfinished(result := handler(message)):
+                asyncio.run(completion(result, message, worker))
+
     def work() -> None:
-        try:
-            while message := _wait(worker.next):
-                with (
-                    suppress(asyncio.CancelledError),
-                    settling(message, lambda ended: worker.loop.call_soon_threadsafe(worker.finish, ended)),
-                ):
-                    if is_unfinished(result := handler(message)):
-                        asyncio.run(completion(result, message, worker))
-        finally:
-            worker.loop.call_soon_threadsafe(worker.drain)  # a handler may have called sys.exit
+        while message := _wait(worker.next):
+            context.copy().run(process, message)
 
     with worker.draining_on_sigterm():
         try:
@@ -219,6 +224,7 @@ def _handle(worker: Worker, handler: _Handler) -> None:
             _wait(lambda: asyncio.wait([worker.task]))
         finally:
             _wait(worker.close)
+            worker.raise_failure()
 
 
 class _Answer(Future[int]):
@@ -227,7 +233,17 @@ class _Answer(Future[int]):
     def __init__(self, callbacks: ThreadPoolExecutor) -> None:
         super().__init__()
         self._callbacks = callbacks
+        self.receipt = Receipt()
         self.set_running_or_notify_cancel()
+
+    def result(self, timeout: float | None = None) -> int:
+        self.exception(timeout)
+        return super().result()
+
+    def exception(self, timeout: float | None = None) -> BaseException | None:
+        error = super().exception(timeout)
+        self.receipt.read()
+        return error
 
     def add_done_callback(self, fn: Callable[[Future[int]], object]) -> None:
         def call() -> None:
@@ -242,6 +258,7 @@ class _Answer(Future[int]):
             except RuntimeError:  # the publisher is closed, or Python is exiting
                 call()
 
+        self.receipt.read()
         super().add_done_callback(fn if self.done() else hand_over)
 
 
@@ -255,18 +272,22 @@ class BlockingPublisher:
         self._callbacks = ThreadPoolExecutor(1, _CALLBACKS)
         self._turn = asyncio.Lock()  # preserves batch order
         self._room = threading.Condition()  # guards the next batch
-        self._group: list[tuple[PublishRequest, Future[int]]] = []
+        self._group: list[tuple[PublishRequest, _Answer]] = []
         self._bytes = 0
+        inner._hand_over = self._hand_over
 
     def __enter__(self) -> Self:
         return self
 
-    def __exit__(self, *_: object) -> None:
-        self.close()
+    def __exit__(self, _kind: object, error: BaseException | None, _trace: object) -> None:
+        with preserving(error):
+            self.close()
 
     def publish(self, subject: str, body: bytes | str, **options: Unpack[PublishOptions]) -> Future[int]:
         """Publishes like `Publisher.publish`. Future callbacks run in order on a publisher thread."""
         self._require_usable()
+        if self._inner._task.done():
+            raise RuntimeError("the publisher is closed")
         request = self._inner._requests.build(subject, body, options)
         answer = _Answer(self._callbacks)
         with self._room:
@@ -277,13 +298,18 @@ class BlockingPublisher:
             self._bytes += request.ByteSize()
         return answer
 
-    def close(self) -> None:
-        """Waits until all messages have been acknowledged or have failed, and their callbacks have run. Closes the
-        stream."""
+    def flush(self) -> None:
+        """Flushes like `Publisher.flush`. A future with a callback counts as read."""
         self._require_usable()
-        _wait(self._hand_over)
-        _wait(self._inner.close)
-        self._callbacks.shutdown(wait=not threading.current_thread().name.startswith(_CALLBACKS))
+        _wait(self._inner.flush)
+
+    def close(self) -> None:
+        """Closes like `Publisher.close`, and waits until all callbacks have run."""
+        self._require_usable()
+        try:
+            _wait(self._inner.close)
+        finally:
+            self._callbacks.shutdown(wait=not threading.current_thread().name.startswith(_CALLBACKS))
 
     def _require_usable(self) -> None:
         BACKGROUND.require_other_thread()
@@ -297,8 +323,9 @@ class BlockingPublisher:
                 self._room.notify_all()
             for request, answer in group:
                 try:
-                    await self._inner._send(request, answer)
+                    await self._inner._send(request, answer, answer.receipt)
                 except (RuntimeError, ValueError) as error:
+                    self._inner._failures.add(answer.receipt, error)
                     answer.set_exception(error)
 
 

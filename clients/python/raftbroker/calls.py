@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import time
 from collections.abc import AsyncGenerator, Sequence
 from contextlib import aclosing
@@ -16,6 +17,7 @@ from raftbroker.message import Start
 from raftbroker.nodes import Nodes
 from raftbroker.options import Event
 from raftbroker.retries import Retries
+from raftbroker.warnings import HEAD_BEHIND
 
 _Answer = TypeVar("_Answer", bound=Message)
 _PageRequest = (
@@ -30,12 +32,14 @@ _Page = TypeVar(
 )
 
 
-async def call(nodes: Nodes, path: str, request: Message, kind: type[_Answer], *, once: bool = False) -> _Answer:
+async def call(
+    nodes: Nodes, path: str, request: Message, kind: type[_Answer], *, once: bool = False, wait: float = 0
+) -> _Answer:
     """Sends a request to each node in turn until a node responds or rejects it, or the timeout expires. If `once` is
-    set, a request that may have reached a node is not retried."""
+    set, a request that may have reached a node is not retried. `wait` extends the timeouts for a long poll."""
     method = path.rpartition("/")[2]
     encoded = request.SerializeToString()
-    retries = Retries(nodes)
+    retries = Retries(nodes, wait)
     while True:
         node = nodes.to_publish_at if method == "Publish" else nodes.current
         began = time.monotonic()
@@ -45,7 +49,7 @@ async def call(nodes: Nodes, path: str, request: Message, kind: type[_Answer], *
             if once:
                 await node.connect(seconds)
                 final, seconds = True, retries.left
-            answer = kind.FromString(await node.ask(path, encoded, seconds))
+            answer = kind.FromString(await node.ask(path, encoded, seconds + wait))
         except BrokerError as failure:
             nodes.report(node, Event(method, node.address, 0, time.monotonic() - began, failure))
             if final and failure.may_have_happened:
@@ -76,6 +80,8 @@ async def batches(nodes: Nodes, subject: str, start: Start) -> AsyncGenerator[Se
         try:
             async with aclosing(node.batches(subject, start, seconds, nodes.silence)) as received:
                 async for frames in received:
+                    if not served and start.is_beyond(frames[0]):
+                        logging.getLogger("raftbroker").warning("%s: subject=%s", HEAD_BEHIND, subject)
                     served = True
                     start = start.after(frames)
                     count = sum(not frame.HasField("progress") for frame in frames)

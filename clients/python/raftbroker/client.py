@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine, Mapping, Sequence
-from contextlib import aclosing
+from contextlib import AsyncExitStack, aclosing
 from datetime import datetime
 from functools import partial
 from typing import Self, Unpack, overload
@@ -12,12 +12,14 @@ from typing import Self, Unpack, overload
 from raftbroker.calls import batches, call
 from raftbroker.contract import broker_pb2 as broker
 from raftbroker.delivery import Delivery
+from raftbroker.failures import preserving
+from raftbroker.greenlets import require_native_threads
 from raftbroker.groups import Groups
 from raftbroker.message import Message, Reach, Start, messages_of
 from raftbroker.nodes import Nodes
 from raftbroker.options import ClientOptions, ConsumeOptions, PublishOptions, require_handler, require_known
 from raftbroker.publisher import Publisher
-from raftbroker.receive import Receive, ReceivedMessage
+from raftbroker.receive import ReceivedMessage, pull
 from raftbroker.requests import Requests
 from raftbroker.retention import Retention
 from raftbroker.subjects import Subjects
@@ -42,6 +44,7 @@ class Client:
     """
 
     def __init__(self, addresses: Sequence[str], **options: Unpack[ClientOptions]) -> None:
+        require_native_threads()
         require_known(options, ClientOptions.__optional_keys__)
         self._nodes = Nodes(addresses, options)
         self._requests = Requests(options.get("inject"))
@@ -49,6 +52,7 @@ class Client:
         self.groups = Groups(self._nodes)
         self.retention = Retention(self._nodes)
         self._workers: set[Worker] = set()
+        self._publishers: set[Publisher] = set()
 
     def __reduce__(self) -> tuple[object, ...]:
         return partial(type(self), **self._nodes.options), (self._nodes.addresses,)
@@ -56,11 +60,13 @@ class Client:
     async def __aenter__(self) -> Self:
         return self
 
-    async def __aexit__(self, *_: object) -> None:
-        await self.close()
+    async def __aexit__(self, _kind: object, error: BaseException | None, _trace: object) -> None:
+        with preserving(error):
+            await self.close()
 
     async def close(self) -> None:
-        """Drains the workers, then cancels all calls and closes all connections."""
+        """Drains the workers and closes the publishers, then cancels all calls and closes all connections. Raises a
+        publisher's unread failures like `Publisher.close`."""
         try:
             # Skip workers on a different event loop, which were inherited from the parent process in a fork.
             workers = [worker for worker in self._workers if worker.loop is asyncio.get_running_loop()]
@@ -68,6 +74,10 @@ class Client:
                 worker.drain()
             if workers:
                 await asyncio.wait([worker.task for worker in workers])
+            async with AsyncExitStack() as publishers:
+                for publisher in self._publishers:
+                    if publisher._task.get_loop() is asyncio.get_running_loop():
+                        publishers.push_async_exit(publisher)
         finally:
             await self._nodes.close()
 
@@ -83,7 +93,10 @@ class Client:
     def publisher(self) -> Publisher:
         """Returns a publish stream, for rates above a few hundred messages per second. Close it before closing the
         client."""
-        return Publisher(self._nodes, self._requests)
+        publisher = Publisher(self._nodes, self._requests)
+        self._publishers.add(publisher)
+        publisher._task.add_done_callback(lambda _: self._publishers.remove(publisher))
+        return publisher
 
     async def fetch(self, subject: str, id: int) -> Message:
         """Returns one message. A message is visible on every node once its publish has completed."""
@@ -160,18 +173,21 @@ class Client:
         SIGTERM, cancelling the handler form and closing the client drain the worker: it starts no new messages and ends
         once the messages in progress are settled. If its node fails, the worker keeps its messages and tries other
         nodes indefinitely. It raises BrokerError if a node rejects the worker (GROUP_NOT_FOUND), if no node accepts its
-        initial connection, or if draining exceeds `drain_timeout`; running handlers are then cancelled.
+        initial connection, if all handlers are stuck, or if draining exceeds `drain_timeout`; running handlers are then
+        cancelled. A handler's SystemExit or other BaseException drains the worker, and is then raised here.
         """
         require_handler(handler, concurrency)
         start = partial(self._worker, group, concurrency, options)
         return messages(start) if handler is None else handle(start, handler)
 
-    async def receive(self, group: str, max_messages: int, wait_seconds: float) -> list[ReceivedMessage]:
+    async def receive(
+        self, group: str, max_messages: int, wait_seconds: float, *, lease_seconds: float = 0
+    ) -> list[ReceivedMessage]:
         """Returns messages from a group for the caller to settle later; the limit may be 1 to 10,000. It returns
-        shortly after the first message arrives. The result is empty if none arrives within the wait time, which is at
-        least 0.25 s. An ordered group returns at most one message per subject. Unlike `consume`, this method does not
-        renew leases."""
-        received = await Receive(self._nodes, group, max_messages, wait_seconds).run()
+        shortly after the first message arrives. The result is empty if none arrives within the wait time. An ordered
+        group returns at most one message per subject. Leases last `lease_seconds`, by default the group's lease
+        duration, and are not renewed."""
+        received = await pull(self._nodes, group, max_messages, wait_seconds, lease_seconds)
         return [ReceivedMessage._leased(leased, _settle=settle) for leased, settle in received]
 
     def _worker(self, group: str, concurrency: int, options: ConsumeOptions) -> Worker:

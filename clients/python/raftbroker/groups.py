@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import AsyncGenerator, Sequence
+from typing import Any
 
 from raftbroker.calls import call, pages
 from raftbroker.contract import admin_pb2 as admin
@@ -18,6 +19,17 @@ from raftbroker.contract.admin_pb2 import (
 from raftbroker.nodes import Nodes
 
 _ADMIN = "/broker.admin.Admin/"
+_init_settings = GroupSettings.__init__
+
+
+def _init_checked_settings(self: GroupSettings, **fields: Any) -> None:  # noqa: ANN401 (the generated signature applies)
+    if isinstance(subjects := fields.get("subjects"), str):
+        raise TypeError(f"subjects is a string; pass a list, such as [{subjects!r}]")
+    _init_settings(self, **fields)
+
+
+# Protobuf would split a string into one subject per character, and its classes cannot be subclassed.
+GroupSettings.__init__ = _init_checked_settings  # type: ignore[method-assign, assignment]
 
 
 class Groups:

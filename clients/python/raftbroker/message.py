@@ -129,6 +129,11 @@ class Start:
                 start = Start(_from_id=frame.progress.head_id + 1, _last_received_millis=0)
         return start
 
+    def is_beyond(self, frame: MessageResponse) -> bool:
+        """Returns whether the frame reports a head below an ID that this subscription has already passed."""
+        passed = self._from_id - 1 if self._from_id and self._last_received_millis is not None else 0
+        return frame.HasField("progress") and frame.progress.head_id < passed
+
     def request(self, subject: str) -> SubscribeRequest:
         request = SubscribeRequest(subject=subject, progress=True, last_received_millis=self._last_received_millis)
         if self._from_id is not None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from concurrent.futures import Future
 from dataclasses import dataclass
 from itertools import islice
@@ -14,6 +14,7 @@ import grpc
 
 from raftbroker.contract.broker_pb2 import PublishRequest, PublishResult, PublishStreamRequest, PublishStreamResponse
 from raftbroker.errors import BrokerError
+from raftbroker.failures import Answer, Receipt, UnreadFailures, preserving
 from raftbroker.node import Node
 from raftbroker.nodes import Nodes
 from raftbroker.options import Event, PublishOptions
@@ -66,38 +67,55 @@ class Publisher:
         self._taken = 0
         self._turn = asyncio.Lock()
         self._freed = asyncio.Event()
+        self._failures = UnreadFailures()
+        # Passes on the messages that a `BlockingPublisher` has buffered.
+        self._hand_over: Callable[[], Awaitable[None]] | None = None
         self._task = asyncio.create_task(self._run())
 
     async def __aenter__(self) -> Self:
         return self
 
-    async def __aexit__(self, *_: object) -> None:
-        await self.close()
+    async def __aexit__(self, _kind: object, error: BaseException | None, _trace: object) -> None:
+        with preserving(error):
+            await self.close()
+
+    async def flush(self) -> None:
+        """Waits until all messages have been acknowledged or have failed. If messages have failed whose futures were
+        not read, raises the first error with their count. Each failure is reported once."""
+        await self._await_responses()
+        await asyncio.sleep(0)  # lets the futures' callbacks read their results
+        self._failures.report()
 
     async def close(self) -> None:
-        """Waits until all messages have been acknowledged or have failed, then closes the stream."""
-        await self._take(_WINDOW_BYTES)
+        """Flushes the publisher and closes the stream, even if flushing raises an error."""
+        await self._await_responses()
         self._task.cancel()
         await asyncio.wait([self._task])
+        self._failures.report()
+
+    async def _await_responses(self) -> None:
+        if self._hand_over:
+            await self._hand_over()
+        await self._take(_WINDOW_BYTES)
         self._free(_WINDOW_BYTES)
 
     async def publish(self, subject: str, body: bytes | str, **options: Unpack[PublishOptions]) -> asyncio.Future[int]:
         """Publishes one message without waiting for the response. It waits only while 10 MiB or 5,120 messages are in
         flight. The returned future completes with the same ID or error as `Client.publish`."""
-        answer = asyncio.get_running_loop().create_future()
-        await self._send(self._requests.build(subject, body, options), answer)
+        answer = Answer()
+        await self._send(self._requests.build(subject, body, options), answer, answer.receipt)
         return answer
 
-    async def _send(self, request: PublishRequest, answer: asyncio.Future[int] | Future[int]) -> None:
+    async def _send(self, request: PublishRequest, answer: asyncio.Future[int] | Future[int], receipt: Receipt) -> None:
         size = request.ByteSize()
         if size > _WINDOW_BYTES:
             raise ValueError(f"the message has {size} bytes, more than any node accepts")
         size = max(size, _LEAST_BYTES)
         await self._take(size)
-        if self._task.done():
+        if self._task.done() or self._task.cancelling():
             self._free(size)
             raise RuntimeError("the publisher is closed")
-        self._add([_Pending(request, size, time.monotonic() + self._nodes.timeout, answer)])
+        self._add([_Pending(request, size, time.monotonic() + self._nodes.timeout, answer, receipt)])
 
     async def _take(self, size: int) -> None:
         async with self._turn:
@@ -241,6 +259,7 @@ class Publisher:
         if message.answer.done():
             return  # The caller has cancelled the future.
         if isinstance(answer, BrokerError):
+            self._failures.add(message.receipt, answer)
             message.answer.set_exception(answer)
         else:
             message.answer.set_result(answer)
@@ -252,6 +271,7 @@ class _Pending:
     size: int
     give_up_at: float
     answer: asyncio.Future[int] | Future[int]
+    receipt: Receipt
 
     @property
     def is_overdue(self) -> bool:

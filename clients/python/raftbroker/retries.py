@@ -28,13 +28,13 @@ class Retries:
     """Schedules the retries of a failed call or interrupted subscription. Each round tries every node once without
     delay, and the backoff between rounds increases."""
 
-    def __init__(self, nodes: Nodes) -> None:
+    def __init__(self, nodes: Nodes, wait: float = 0) -> None:
         self._nodes = nodes
         self._failures = 0
         self._absences = 0  # attempts that could not reach a node
         self.timeouts = 0  # attempts that timed out
         self._pause = _FIRST_PAUSE
-        self._give_up_at = time.monotonic() + nodes.timeout
+        self._give_up_at = time.monotonic() + nodes.timeout + wait
 
     @property
     def left(self) -> float:

@@ -13,6 +13,15 @@ LOST = (
     " raise the group's lease"
 )
 CUT_OFF = "no node confirmed the lease in time, so the handler must stop; check the network and the cluster"
+STILL_STUCK = "the handler of an earlier attempt timed out and is still running"
+ALL_STUCK = (
+    "all handlers are stuck, so the worker has stopped;"
+    " restart the process, and add timeouts to the calls that the handler makes"
+)
+HEAD_BEHIND = (
+    "the subject's head is below this subscriber's position, so messages up to that position are skipped;"
+    " subscribe again if the cluster was replaced"
+)
 
 _LINES_PER_WINDOW = 10
 _WINDOW_SECONDS = 10.0

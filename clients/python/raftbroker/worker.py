@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import inspect
 import logging
+import operator
 import os
 import secrets
 import socket
@@ -24,7 +25,7 @@ from raftbroker.nodes import Nodes
 from raftbroker.options import ConsumeOptions, Event, require_known
 from raftbroker.retries import LONGEST_PAUSE, Retries
 from raftbroker.sigterm import on_sigterm
-from raftbroker.warnings import Warnings
+from raftbroker.warnings import ALL_STUCK, Warnings
 
 LEFT_EARLY = "the loop was left with an exception or a break"
 """The retry reason when a loop exits early. A `break` also causes a retry, because a generator cannot distinguish it
@@ -43,10 +44,8 @@ _URGENT_PAUSE = 0.25
 _Stream = grpc.aio.StreamStreamCall[broker.ConsumeRequest, broker.ConsumeResponse]
 
 
-def identity(group: str, concurrency: int) -> broker.Worker:
-    """Returns the worker identity that this process presents to a group, with a new session."""
-    name = f"{socket.gethostname()[:100]}:{os.getpid()}"
-    return broker.Worker(group=group, name=name, concurrency=concurrency, session=secrets.randbits(64) | 1)
+def process_name() -> str:
+    return f"{socket.gethostname()[:100]}:{os.getpid()}"
 
 
 class Worker:
@@ -66,9 +65,11 @@ class Worker:
         self.concurrency = concurrency
         self._nodes = nodes
         self._options = options
-        self._self = identity(group, concurrency)
+        self._self = broker.Worker(
+            group=group, name=process_name(), concurrency=concurrency, session=secrets.randbits(64) | 1
+        )
         self._self.reports_start = True
-        self._batches = Batches(concurrency, handler_timeout, Warnings(group))
+        self._batches = Batches(concurrency, handler_timeout, self._drain_timeout, Warnings(group))
         # Whether any stream has received a frame.
         self._accepted = False
         # Limits the wait for the next frame.
@@ -79,11 +80,15 @@ class Worker:
         self._idle: list[asyncio.Future[None]] = []
         self._to_write = asyncio.Event()
         self._deadline: asyncio.Timeout | None = None
-        self._mistake: Exception | None = None
+        self._failure: BaseException | None = None
         self.task = asyncio.create_task(self._run())
         self.task.add_done_callback(self._ended)
         # A single timer for all leases, which avoids the cost of a timer per message.
         self._timer = self.loop.call_soon(self._tick)
+
+    @property
+    def is_active(self) -> bool:
+        return not (self._batches.draining or self.task.done())
 
     def draining_on_sigterm(self) -> AbstractContextManager[None]:
         drain = partial(self.loop.call_soon_threadsafe, self.drain)
@@ -92,7 +97,7 @@ class Worker:
     async def next(self, signal: Callable[[], object] | None = None) -> Delivery | None:
         """Waits for a message that may start, or returns None if no more will start. `signal` stops its handler."""
         await asyncio.sleep(0)  # the stream must get its turn, even if the handler never waits
-        while not (self._batches.draining or self.task.done()):
+        while self.is_active:
             if run := self._batches.start(self.loop.time(), signal):
                 return Delivery._leased(run.message, _run=run)
             self._idle.append(self.loop.create_future())
@@ -106,7 +111,7 @@ class Worker:
     def drain(self) -> None:
         """Stops starting new messages. The worker terminates once all settlements are confirmed, or after the drain
         timeout."""
-        if self._batches.draining or self.task.done():
+        if not self.is_active:
             return
         self._batches.drain()
         self._to_write.set()
@@ -114,9 +119,9 @@ class Worker:
         if self._deadline:
             self._deadline.reschedule(self.loop.time() + self._drain_timeout)
 
-    def refuse(self, mistake: Exception) -> None:
-        """Drains the worker because the handler is invalid. `close` raises the error."""
-        self._mistake = mistake
+    def fail(self, failure: BaseException) -> None:
+        """Drains the worker. Only the first failure is kept."""
+        self._failure = self._failure or failure
         self.drain()
 
     async def close(self) -> None:
@@ -124,8 +129,11 @@ class Worker:
         immediately."""
         self.drain()
         await self.task
-        if self._mistake:
-            raise self._mistake
+
+    def raise_failure(self) -> None:
+        """Raises the error passed to `fail`. Call it on the application's thread: SystemExit stops an event loop."""
+        if self._failure:
+            raise self._failure
 
     def _wake(self, count: int) -> None:
         for _ in range(min(count, len(self._idle))):
@@ -136,6 +144,10 @@ class Worker:
         self._timer = self.loop.call_later(self._batches.tick_seconds, self._tick)
         now = self.loop.time()
         self._batches.tick(now)
+        if self.is_active and self._batches.all_hung(now):
+            # Also log the error, because a stuck loop body or task can prevent it from propagating.
+            logging.getLogger("raftbroker").error("%s: group=%s", ALL_STUCK, self._self.group)
+            self.fail(BrokerError(self._nodes.current.address, grpc.StatusCode.ABORTED, ALL_STUCK))
         self._to_write.set()
         if self._silence and not self._silence.expired() and self._batches.must_move(now):
             self._silence.reschedule(now)
@@ -248,21 +260,25 @@ async def messages(start: Callable[[], Worker]) -> AsyncGenerator[Delivery, None
                     worker.finish(message, failure)
         finally:
             await worker.close()
+            worker.raise_failure()
 
 
 async def handle(start: Callable[[], Worker], handler: Callable[[Delivery], Awaitable[object]]) -> None:
     """Starts a worker, and passes its messages to the handler until it has drained."""
     worker = start()
 
-    async def work() -> None:
+    async def process_next() -> None:
         task = asyncio.current_task()
         assert task
-        while message := await worker.next(task.cancel):
-            # Suppress cancellation of the handler, or of anything that it awaits, so that this task keeps running.
-            with suppress(asyncio.CancelledError), settling(message, worker.finish):
+        if message := await worker.next(task.cancel):
+            with settling(message, worker, operator.call):
                 await completion(handler(message), message, worker)
-            if message.is_lost:
-                task.uncancel()
+
+    async def work() -> None:
+        while worker.is_active:
+            # A task per message keeps context variables and cancellation requests from reaching the next handler.
+            with suppress(asyncio.CancelledError):
+                await asyncio.create_task(process_next())
 
     tasks = [asyncio.create_task(work()) for _ in range(worker.concurrency)]
     with worker.draining_on_sigterm():
@@ -274,6 +290,7 @@ async def handle(start: Callable[[], Worker], handler: Callable[[Delivery], Awai
             finally:
                 for task in tasks:
                     task.cancel()
+                worker.raise_failure()
 
 
 def is_unfinished(result: object) -> bool:
@@ -293,19 +310,22 @@ async def completion(result: object, message: Delivery, worker: Worker) -> None:
             # every message in the group.
             message.release()
             mistake = TypeError("the handler is a generator, whose code would never run; remove its yield")
-            worker.loop.call_soon_threadsafe(worker.refuse, mistake)
+            worker.loop.call_soon_threadsafe(worker.fail, mistake)
             return
 
 
 @contextmanager
-def settling(message: Delivery, finish: Callable[[Delivery], object]) -> Iterator[None]:
-    """Settles a message after its handler. An exception retries the message and is logged; the worker continues."""
+def settling(message: Delivery, worker: Worker, on_loop: Callable[..., object]) -> Iterator[None]:
+    """Settles a message after its handler. An exception retries the message and is logged; the worker continues.
+    SystemExit and similar exceptions also end the worker. `on_loop` calls a function on the worker's event loop."""
     try:
         with message:
             yield
-    except Exception:
+    except (Exception, asyncio.CancelledError):
         if not message.is_lost:
             text = "the handler failed: subject=%s id=%d attempt=%d"
             logging.getLogger("raftbroker").warning(text, message.subject, message.id, message.attempt, exc_info=True)
+    except BaseException as fatal:
+        on_loop(worker.fail, fatal)
     finally:
-        finish(message)
+        on_loop(worker.finish, message)

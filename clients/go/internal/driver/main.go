@@ -69,6 +69,13 @@ func (d *driver) run(command, subject string, rest []string) (any, error) {
 		publisher := d.client.NewPublisher()
 		defer publisher.Close()
 		return publisher.Publish(d.ctx, subject, []byte(rest[0])).ID(d.ctx)
+	case "forget":
+		publisher := d.client.NewPublisher()
+		for range number(rest[0]) {
+			publisher.Publish(d.ctx, subject, nil)
+		}
+		flush := func() error { return publisher.Flush(d.ctx) }
+		return "ok", map[string]func() error{"flush": flush, "close": publisher.Close, "client": d.client.Close}[rest[1]]()
 	case "awkward":
 		return "ok", d.awkward(subject)
 	case "fetch":
@@ -114,7 +121,7 @@ func (d *driver) run(command, subject string, rest []string) (any, error) {
 	case "consume":
 		return "ok", d.consume(subject, int(number(rest[0])), millis(rest[1]), millis(rest[2]))
 	case "receive":
-		return d.receive(subject, int(number(rest[0])), millis(rest[1]))
+		return d.receive(subject, int(number(rest[0])), millis(rest[1]), millis(rest[2]))
 	case "settle":
 		return "ok", d.settle(d.received[number(subject)], rest[0])
 	case "inspect":
@@ -229,8 +236,8 @@ func (d *driver) first(subject string, start raftbroker.Start) raftbroker.Messag
 	panic("the subscription ended without an error")
 }
 
-func (d *driver) receive(group string, most int, wait time.Duration) (_ string, err error) {
-	d.received, err = d.client.Receive(d.ctx, group, most, wait)
+func (d *driver) receive(group string, most int, wait, lease time.Duration) (_ string, err error) {
+	d.received, err = d.client.Receive(d.ctx, group, most, wait, raftbroker.WithLease(lease))
 	var texts []string
 	for _, m := range d.received {
 		texts = append(texts, fmt.Sprintf("%d %s %d%s", m.ID, m.Body, m.Attempt, m.LastFailure))
@@ -325,6 +332,13 @@ func (d *driver) consume(group string, concurrency int, drainTimeout, handlerTim
 			fmt.Println("stopped", errors.Is(context.Cause(ctx), raftbroker.ErrLeaseLost))
 			<-d.freed
 			return nil
+		case body == "forever":
+			select {}
+		case body == "forward":
+			if trace, ok := m.Headers["traceparent"]; ok {
+				ctx = context.WithValue(ctx, traceKey{}, trace)
+			}
+			must(d.client.Publish(ctx, group, []byte("forwarded")))
 		case body == "free":
 			d.freed <- struct{}{}
 		}

@@ -18,7 +18,7 @@ final class GroupReport {
   static final String TITLES =
       "GROUP,BACKLOG,OLDEST,IN-FLIGHT,SETTLED,REMOVED,DEAD-LETTERS,WORKERS,PAUSED,SUBJECTS";
   static final String WORKER_TITLES =
-      "WORKER,CONNECTED,CONCURRENCY,IN-FLIGHT,SUBJECT,ID,ATTEMPT,HELD-FOR";
+      "WORKER,CONNECTED,CONCURRENCY,STUCK,IN-FLIGHT,SUBJECT,ID,ATTEMPT,HELD-FOR";
   static final String RETRY_TITLES = "SUBJECT,ID,ATTEMPT,DUE,LAST-FAILURE";
 
   private GroupReport() {}
@@ -51,6 +51,7 @@ final class GroupReport {
         "removed before settled: " + group.getRemoved(),
         "dead letters: " + group.getDeadLetters(),
         "workers: " + group.getWorkers(),
+        "stuck handlers: " + group.getStuckHandlers(),
         "created: " + Instant.ofEpochMilli(group.getCreatedAtMillis()),
         "unordered: " + yesOrNo(settings.getUnordered()),
         "fairness depth: " + settings.getFairnessDepth(),
@@ -94,13 +95,19 @@ final class GroupReport {
     String name = TextTable.cell(worker.getName());
     String connected = yesOrNo(worker.getConnected());
     if (worker.getHeldCount() == 0) {
-      table.row(name, connected, worker.getConcurrency(), worker.getInFlight());
+      table.row(
+          name,
+          connected,
+          worker.getConcurrency(),
+          worker.getStuckHandlers(),
+          worker.getInFlight());
     }
     for (HeldMessage held : worker.getHeldList()) {
       table.row(
           name,
           connected,
           worker.getConcurrency(),
+          worker.getStuckHandlers(),
           worker.getInFlight(),
           held.getSubject(),
           held.getId(),

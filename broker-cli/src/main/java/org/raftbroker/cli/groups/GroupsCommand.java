@@ -81,6 +81,13 @@ public final class GroupsCommand {
           boolean paused,
       @Mixin GroupOptions options)
       throws InterruptedException {
+    for (String pattern : subjects) {
+      if (("." + pattern + ".").contains(".#.")) {
+        parent.terminal.note(
+            "warning: # in '%s' is not a wildcard; use > to match all remaining tokens"
+                .formatted(pattern));
+      }
+    }
     GroupSettings.Builder settings =
         options
             .settings()

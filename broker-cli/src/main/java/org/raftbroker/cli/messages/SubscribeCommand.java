@@ -163,6 +163,14 @@ public final class SubscribeCommand implements Callable<Integer> {
     }
 
     @Override
+    public void headBehind(String subscribed, long headId, long position) {
+      parent.terminal.note(
+          "warning: the head of %s is %s, so messages up to %s are skipped;"
+                  .formatted(subscribed, headId, position)
+              + " subscribe again if the cluster was replaced");
+    }
+
+    @Override
     public void rolledBack(String subscribed, Instant recoveryPoint) {
       // Data loss is reported even with --quiet.
       parent.terminal.note(

@@ -392,6 +392,7 @@ public record GroupService(
           .setStoppedSubjects(sum.getStoppedSubjects() + progress.stoppedSubjects())
           .setDeadLetters(sum.getDeadLetters() + progress.deadLetters())
           .setSearching(sum.getSearching() || progress.isSearching() || part.getPruning())
+          .setStuckHandlers(Math.max(sum.getStuckHandlers(), part.getStuckHandlers()))
           .setWorkers(Math.max(sum.getWorkers(), part.getWorkers()));
     }
   }
@@ -590,6 +591,7 @@ public record GroupService(
     return one.toBuilder()
         .setConnected(one.getConnected() || other.getConnected())
         .setInFlight(one.getInFlight() + other.getInFlight())
+        .setStuckHandlers(Math.max(one.getStuckHandlers(), other.getStuckHandlers()))
         .clearHeld()
         .addAllHeld(
             Stream.concat(one.getHeldList().stream(), other.getHeldList().stream())

@@ -57,6 +57,10 @@ record GroupCollector(Dispatchers dispatchers) implements MultiCollector {
               "Connected workers; every shard reports all workers",
               GroupState::getWorkers),
           new Series(
+              "broker_group_stuck_handlers",
+              "Handlers that ignore cancellation; every shard reports all workers",
+              GroupState::getStuckHandlers),
+          new Series(
               "broker_group_paused",
               "1 if the group is paused, else 0",
               state -> state.getGroup().getSettings().getPaused() ? 1 : 0));

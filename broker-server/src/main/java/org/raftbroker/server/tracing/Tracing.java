@@ -20,6 +20,7 @@ import io.opentelemetry.sdk.trace.samplers.Sampler;
 import java.net.URI;
 import java.time.Duration;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.engine.subscription.Outbound;
@@ -27,7 +28,9 @@ import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.StoredMessage;
-import org.raftbroker.message.Subject;
+import org.raftbroker.proto.Worker;
+import org.raftbroker.proto.peer.DispatchedBatch;
+import org.raftbroker.proto.peer.DispatchedMessage;
 import org.raftbroker.server.grpc.broker.MessageTracer;
 import org.raftbroker.storage.Outcome;
 
@@ -53,6 +56,13 @@ public final class Tracing implements MessageTracer, AutoCloseable {
   private static final AttributeKey<Long> BODY_BYTES =
       AttributeKey.longKey("messaging.message.body.size");
   private static final AttributeKey<String> CLIENT = AttributeKey.stringKey("client.address");
+  private static final AttributeKey<String> OPERATION =
+      AttributeKey.stringKey("messaging.operation.name");
+  private static final AttributeKey<String> GROUP =
+      AttributeKey.stringKey("messaging.consumer.group.name");
+  private static final AttributeKey<String> WORKER = AttributeKey.stringKey("messaging.client.id");
+  private static final AttributeKey<Long> ATTEMPT =
+      AttributeKey.longKey("raftbroker.delivery.attempt");
   private static final AttributeKey<Long> SHARD = AttributeKey.longKey("raftbroker.shard");
   private static final AttributeKey<Long> DELAY_MILLIS =
       AttributeKey.longKey("raftbroker.delivery.delay_ms");
@@ -102,14 +112,14 @@ public final class Tracing implements MessageTracer, AutoCloseable {
         continue;
       }
       Span whole =
-          span("publish", message.subject(), SpanKind.SERVER, parent)
+          span("publish", message.subject().name(), SpanKind.SERVER, parent)
               .setStartTimestamp(
                   nowEpochNanos - (nowNanos - publish.arrivedNanos()), TimeUnit.NANOSECONDS)
               .setAttribute(SHARD, (long) publish.shard())
               .setAttribute(BODY_BYTES, (long) message.body().size())
               .startSpan();
       Span commit =
-          span("commit", message.subject(), SpanKind.INTERNAL, parent.with(whole))
+          span("commit", message.subject().name(), SpanKind.INTERNAL, parent.with(whole))
               .setStartTimestamp(
                   nowEpochNanos - (nowNanos - publish.submittedNanos()), TimeUnit.NANOSECONDS)
               .startSpan();
@@ -132,18 +142,34 @@ public final class Tracing implements MessageTracer, AutoCloseable {
 
   @Override
   public void onDelivered(StoredMessage message, Outbound to) {
-    Map<String, String> headers = MessageFrame.headers(message.frame());
-    Context parent = headers.containsKey(CONTEXT_HEADER) ? context(headers) : null;
-    if (parent == null) {
-      return;
+    delivery(message.subject().name(), message.frame())
+        .ifPresent(span -> span.setAttribute(CLIENT, to.client()).startSpan().end());
+  }
+
+  @Override
+  public void onDelivered(DispatchedBatch batch, Worker to) {
+    for (DispatchedMessage message : batch.getMessagesList()) {
+      delivery(message.getLease().getSubject(), message.getMessage().toByteArray())
+          .ifPresent(
+              span ->
+                  span.setAttribute(GROUP, to.getGroup())
+                      .setAttribute(WORKER, to.getName())
+                      .setAttribute(ATTEMPT, (long) message.getLease().getAttempt())
+                      .startSpan()
+                      .end());
     }
-    long publishedAtMillis = MessageFrame.publishedAtMillis(message.frame());
-    span("deliver", message.subject(), SpanKind.PRODUCER, parent)
-        .setAttribute(MESSAGE_ID, Long.toString(message.id()))
-        .setAttribute(CLIENT, to.client())
-        .setAttribute(DELAY_MILLIS, System.currentTimeMillis() - publishedAtMillis)
-        .startSpan()
-        .end();
+  }
+
+  /** Returns the delivery span of an encoded message, if the message is traced. */
+  private Optional<SpanBuilder> delivery(String subject, byte[] frame) {
+    return Optional.ofNullable(context(MessageFrame.headers(frame)))
+        .map(
+            parent ->
+                span("deliver", subject, SpanKind.PRODUCER, parent)
+                    .setAttribute(MESSAGE_ID, Long.toString(MessageFrame.id(frame)))
+                    .setAttribute(
+                        DELAY_MILLIS,
+                        System.currentTimeMillis() - MessageFrame.publishedAtMillis(frame)));
   }
 
   /** Flushes the queued spans, waiting at most two seconds for the collector. */
@@ -152,13 +178,14 @@ public final class Tracing implements MessageTracer, AutoCloseable {
     provider.shutdown().join(CLOSE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
   }
 
-  private SpanBuilder span(String step, Subject subject, SpanKind kind, Context parent) {
+  private SpanBuilder span(String step, String subject, SpanKind kind, Context parent) {
     return tracer
         .spanBuilder(step + " " + subject)
         .setSpanKind(kind)
         .setParent(parent)
         .setAttribute(SYSTEM, "raftbroker")
-        .setAttribute(SUBJECT, subject.name());
+        .setAttribute(OPERATION, step)
+        .setAttribute(SUBJECT, subject);
   }
 
   /** Returns the trace context from the headers, or null if it is absent or not sampled. */

@@ -40,6 +40,7 @@ export class Group {
       {name: "Worker", cell: (row) => ({text: row.name || "–", kind: "name"})},
       {name: "State", cell: (row) => (row.connected ? {text: "connected", kind: "pill good"} : {text: "not connected", kind: "pill warn"})},
       {name: "Concurrency", number: true, cell: (row) => count(row.concurrency)},
+      {name: "Stuck handlers", number: true, cell: (row) => (row.stuckHandlers ? {text: count(row.stuckHandlers), kind: "pill warn"} : "0")},
       {name: "In flight", number: true, cell: (row) => count(row.inFlight)},
     ], (row) => row.index, "No workers.");
     this.held = new LiveTable("Held messages", [

@@ -43,8 +43,12 @@ final class Batches {
 
   private static final long MOVE_ATTEMPT = TimeUnit.SECONDS.toNanos(2);
 
+  /** The redelivery delay of a message whose timed-out handler may still return. */
+  private static final Duration POSTPONEMENT = Duration.ofSeconds(1);
+
   private final int concurrency;
   private final Duration handlerTimeout;
+  private final Duration grace;
   private final Warnings warnings;
   private final Map<Long, Held> byToken = new LinkedHashMap<>();
 
@@ -52,7 +56,7 @@ final class Batches {
   private final Deque<Held> waiting = new ArrayDeque<>();
   private final Deque<InFlight> unsent = new ArrayDeque<>();
   private int running;
-  private int stuck;
+  private final List<Run> stuck = new ArrayList<>();
   private boolean draining;
   private long tickNanos = MAX_TICK;
 
@@ -135,9 +139,10 @@ final class Batches {
     }
   }
 
-  Batches(int concurrency, Duration handlerTimeout, Warnings warnings) {
+  Batches(int concurrency, Duration handlerTimeout, Duration grace, Warnings warnings) {
     this.concurrency = concurrency;
     this.handlerTimeout = handlerTimeout;
+    this.grace = grace;
     this.warnings = warnings;
   }
 
@@ -165,7 +170,7 @@ final class Batches {
     if (arrived.getAlone() && !draining) {
       settle(batch, Settlements.of(first, Action.START));
     } else {
-      queue(batch, waiting::addLast);
+      queue(batch, now, waiting::addLast);
     }
   }
 
@@ -199,7 +204,7 @@ final class Batches {
       if (result.hasError()) {
         lose(batch, now);
       }
-      queue(batch, waiting::addLast);
+      queue(batch, now, waiting::addLast);
       return null;
     }
     // Do not warn about a resent settlement, because it is rejected even if the original succeeded.
@@ -224,7 +229,10 @@ final class Batches {
   }
 
   boolean canStart(long now) {
-    return connected && !waiting.isEmpty() && running + stuck < concurrency && !isOverdue(now);
+    return connected
+        && !waiting.isEmpty()
+        && running + stuck.size() < concurrency
+        && !isOverdue(now);
   }
 
   /**
@@ -243,7 +251,7 @@ final class Batches {
   void finish(Run run, Settlement outcome, long now) {
     Held batch = run.batch;
     if (batch.run != run) {
-      stuck--;
+      stuck.remove(run);
       return;
     }
     batch.run = null;
@@ -256,7 +264,7 @@ final class Batches {
             && (outcome.getAction() == Action.RETRY || outcome.getAction() == Action.DEAD_LETTER);
     settle(batch, excused ? Settlements.of(outcome.getLease(), Action.RELEASE) : outcome);
     if (!batch.left.isEmpty()) {
-      queue(batch, waiting::addFirst);
+      queue(batch, now, waiting::addFirst);
     }
   }
 
@@ -273,7 +281,7 @@ final class Batches {
       if (current == null) {
         continue;
       }
-      if (run != null && Duration.ofNanos(now - run.startedAt).compareTo(handlerTimeout) >= 0) {
+      if (run != null && !overtime(run, now).isNegative()) {
         warnings.add(Warnings.TIMED_OUT, current, now);
         String reason = "the handler reached its timeout of " + handlerTimeout.toMillis() + " ms";
         abandon(run, Settlements.of(current, Action.RETRY, Duration.ZERO, reason));
@@ -286,7 +294,7 @@ final class Batches {
     }
     // Release the waiting batches if stuck handlers leave no free slot. The node sent these batches
     // before it was notified of the stuck handlers.
-    if (stuck > 0 && running + stuck >= concurrency) {
+    if (stuck.size() > 0 && running + stuck.size() >= concurrency) {
       releaseWaiting();
     }
   }
@@ -342,16 +350,16 @@ final class Batches {
   }
 
   boolean hasUnsent() {
-    return !unsent.isEmpty() || stuck != sentStuck || draining != sentDrain;
+    return !unsent.isEmpty() || stuck.size() != sentStuck || draining != sentDrain;
   }
 
   /** Returns a frame with the updates that have not been sent on the current stream yet. */
   ConsumeRequest.Builder nextFrame() {
     ConsumeRequest.Builder frame = ConsumeRequest.newBuilder().setDrain(draining);
-    if (stuck != sentStuck) {
-      frame.setStuckHandlers(stuck);
+    if (stuck.size() != sentStuck) {
+      frame.setStuckHandlers(stuck.size());
     }
-    sentStuck = stuck;
+    sentStuck = stuck.size();
     sentDrain = draining;
     while (!unsent.isEmpty() && frame.getSettlementsCount() < MAX_FRAME_SETTLEMENTS) {
       InFlight next = unsent.remove();
@@ -405,17 +413,52 @@ final class Batches {
   private void abandon(Run run, Settlement settlement) {
     run.batch.run = null;
     running--;
-    stuck++;
+    stuck.add(run);
     settle(run.batch, settlement);
     run.stop();
   }
 
-  private void queue(Held batch, Consumer<Held> toWaiting) {
+  private void queue(Held batch, long now, Consumer<Held> toWaiting) {
     if (draining || batch.lost) {
       release(batch);
-    } else {
+    } else if (!decline(batch, now)) {
       toWaiting.accept(batch);
     }
+  }
+
+  /**
+   * Settles the next message if its timed-out handler is still running, so that one message cannot
+   * occupy every handler. Returns whether the message was settled.
+   */
+  private boolean decline(Held batch, long now) {
+    Lease lease = batch.left.element().getLease();
+    for (Run run : stuck) {
+      Lease earlier = run.message.getLease();
+      if (earlier.getId() == lease.getId()
+          && earlier.getSubject().equals(lease.getSubject())
+          && !overtime(run, now).isNegative()) {
+        settle(
+            batch,
+            isHung(run, now)
+                ? Settlements.of(lease, Action.RETRY, Duration.ZERO, Warnings.STILL_STUCK)
+                : Settlements.of(lease, Action.RELEASE, POSTPONEMENT, ""));
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /** Returns whether every handler has outlasted its timeout and the grace period. */
+  boolean allHung(long now) {
+    return stuck.size() >= concurrency && stuck.stream().allMatch(run -> isHung(run, now));
+  }
+
+  private boolean isHung(Run run, long now) {
+    return overtime(run, now).compareTo(grace) >= 0;
+  }
+
+  private Duration overtime(Run run, long now) {
+    return Duration.ofNanos(now - run.startedAt).minus(handlerTimeout);
   }
 
   private void releaseWaiting() {

@@ -32,6 +32,7 @@ import org.raftbroker.proto.IncIdxResponse;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.PublishResponse;
+import org.raftbroker.proto.PullRequest;
 
 /**
  * A client for a RaftBroker cluster. Thread-safe; one instance per process is enough. Give it the
@@ -227,13 +228,30 @@ public final class BrokerClient implements AutoCloseable {
    *
    * @param max the maximum number of messages, from 1 to 10,000. An ordered group delivers at most
    *     one message per subject
-   * @param wait how long to wait for the first message; shorter values are raised to 250 ms
+   * @param wait how long to wait for the first message
    * @return the messages, or an empty list if none arrived in time
    */
   public List<ReceivedMessage> receive(String group, int max, Duration wait)
       throws InterruptedException {
-    return new Receive(nodes, times, group, max, wait)
-        .run().stream().map(leased -> new ReceivedMessage(this, group, leased)).toList();
+    return receive(group, max, wait, Duration.ZERO);
+  }
+
+  /**
+   * Receives like {@link #receive(String, int, Duration)}, with the given lease duration. Zero
+   * means the group's lease duration.
+   */
+  public List<ReceivedMessage> receive(String group, int max, Duration wait, Duration lease)
+      throws InterruptedException {
+    if (max < 1) {
+      throw new IllegalArgumentException("max is " + max + "; the minimum is 1");
+    }
+    var request =
+        PullRequest.newBuilder()
+            .setGroup(group)
+            .setMaxMessages(max)
+            .setLeaseMillis(lease.toMillis())
+            .setWorker(Worker.processName());
+    return new Pull(this, nodes, request.build()).run(wait);
   }
 
   String currentNode() {
@@ -295,7 +313,7 @@ public final class BrokerClient implements AutoCloseable {
   private <Q, A> CompletableFuture<A> call(
       Supplier<String> node, MethodDescriptor<Q, A> method, Q request, RetryPolicy retryPolicy) {
     CompletableFuture<A> reply = new CompletableFuture<>();
-    Failover search = new Failover(nodes, times);
+    Failover search = new Failover(nodes, times.extendedBy(Pull.waitOf(request)));
     new UnaryCall<>(nodes, node, thread, method, request, retryPolicy, search, reply).attempt();
     return callbacks.handOver(reply);
   }
@@ -316,14 +334,18 @@ public final class BrokerClient implements AutoCloseable {
    * Drains all workers, waits for them to terminate, and then cancels all calls. Close publishers
    * first, so that their in-flight messages can complete. Must not be called from a handler,
    * because that would deadlock.
+   *
+   * @throws BrokerClientException if an open publisher has unread failures; see {@link
+   *     Publisher#flush}
    */
   @Override
   public void close() {
     workers.forEach(Worker::drain);
-    workers.forEach(Worker::close);
+    workers.forEach(Worker::stop);
     publishers.forEach(Publisher::abort);
     nodes.close();
     thread.shutdown();
+    publishers.forEach(Publisher::reportFailures);
   }
 
   private static void requireAddress(String address) {

@@ -52,6 +52,22 @@ public final class BrokerClientException extends RuntimeException {
             .map(delay -> Duration.ofSeconds(delay.getSeconds(), delay.getNanos()));
   }
 
+  private BrokerClientException(String prefix, BrokerClientException cause) {
+    super(prefix + cause.getMessage(), cause);
+    this.code = cause.code;
+    this.reason = cause.reason;
+    this.node = cause.node;
+    this.description = cause.description;
+    this.retryAfter = cause.retryAfter;
+    this.lastId = cause.lastId;
+  }
+
+  /** Returns an equivalent exception whose message starts with the given text. */
+  static BrokerClientException withPrefix(String prefix, Throwable cause) {
+    return new BrokerClientException(
+        prefix, cause instanceof BrokerClientException known ? known : of(cause, ""));
+  }
+
   /**
    * Converts the error from a call to {@code node}, such as a call made through {@link
    * BrokerClient#channel}.

@@ -27,7 +27,10 @@ final class Callbacks {
 
   /** Returns a caller-facing copy of an internal future. Cancelling the copy cancels the call. */
   <T> CompletableFuture<T> handOver(CompletableFuture<T> own) {
-    CompletableFuture<T> copy = new CompletableFuture<>();
+    return handOver(own, new CompletableFuture<>());
+  }
+
+  <T> CompletableFuture<T> handOver(CompletableFuture<T> own, CompletableFuture<T> copy) {
     var unused =
         own.whenComplete(
             (value, failure) ->
@@ -35,7 +38,9 @@ final class Callbacks {
                     failure == null
                         ? () -> copy.complete(value)
                         : () -> copy.completeExceptionally(failure)));
-    var unusedToo = copy.whenComplete((value, failure) -> own.cancel(false));
+    // Unlike a dependent stage, allOf does not count as reading the result; see UnreadFailures.
+    var unusedToo =
+        CompletableFuture.allOf(copy).whenComplete((value, failure) -> own.cancel(false));
     return copy;
   }
 

@@ -1,6 +1,7 @@
 package org.raftbroker.client;
 
 import com.google.protobuf.ByteString;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.concurrent.CompletableFuture;
@@ -32,6 +33,7 @@ public final class Publisher implements AutoCloseable {
   private final UnaryOperator<PublishRequest> inject;
   private final Consumer<Publisher> onClose;
   private final IdempotencyKeyGenerator keys = new IdempotencyKeyGenerator();
+  private final UnreadFailures failures = new UnreadFailures();
 
   // The futures returned to callers, starting with the oldest future that may still be incomplete.
   // Guarded by this.
@@ -84,7 +86,7 @@ public final class Publisher implements AutoCloseable {
       inFlight++;
       inFlightBytes += bytes;
       var unused = pending.id().whenComplete((id, failure) -> responded(pending));
-      CompletableFuture<Long> id = callbacks.handOver(pending.id());
+      CompletableFuture<Long> id = callbacks.handOver(pending.id(), failures.new Receipt());
       while (!ids.isEmpty() && ids.peek().isDone()) {
         ids.remove();
       }
@@ -95,9 +97,16 @@ public final class Publisher implements AutoCloseable {
     }
   }
 
-  /** Blocks until all messages published so far have been acknowledged or have failed. */
+  /**
+   * Blocks until all messages published so far have been acknowledged or have failed.
+   *
+   * @throws BrokerClientException with the count and the first error, if messages have failed whose
+   *     futures were not read with {@code get}, {@code join} or a dependent stage. Each failure is
+   *     reported once
+   */
   public void flush() throws InterruptedException {
     awaitResponses(Long.MAX_VALUE);
+    failures.report();
   }
 
   private void awaitResponses(long nanos) throws InterruptedException {
@@ -111,23 +120,38 @@ public final class Publisher implements AutoCloseable {
     var unusedInTime = responded.await(nanos, TimeUnit.NANOSECONDS);
   }
 
-  /** Stops accepting messages and waits for in-flight messages, up to the client's timeout. */
+  /**
+   * Stops accepting messages and waits for in-flight messages, up to the client's timeout.
+   *
+   * @throws BrokerClientException if there are unread failures, as in {@link #flush}
+   */
   @Override
   public void close() {
     rejectNewMessages();
-    try {
-      awaitResponses(times.timeout().toNanos());
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
-    stream.close();
+    awaitUnlessInterrupted(times.timeout());
+    abort();
     onClose.accept(this);
+    reportFailures();
   }
 
   /** Closes the stream immediately and fails all in-flight messages. */
   void abort() {
     rejectNewMessages();
     stream.close();
+  }
+
+  /** Throws if there are unread failures, including those caused by {@link #abort}. */
+  void reportFailures() {
+    awaitUnlessInterrupted(times.attemptTimeout());
+    failures.report();
+  }
+
+  private void awaitUnlessInterrupted(Duration limit) {
+    try {
+      awaitResponses(limit.toNanos());
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
   }
 
   private synchronized void rejectNewMessages() {

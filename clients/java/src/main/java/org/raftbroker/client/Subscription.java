@@ -33,6 +33,7 @@ public final class Subscription implements AutoCloseable {
   // See SubscribeRequest.last_received_millis.
   private long lastReceivedMillis;
   private String node = "";
+  private boolean hasJustResumed;
   private volatile @Nullable MessageStream stream;
   private volatile boolean closed;
 
@@ -72,6 +73,12 @@ public final class Subscription implements AutoCloseable {
       }
       try {
         MessageResponse frame = current.take();
+        if (hasJustResumed && frame.hasProgress() && frame.getProgress().getHeadId() < nextId - 1) {
+          options
+              .listener()
+              .headBehind(options.subject(), frame.getProgress().getHeadId(), nextId - 1);
+        }
+        hasJustResumed = false;
         advance(frame);
         if (frame.getProgress().hasRollback()) {
           lastReceivedMillis = frame.getProgress().getRollback().getRecoveryPointMillis();
@@ -130,6 +137,7 @@ public final class Subscription implements AutoCloseable {
     options.listener().lost(node, failure);
     nodes.failed(node);
     connect(times.resumingFor(options.resumeFor()));
+    hasJustResumed = true;
     options.listener().resumed(node, nextId);
   }
 

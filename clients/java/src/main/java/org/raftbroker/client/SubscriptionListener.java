@@ -43,4 +43,18 @@ public interface SubscriptionListener {
             subject,
             recoveryPoint);
   }
+
+  /**
+   * Called when the subscription has resumed on a node whose head is below an ID that the
+   * subscriber has already passed. Either the node lags, or the cluster was replaced and its
+   * messages up to {@code position} are skipped. Logs a warning by default.
+   */
+  default void headBehind(String subject, long headId, long position) {
+    System.getLogger(Subscription.class.getName())
+        .log(
+            Level.WARNING,
+            "the head of %s is %s, so messages up to this subscriber's position %s are skipped;"
+                    .formatted(subject, headId, position)
+                + " subscribe again if the cluster was replaced");
+  }
 }

@@ -15,4 +15,9 @@ record Timeouts(Duration timeout, Duration retryFor, Duration attemptTimeout) {
   Timeouts resumingFor(Duration resumeFor) {
     return new Timeouts(resumeFor, resumeFor, attemptTimeout);
   }
+
+  Timeouts extendedBy(Duration wait) {
+    return new Timeouts(
+        timeout.plus(wait), retryFor.isZero() ? retryFor : retryFor.plus(wait), attemptTimeout);
+  }
 }

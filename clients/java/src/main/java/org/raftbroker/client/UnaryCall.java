@@ -46,7 +46,8 @@ record UnaryCall<Q, A>(
     int bytes = request instanceof MessageLite message ? message.getSerializedSize() : 0;
     Duration share = retryPolicy == RetryPolicy.ALWAYS ? search.share(bytes) : search.left();
     CallOptions options =
-        CallOptions.DEFAULT.withDeadlineAfter(Math.max(1, share.toNanos()), TimeUnit.NANOSECONDS);
+        CallOptions.DEFAULT.withDeadlineAfter(
+            Math.max(1, share.plus(Pull.waitOf(request)).toNanos()), TimeUnit.NANOSECONDS);
     try {
       ClientCall<Q, A> call = nodes.channel(to).newCall(method, options);
       ClientCalls.asyncUnaryCall(call, request, new Response(to));

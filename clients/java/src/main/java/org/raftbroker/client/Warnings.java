@@ -18,6 +18,11 @@ final class Warnings {
   static final String CUT_OFF =
       "no node confirmed the lease in time, so the handler must stop; check the network and the"
           + " cluster";
+  static final String STILL_STUCK =
+      "the handler of an earlier attempt timed out and is still running";
+  static final String ALL_STUCK =
+      "all handlers are stuck, so the worker has stopped;"
+          + " restart the process, and add timeouts to the calls that the handler makes";
 
   private static final int LINES_PER_WINDOW = 10;
   private static final long WINDOW_NANOS = TimeUnit.SECONDS.toNanos(10);

@@ -53,12 +53,15 @@ public final class Worker implements AutoCloseable {
   private final MessageHandler handler;
   private final Consumer<Worker> onEnd;
   private final org.raftbroker.proto.Worker identity;
-  private final Thread shutdownHook = new Thread(this::close, "raftbroker-drain");
+  private final Thread shutdownHook = new Thread(this::stop, "raftbroker-drain");
   private final ExecutorService threads = Executors.newCachedThreadPool(new Daemons("handler"));
   private final Notifications notifications = new Notifications("listener");
   private final CountDownLatch opened = new CountDownLatch(1);
   private final CountDownLatch ended = new CountDownLatch(1);
   private volatile @Nullable BrokerClientException failure;
+
+  // Whether a caller has received the failure or is waiting for it.
+  private volatile boolean isObserved;
 
   // Guarded by this.
   private final Batches batches;
@@ -86,11 +89,13 @@ public final class Worker implements AutoCloseable {
     this.onEnd = onEnd;
     this.identity = identity(options.group(), options.concurrency());
     var warnings = new Warnings(options.group(), this::warn);
-    this.batches = new Batches(options.concurrency(), options.handlerTimeout(), warnings);
+    this.batches =
+        new Batches(
+            options.concurrency(), options.handlerTimeout(), options.drainTimeout(), warnings);
   }
 
   /** Returns this process's worker identity, with a new session. */
-  static org.raftbroker.proto.Worker identity(String group, int concurrency) {
+  private static org.raftbroker.proto.Worker identity(String group, int concurrency) {
     return org.raftbroker.proto.Worker.newBuilder()
         .setGroup(group)
         .setName(processName())
@@ -135,10 +140,12 @@ public final class Worker implements AutoCloseable {
    * Blocks until the worker has terminated.
    *
    * @throws BrokerClientException if the worker did not drain cleanly: a node rejected it (for
-   *     example with {@code GROUP_NOT_FOUND} after the group was deleted), draining timed out
-   *     ({@code DEADLINE_EXCEEDED}), or closing was interrupted ({@code CANCELLED})
+   *     example with {@code GROUP_NOT_FOUND} after the group was deleted), all handlers were stuck
+   *     ({@code ABORTED}), draining timed out ({@code DEADLINE_EXCEEDED}), or closing was
+   *     interrupted ({@code CANCELLED})
    */
   public void await() throws InterruptedException {
+    isObserved = true;
     awaitEnd();
     throwFailure();
   }
@@ -147,9 +154,21 @@ public final class Worker implements AutoCloseable {
    * Drains the worker and waits for it to terminate; {@link #await} reports the outcome. An
    * interrupt terminates the worker immediately. A handler must call {@link #drain} instead, to
    * avoid a deadlock.
+   *
+   * @throws BrokerClientException if the worker had already failed and {@link #await} was never
+   *     called
    */
   @Override
   public void close() {
+    boolean hadFailed = failure != null;
+    stop();
+    if (hadFailed && !isObserved) {
+      throwFailure();
+    }
+  }
+
+  /** Closes the worker without throwing its failure. */
+  void stop() {
     drain();
     try {
       awaitEnd();
@@ -281,6 +300,11 @@ public final class Worker implements AutoCloseable {
     tickAfter(periodNanos);
     long now = System.nanoTime();
     batches.tick(now);
+    if (!draining && batches.allHung(now)) {
+      Status stuck = Status.ABORTED.withDescription(Warnings.ALL_STUCK);
+      failure = BrokerClientException.of(stuck.asRuntimeException(), nodes.current());
+      drain();
+    }
     flush();
     ConsumeCall current = call;
     if (draining && !hasEnded() && now - drainDeadlineNanos >= 0) {
@@ -302,7 +326,7 @@ public final class Worker implements AutoCloseable {
   private void addThreadIfNeeded(long now) {
     if (!threadDue && batches.canStart(now)) {
       threadDue = true;
-      threads.execute(this::work);
+      threads.execute(() -> guarded(this::work));
     }
   }
 
@@ -393,7 +417,12 @@ public final class Worker implements AutoCloseable {
       call.cancel();
       call = null;
     }
-    failure = why;
+    if (failure == null) {
+      failure = why;
+    }
+    if (failure != null && !isObserved && opened.getCount() == 0) {
+      warn("the worker of " + options.group() + " has failed: " + failure.getMessage());
+    }
     batches.stop();
     threads.shutdown();
     onEnd.accept(this);
@@ -414,6 +443,7 @@ public final class Worker implements AutoCloseable {
   private void throwFailure() {
     BrokerClientException why = failure;
     if (why != null) {
+      isObserved = true;
       throw why;
     }
   }
@@ -422,18 +452,19 @@ public final class Worker implements AutoCloseable {
    * Runs a task on the client's thread. If it throws, the worker terminates with that exception.
    */
   private void later(Runnable task, Duration pause) {
-    Runnable guarded =
-        () -> {
-          try {
-            task.run();
-          } catch (RuntimeException e) {
-            end(e instanceof BrokerClientException known ? known : BrokerClientException.of(e, ""));
-          }
-        };
+
     try {
-      var unused = timer.schedule(guarded, pause.toNanos(), TimeUnit.NANOSECONDS);
+      var unused = timer.schedule(() -> guarded(task), pause.toNanos(), TimeUnit.NANOSECONDS);
     } catch (RejectedExecutionException clientIsClosed) {
       abort();
+    }
+  }
+
+  private void guarded(Runnable task) {
+    try {
+      task.run();
+    } catch (RuntimeException | Error e) {
+      end(e instanceof BrokerClientException known ? known : BrokerClientException.of(e, ""));
     }
   }
 
@@ -453,7 +484,7 @@ public final class Worker implements AutoCloseable {
    * Returns the host name and process ID. Returns an empty string if the host name is unknown, in
    * which case the node uses the client's address.
    */
-  private static String processName() {
+  static String processName() {
     try {
       String host = InetAddress.getLocalHost().getHostName();
       return host.substring(0, Math.min(host.length(), MAX_HOST_CHARS))

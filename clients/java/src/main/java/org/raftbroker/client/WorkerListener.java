@@ -25,7 +25,8 @@ public interface WorkerListener {
 
   /**
    * Called when the worker has to abandon a message, at most ten times per 10 s. The warning
-   * contains the subject, the ID and a suggested fix. Logs the warning by default.
+   * contains the subject, the ID and a suggested fix. Also called if the worker fails before {@link
+   * Worker#await} is called. Logs the warning by default.
    */
   default void warned(String warning) {
     System.getLogger(Worker.class.getName()).log(Level.WARNING, warning);

@@ -26,7 +26,11 @@ class BatchesTest {
 
   private final List<String> warnings = new ArrayList<>();
   private final Batches batches =
-      new Batches(1, Duration.ofSeconds(100), new Warnings("billing", warnings::add));
+      new Batches(
+          1,
+          Duration.ofSeconds(100),
+          Duration.ofSeconds(5),
+          new Warnings("billing", warnings::add));
   private long now = -5 * SECOND; // the clock's origin is arbitrary
   private int signals;
 

@@ -36,6 +36,8 @@ final class Listeners implements SmartLifecycle {
   private final Bodies bodies;
   private final Duration drainTimeout;
   private final Meters meters;
+  private final Duration handlerTimeout;
+  private final Runnable onFailure;
   private final Map<Worker, Thread> watcherByWorker = new LinkedHashMap<>();
   private final Map<String, String> failureByGroup = new ConcurrentHashMap<>();
   private volatile boolean isRunning;
@@ -45,12 +47,16 @@ final class Listeners implements SmartLifecycle {
       BrokerClient client,
       Bodies bodies,
       Duration drainTimeout,
-      Meters meters) {
+      Duration handlerTimeout,
+      Meters meters,
+      Runnable onFailure) {
     this.beans = beans;
     this.client = client;
     this.bodies = bodies;
     this.drainTimeout = drainTimeout;
+    this.handlerTimeout = handlerTimeout;
     this.meters = meters;
+    this.onFailure = onFailure;
   }
 
   @Override
@@ -93,6 +99,7 @@ final class Listeners implements SmartLifecycle {
         WorkerOptions.of(group)
             .withConcurrency(concurrency(method, listener))
             .withDrainTimeout(drainTimeout)
+            .withHandlerTimeout(handlerTimeout)
             .withoutShutdownHook();
     List<String> subjects = Stream.of(listener.subjects()).map(this::resolve).toList();
     if (!subjects.isEmpty()) {
@@ -143,6 +150,9 @@ final class Listeners implements SmartLifecycle {
     } catch (BrokerClientException e) {
       failureByGroup.put(group, String.valueOf(e.getMessage()));
       log.error("the listener of " + group + " has stopped: " + e.getMessage());
+      if (isRunning) {
+        onFailure.run();
+      }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
@@ -155,6 +165,7 @@ final class Listeners implements SmartLifecycle {
 
   @Override
   public synchronized void stop() {
+    isRunning = false;
     watcherByWorker.keySet().forEach(Worker::drain);
     watcherByWorker.keySet().forEach(Worker::close);
     try {
@@ -165,7 +176,6 @@ final class Listeners implements SmartLifecycle {
       Thread.currentThread().interrupt();
     }
     watcherByWorker.clear();
-    isRunning = false;
   }
 
   @Override

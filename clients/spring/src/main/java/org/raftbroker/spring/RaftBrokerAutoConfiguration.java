@@ -25,7 +25,7 @@ import tools.jackson.databind.json.JsonMapper;
  * Spring Boot Actuator is present.
  */
 @AutoConfiguration
-@EnableConfigurationProperties(RaftBrokerProperties.class)
+@EnableConfigurationProperties({RaftBrokerProperties.class, ListenerProperties.class})
 public final class RaftBrokerAutoConfiguration {
   RaftBrokerAutoConfiguration() {}
 
@@ -82,9 +82,21 @@ public final class RaftBrokerAutoConfiguration {
       BrokerClient client,
       Bodies bodies,
       RaftBrokerProperties properties,
+      ListenerProperties listener,
       ObjectProvider<Meters> meters) {
     return new Listeners(
-        beans, client, bodies, properties.drainTimeout(), meters.getIfAvailable(() -> Meters.NONE));
+        beans,
+        client,
+        bodies,
+        properties.drainTimeout(),
+        listener.timeout(),
+        meters.getIfAvailable(() -> Meters.NONE),
+        listener.exitOnFailure() ? RaftBrokerAutoConfiguration::exit : () -> {});
+  }
+
+  /** Exits on a new thread, because Spring's shutdown hook waits for the calling thread. */
+  private static void exit() {
+    new Thread(() -> System.exit(1), "raftbroker-exit").start();
   }
 
   @Configuration(proxyBeanMethods = false)

@@ -162,6 +162,10 @@ final class AttachedWorker {
     contactNanos += pausedNanos;
   }
 
+  int stuckHandlers() {
+    return isClosed() ? 0 : stuckHandlers;
+  }
+
   int messages() {
     return messages;
   }

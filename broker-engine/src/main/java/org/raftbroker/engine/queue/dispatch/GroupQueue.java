@@ -342,6 +342,7 @@ final class GroupQueue {
         .setDurableInFlight(leases.durableInFlight())
         .setLimitedBy(limit())
         .setWorkers(workers.connected())
+        .setStuckHandlers(workers.all().stream().mapToLong(AttachedWorker::stuckHandlers).sum())
         .build();
   }
 
@@ -371,6 +372,7 @@ final class GroupQueue {
                         .setConcurrency(worker.worker().getConcurrency())
                         .setConnected(!worker.isClosed())
                         .setInFlight(worker.messages())
+                        .setStuckHandlers(worker.stuckHandlers())
                         .addAllHeld(held.getOrDefault(worker, List.of()))
                         .build()));
   }

@@ -76,7 +76,7 @@ public final class BrokerService {
     this.leader = new LeaderHint(shards, membership);
     this.publishStreams = new PublishStreams(this::frame, leader, limits, loops, observer);
 
-    this.workers = new ConsumeCalls(groups, quotas, loops, observer);
+    this.workers = new ConsumeCalls(groups, quotas, loops, observer, tracer);
   }
 
   public void endStreams(BrokerException reason) {

@@ -58,18 +58,25 @@ final class ConsumeCalls {
 
   private final EventLoops loops;
   private final RequestObserver observer;
+  private final MessageTracer tracer;
   private final Set<Call<?>> open = ConcurrentHashMap.newKeySet();
 
   // The shutdown reason. Set once, before {@code endAll} closes the open calls.
   private volatile @Nullable BrokerException ended;
 
-  ConsumeCalls(GroupService groups, Quotas quotas, EventLoops loops, RequestObserver observer) {
+  ConsumeCalls(
+      GroupService groups,
+      Quotas quotas,
+      EventLoops loops,
+      RequestObserver observer,
+      MessageTracer tracer) {
 
     this.groups = groups;
     this.quotas = quotas;
 
     this.loops = loops;
     this.observer = observer;
+    this.tracer = tracer;
   }
 
   ServerCall.Listener<Request<ConsumeRequest>> consume(
@@ -279,6 +286,7 @@ final class ConsumeCalls {
                             if (failure != null) {
                               throw BrokerException.of(failure, Reason.REPLICA_UNAVAILABLE);
                             }
+                            result.batches().forEach(batch -> tracer.onDelivered(batch, worker));
                             respond(result);
                           }),
                   loops.executorFor(meter.client()));
@@ -334,6 +342,7 @@ final class ConsumeCalls {
     private final boolean streamsRequests;
 
     private @Nullable Relay relay;
+    private Worker identity = Worker.getDefaultInstance();
     private long firstFrameBytes;
     private boolean hasWorker;
     private boolean isReading = true;
@@ -377,6 +386,7 @@ final class ConsumeCalls {
     }
 
     private void begin(Worker worker, Group group) {
+      identity = worker;
       call.sendHeaders(new Metadata());
       Relay started =
           new Relay(
@@ -471,6 +481,7 @@ final class ConsumeCalls {
           frame = new Encoded();
         }
         frame.add(ConsumeResponse.BATCHES_FIELD_NUMBER, batch.toByteArray());
+        tracer.onDelivered(batch, identity);
         observer.onDelivered(batch.getMessagesCount(), batch.getSerializedSize());
       }
       send(frame);

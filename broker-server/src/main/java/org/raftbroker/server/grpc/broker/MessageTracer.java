@@ -5,6 +5,8 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.engine.subscription.Outbound;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.StoredMessage;
+import org.raftbroker.proto.Worker;
+import org.raftbroker.proto.peer.DispatchedBatch;
 import org.raftbroker.storage.Outcome;
 
 /** Traces messages whose headers request tracing. Called on any thread, so it must not block. */
@@ -34,4 +36,7 @@ public interface MessageTracer {
 
   /** Called when a message is handed to the transport of a subscription. */
   default void onDelivered(StoredMessage message, Outbound to) {}
+
+  /** Called when a batch is handed to the transport of a worker. */
+  default void onDelivered(DispatchedBatch batch, Worker to) {}
 }

@@ -210,10 +210,63 @@ class ClientBehaviourTest {
         .contains("subject=" + group + ".a id=1");
   }
 
+  /** Regression test: a program that ignored its futures lost all messages and exited with 0. */
+  @Test
+  void flushAndCloseReportUnreadFailures() {
+    String report = "100 of the publisher's messages failed";
+    assertThat(client.ask("forget", subject, 100, "close")).isEqualTo("ok");
+    for (String ending : List.of("flush", "close")) {
+      assertThat(client.ask("forget", "a..b", 100, ending))
+          .startsWith("error SUBJECT_INVALID")
+          .contains(report);
+    }
+
+    client.connect(NOBODY);
+    assertThat(client.ask("forget", subject, 100, "close")).contains(report, NOBODY);
+    assertThat(client.ask("forget", subject, 100, "client")).contains(report, NOBODY);
+  }
+
+  /** Regression test: each retry of a hanging job took another handler, until none was left. */
+  @Test
+  void deadLettersAHangingJobAndFailsWhenAllHandlersAreStuck() {
+    createGroup(LONG_LEASE);
+    enqueue("a", "forever", "next");
+
+    client.send("consume", group, 2, 500, 300);
+
+    awaitBacklog(0);
+    assertThat(admin.groups().deadLetters(group))
+        .extracting(DeadLetter::getId, DeadLetter::getAttempts)
+        .containsExactly(tuple(1L, 3));
+    assertThat(admin.groups().describe(group).join().getStuckHandlers()).isEqualTo(1);
+    assertThat(admin.groups().workers(group).join().get(0).getStuckHandlers()).isEqualTo(1);
+
+    enqueue("a", "forever");
+
+    assertThat(client.response()).startsWith("error").contains("all handlers are stuck");
+    assertThat(handled(client, "a")).containsExactly("1 1", "2 1", "3 1");
+  }
+
+  @Test
+  void handlerContinuesOnlyItsOwnMessagesTrace() {
+    createGroup(LONG_LEASE);
+    assertThat(client.ask("trace", TRACE)).isEqualTo("ok");
+    assertThat(client.publish(group + ".a", "forward")).isEqualTo("1");
+    enqueue("a", "forward");
+    client.connect(address(1));
+
+    client.consume(group, 1);
+
+    awaitBacklog(0);
+    deleteGroupOfWorker();
+    assertThat(client.ask("fetch", group, 1)).isEqualTo("1 forwarded " + TRACE);
+    assertThat(client.ask("fetch", group, 2)).isEqualTo("2 forwarded");
+  }
+
   @Test
   void settlesMessagesAfterReceiveReturns() {
     createGroup(LONG_LEASE);
-    assertThat(client.ask("receive", group, 5, 0)).isEmpty();
+    assertThat(client.ask("receive", group, 5, 0, 0)).isEmpty();
     enqueue("a", "first", "second", "third");
 
     assertThat(receive(5)).isEqualTo("1 first 1");
@@ -227,8 +280,38 @@ class ClientBehaviourTest {
 
     assertThat(client.ask("settle", 0, "ack")).startsWith("error LEASE_LOST");
     assertThat(admin.groups().describe(group).join().getBacklog()).isEqualTo(2);
-    assertThat(atOnce(() -> client.ask("receive", "unknown", 1, 0)))
+    assertThat(atOnce(() -> client.ask("receive", "unknown", 1, 0, 0)))
         .startsWith("error GROUP_NOT_FOUND");
+  }
+
+  @Test
+  void receiveHasVisibilityTimeoutSemantics() {
+    var settings = GroupSettings.newBuilder().addSubjects(group + ".>").setUnordered(true);
+    admin.groups().create(group, settings.setLeaseMillis(LONG_LEASE.toMillis()).build()).join();
+    enqueue("a", "job", "job");
+
+    for (int attempt = 1; attempt <= 3; attempt++) {
+      assertThat(client.ask("receive", group, 5, TIMEOUT.toMillis(), 1000))
+          .contains("1 job " + attempt, "2 job " + attempt);
+      Awaitility.await()
+          .atMost(TIMEOUT)
+          .until(() -> admin.groups().describe(group).join().getInFlight() == 0);
+    }
+
+    assertThat(client.ask("settle", 0, "ack")).as("a late acknowledgement").isEqualTo("ok");
+    awaitBacklog(1);
+  }
+
+  @Test
+  void receiveSkipsNodesWithoutPullAndMayOutlastTheCallTimeout() throws IOException {
+    createGroup(LONG_LEASE);
+    try (ScriptedNode outdated = new ScriptedNode()) {
+      client.connect(outdated.address());
+      assertThat(receive(1)).startsWith("error").contains("upgrade the nodes");
+
+      client.connect(outdated.address() + "," + address(1), Duration.ofSeconds(1), "");
+      assertThat(client.ask("receive", group, 1, 1500, 0)).isEmpty();
+    }
   }
 
   @Test
@@ -614,7 +697,7 @@ class ClientBehaviourTest {
   }
 
   private String receive(int max) {
-    return client.ask("receive", group, max, TIMEOUT.dividedBy(2).toMillis());
+    return client.ask("receive", group, max, TIMEOUT.dividedBy(2).toMillis(), 0);
   }
 
   private void endHolding() {

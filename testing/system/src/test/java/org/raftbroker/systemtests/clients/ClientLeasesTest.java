@@ -15,12 +15,14 @@ import java.util.List;
 import java.util.function.Predicate;
 import java.util.stream.LongStream;
 import org.awaitility.Awaitility;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.AfterParameterizedClassInvocation;
 import org.junit.jupiter.params.BeforeParameterizedClassInvocation;
+import org.junit.jupiter.params.Parameter;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.raftbroker.proto.Batch;
@@ -29,7 +31,6 @@ import org.raftbroker.proto.ConsumeResponse;
 import org.raftbroker.proto.Lease;
 import org.raftbroker.proto.SettleResult;
 import org.raftbroker.proto.Settlement;
-import org.raftbroker.proto.Worker;
 import org.raftbroker.systemtests.clients.ScriptedNode.Call;
 import org.raftbroker.systemtests.support.ClientDriver;
 
@@ -46,12 +47,9 @@ class ClientLeasesTest {
   @SuppressWarnings("NullAway.Init")
   private static ClientDriver client;
 
-  private final String language;
   private ScriptedNode node;
 
-  ClientLeasesTest(String language) {
-    this.language = language;
-  }
+  @Parameter @Nullable String language; // JUnit requires a field or constructor for the parameter
 
   @BeforeParameterizedClassInvocation
   static void start(String language) throws InterruptedException {
@@ -187,31 +185,6 @@ class ClientLeasesTest {
     second.await(has(ACK, 2));
     assertThat(client.await("handling", 1)).containsExactly("jobs.a 2 1 ");
     end(second);
-  }
-
-  @Test
-  void receiveReleasesUnreadMessages() throws InterruptedException {
-    client.send("receive", "jobs", 5, TIMEOUT.toMillis());
-    Call partial = node.nextCall();
-    partial.send(frame().addBatches(batch(1, "a")));
-
-    Call full = node.nextCall();
-    Worker.Builder same = partial.first().getWorker().toBuilder().setReconnects(1);
-    assertThat(full.first().getWorker())
-        .isEqualTo(same.setConcurrency(1).addHeld(lease(1)).build());
-    full.send(frame());
-    assertThat(client.response()).as(language).isEqualTo("1 a 1");
-
-    client.send("receive", "jobs", 5, 0);
-    Call empty = node.nextCall();
-    empty.send(frame());
-
-    ConsumeRequest leave = node.nextCall().first();
-    assertThat(leave.getDrain()).isTrue();
-    assertThat(leave.getWorker().getSession())
-        .isEqualTo(empty.first().getWorker().getSession())
-        .isNotEqualTo(same.getSession());
-    assertThat(client.response()).isEmpty();
   }
 
   private Call consume(int concurrency) throws InterruptedException {

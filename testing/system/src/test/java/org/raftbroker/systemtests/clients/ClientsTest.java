@@ -11,6 +11,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.proto.admin.DescribeSubjectRequest;
@@ -62,6 +63,39 @@ class ClientsTest {
       assertThat(worker.printed()).containsExactly("paid");
       assertThat(admin.groups().describe("billing").join().getBacklog()).isZero();
       admin.groups().delete("billing").join();
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "go, go test ., ok",
+    "python, .venv/bin/python -m pytest -p no:cacheprovider tests, passed",
+    "node, node --test, fail 0"
+  })
+  void nativeUnitTestsPass(String language, String command, String summary) throws Exception {
+    ClientProgram.build(language);
+
+    assertThat(Shell.run("sh -c 'cd clients/%s && %s'".formatted(language, command)))
+        .contains(summary);
+  }
+
+  @Test
+  @Tag("slow")
+  void nodeWorkerThreadKeepsItsLeaseWhileItBlocks(LocalCluster cluster)
+      throws InterruptedException {
+    ClientProgram.build("node");
+    try (BrokerClient admin = BrokerClient.connect(address(cluster, 1))) {
+      var settings = GroupSettings.newBuilder().addSubjects("rendering").setLeaseMillis(1000);
+      admin.groups().create("rendering", settings.build()).join();
+      cluster.client(1).publish("rendering", "3000");
+
+      try (ClientProgram worker = ClientProgram.start("node-threads", address(cluster, 1))) {
+        Awaitility.await()
+            .atMost(TIMEOUT)
+            .until(() -> admin.groups().describe("rendering").join().getSettled() == 1);
+        assertThat(worker.printed()).containsExactly("rendered in attempt 1");
+      }
+      admin.groups().delete("rendering").join();
     }
   }
 

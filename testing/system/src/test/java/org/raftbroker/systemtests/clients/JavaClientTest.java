@@ -242,7 +242,7 @@ class JavaClientTest {
     CompletableFuture<Long> inFlight = publisher.publish("java.ended", body("second"));
     CompletableFuture<MessageResponse> unread = client.fetch("java.ended", 1);
 
-    client.close();
+    assertThatThrownBy(client::close).hasMessageStartingWith("1 of the publisher's messages");
 
     assertThatThrownBy(() -> get(inFlight)).cause().isInstanceOf(BrokerClientException.class);
     assertThatThrownBy(() -> get(unread)).cause().isInstanceOf(BrokerClientException.class);

@@ -20,7 +20,6 @@ import org.awaitility.Awaitility;
 import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.ConsumeRequest;
 import org.raftbroker.proto.ConsumeResponse;
-import org.raftbroker.proto.Worker;
 
 /** A fake node whose worker streams are controlled by the test. */
 final class ScriptedNode extends BrokerGrpc.BrokerImplBase implements AutoCloseable {
@@ -48,11 +47,6 @@ final class ScriptedNode extends BrokerGrpc.BrokerImplBase implements AutoClosea
     Call call = new Call(responses);
     calls.add(call);
     return call;
-  }
-
-  @Override
-  public void receive(Worker worker, StreamObserver<ConsumeResponse> responses) {
-    consume(responses).onNext(ConsumeRequest.newBuilder().setWorker(worker).build());
   }
 
   @Override

@@ -90,7 +90,8 @@ public class SpringBootTest {
   @Test
   void deadLettersUnreadableBodyAndReportsTerminatedListenerInHealth(LocalCluster cluster) {
     try (BrokerClient admin = BrokerClient.connect(address(cluster));
-        ClientProgram application = start(cluster, "spring-health")) {
+        ClientProgram application =
+            start(cluster, "spring-health", "--raftbroker.listener.exit-on-failure=false")) {
       cluster.client(1).publish("spring-health.1", "no JSON");
       cluster.client(1).publish("spring-health.1", "null");
       cluster.client(1).publish("spring-health.1", "{\"millis\": 0}");
@@ -103,6 +104,21 @@ public class SpringBootTest {
       admin.groups().delete("spring-health").join();
 
       awaitState(application, "DOWN 1");
+    }
+  }
+
+  @Test
+  void timesOutAHangingListenerAndExitsWhenItsWorkerFails(LocalCluster cluster)
+      throws InterruptedException {
+    try (BrokerClient admin = BrokerClient.connect(address(cluster));
+        ClientProgram application =
+            start(cluster, "spring-exit", "--raftbroker.listener.timeout=200ms")) {
+      cluster.client(1).publish("spring-exit.1", "{\"millis\": 600000}");
+      await().atMost(TIMEOUT).until(() -> application.printed("started").size() > 1);
+
+      admin.groups().delete("spring-exit").join();
+
+      assertThat(application.awaitEnd(TIMEOUT)).isEqualTo(1);
     }
   }
 

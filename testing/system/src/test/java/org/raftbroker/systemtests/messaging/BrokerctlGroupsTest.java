@@ -176,7 +176,7 @@ class BrokerctlGroupsTest {
           .hasSize(2)
           .last()
           .asString()
-          .matches(".* yes +1 +1 +ctl.seen.b +1 +1 .*s");
+          .matches(".* yes +1 +0 +1 +ctl.seen.b +1 +1 .*s");
       awaitBacklog("ctl-seen", 1);
       worker.drain();
     }

@@ -19,10 +19,12 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.client.BrokerClient;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.PublishBatchRequest;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.SubscribeRequest;
+import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.support.OwnCluster;
@@ -44,7 +46,8 @@ class TracingTest {
   private final List<String> received = new CopyOnWriteArrayList<>();
 
   @Test
-  void tracesAMessageFromPublisherToSubscriberOnAnotherNode() throws IOException {
+  void tracesAMessageFromPublisherToSubscriberOnAnotherNode()
+      throws IOException, InterruptedException {
     HttpServer collector = collector();
     try {
       LocalCluster cluster =
@@ -71,6 +74,19 @@ class TracingTest {
       await(FOLLOWED, "commit traced", "n1");
       await(FOLLOWED, "deliver traced", "n2");
       await(IN_A_BATCH, "publish batched", "n1");
+      try (var client = BrokerClient.connect("127.0.0.1:" + cluster.node(2).place().grpcPort())) {
+        for (String group : List.of("streaming", "pulling")) {
+          client
+              .groups()
+              .create(group, GroupSettings.newBuilder().addSubjects("batched").build())
+              .join();
+        }
+        client.consume("streaming", delivery -> {});
+        assertThat(client.receive("pulling", 1, TIMEOUT)).hasSize(1);
+        for (String text : List.of("deliver batched", "streaming", "pulling", "delivery.attempt")) {
+          await(IN_A_BATCH, text, "n2");
+        }
+      }
       // The unsampled message was published earlier, so its spans would have arrived by now.
       assertThat(received).noneMatch(request -> request.contains(bytes(NOT_SAMPLED)));
 

@@ -23,6 +23,8 @@ import org.awaitility.Awaitility;
  *                                       aborted by the cancellation.
  * stream SUBJECT COUNT                  Streams the bodies 1 to COUNT and returns their IDs.
  * pipe SUBJECT BODY                     Streams one message and returns its ID.
+ * forget SUBJECT COUNT ENDING           Streams messages without reading their results. ENDING is
+ *                                       flush, close, or client to close only the client.
  * awkward SUBJECT                       Checks that the client rejects data it cannot send
  *                                       unaltered. Then publishes "abcd" with the header h=v and
  *                                       reuses the buffers.
@@ -50,7 +52,7 @@ import org.awaitility.Awaitility;
  * consume GROUP CONCURRENCY DRAIN_MS HANDLER_MS
  *                                       Runs a worker, which prints "handling" and "idle" events.
  *                                       Responds after the worker has drained.
- * receive GROUP MAX WAIT_MS             Receives messages and returns each message's ID, body,
+ * receive GROUP MAX WAIT_MS LEASE_MS    Receives messages and returns each message's ID, body,
  *                                       attempt and last failure.
  * settle INDEX ACTION                   Applies ack, retry, release, extend or dead-letter to a
  *                                       message from the last receive command.
@@ -79,6 +81,8 @@ import org.awaitility.Awaitility;
  * choose  Releases, retries and dead-letters the message on successive deliveries.
  * hang    On the first attempt, blocks until the handler is cancelled, and then throws.
  * stuck   Prints "stopped" when cancelled, but blocks until a "free" message is handled.
+ * forever Ignores cancellation and never returns.
+ * forward Publishes to the subject named after the group, in the message's trace context.
  * hold    Blocks until a message is published to the subject named after the group.
  * close   Closes the client in the background, and then behaves like hold.
  * </pre>

@@ -1,0 +1,66 @@
+package raftbroker
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"raftbroker.org/raftbroker/contract"
+)
+
+func TestFlushReportsUnreadFailuresOnce(t *testing.T) {
+	client, err := New("127.0.0.1:1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	publisher := client.NewPublisher()
+	publisher.Publish(t.Context(), "unread", nil)
+	if _, err := publisher.Publish(t.Context(), "read", nil).ID(t.Context()); err == nil {
+		t.Fatal("published without a broker")
+	}
+
+	err = publisher.Flush(t.Context())
+
+	if _, ok := errors.AsType[*Error](err); !ok || !strings.HasPrefix(err.Error(), "1 of the") {
+		t.Errorf("Flush() = %v, want one failure", err)
+	}
+	if err := client.Close(); err != nil {
+		t.Errorf("Close() = %v, want nil", err)
+	}
+}
+
+func TestHangingMessageOccupiesOnlyOneHandler(t *testing.T) {
+	b := batches{concurrency: 2, handlerTimeout: 10 * time.Second, grace: 5 * time.Second, byToken: map[uint64]*batch{}}
+	deliver := func(second int64) {
+		message := &contract.LeasedMessage{Lease: &contract.Lease{Subject: "a", Id: 1, Token: uint64(second)}}
+		b.add(&contract.Batch{Messages: []*contract.LeasedMessage{message}}, time.Unix(second, 0))
+	}
+	deliver(0)
+	b.start(time.Unix(0, 0), func(error) {})
+	b.tick(time.Unix(10, 0))
+
+	deliver(14)
+	deliver(15)
+
+	var actions []string
+	for _, sent := range b.nextFrame().Settlements {
+		actions = append(actions, sent.Action.String())
+	}
+	if want := []string{"RETRY", "RELEASE", "RETRY"}; !slices.Equal(actions, want) {
+		t.Errorf("sent %v, want %v", actions, want)
+	}
+	if b.allHung(time.Unix(15, 0)) {
+		t.Error("allHung() = true, although a handler is free")
+	}
+}
+
+func TestDetectsHeadBelowPosition(t *testing.T) {
+	resumed := FromEarliest().after(&contract.MessageResponse{Id: 5})
+	for head, want := range map[int64]bool{4: true, 5: false} {
+		if got := resumed.isBeyond(&contract.MessageResponse{Progress: &contract.Progress{HeadId: head}}); got != want {
+			t.Errorf("isBeyond(head %d) = %t, want %t", head, got, want)
+		}
+	}
+}

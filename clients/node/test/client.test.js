@@ -1,0 +1,63 @@
+// Unit tests, which need no broker. They run against the output of `clients/build node`.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Batches } from "../dist/batches.js";
+import { Settlement_Action as Action } from "../dist/contract/broker_pb.js";
+import { Client, Code } from "../dist/index.js";
+import { isBeyond } from "../dist/message.js";
+
+const NOBODY = ["127.0.0.1:1"];
+const [TIMEOUT, GRACE] = [100, 50];
+
+function deliver(batches, now, ...ids) {
+  const messages = ids.map((id) => ({ lease: { subject: "a", id, token: BigInt(now) } }));
+  batches.receive({ batches: [{ messages, leaseMillis: 60_000n }], lost: [] }, now);
+  return batches.start(now);
+}
+
+test("flush reports unread failures once", async () => {
+  const client = new Client(NOBODY);
+  const publisher = client.publisher();
+  const { id } = await publisher.publish("orders", "read");
+  await publisher.publish("orders", "unread");
+  await assert.rejects(async () => await id);
+
+  await assert.rejects(publisher.flush(), { code: Code.Unavailable, message: /^1 of the/ });
+  await client.close();
+});
+
+test("each message has its own abort signal", () => {
+  const batches = new Batches(1, TIMEOUT, GRACE, true, { add() {} });
+  const first = deliver(batches, 0, 1n, 2n);
+  batches.finish(first, { lease: first.message.lease, action: Action.ACK }, 0);
+  const second = batches.start(0);
+
+  batches.tick(TIMEOUT);
+
+  assert.deepEqual([first.stop.signal.aborted, second.stop.signal.aborted], [false, true]);
+});
+
+test("a hanging message occupies only one handler", () => {
+  const batches = new Batches(2, TIMEOUT, GRACE, true, { add() {} });
+  deliver(batches, 0, 1n);
+  batches.tick(TIMEOUT);
+
+  deliver(batches, TIMEOUT, 1n);
+  deliver(batches, TIMEOUT + GRACE, 1n);
+
+  const actions = batches.nextFrame().settlements.map(({ action }) => action);
+  assert.deepEqual(actions, [Action.RETRY, Action.RELEASE, Action.RETRY]);
+  assert.equal(batches.allHung(TIMEOUT + GRACE), false);
+});
+
+test("rejects a string as subjects", async () => {
+  await assert.rejects(new Client(NOBODY).groups.create("g", { subjects: "ab" }), /pass an array/);
+});
+
+test("detects a head below the position", () => {
+  const resumed = { start: { id: 6 }, lastReceivedMillis: 1n };
+
+  assert.ok(isBeyond(resumed, { progress: { headId: 4n } }));
+  assert.ok(!isBeyond(resumed, { progress: { headId: 5n } }));
+  assert.ok(!isBeyond({ start: { id: 6 } }, { progress: { headId: 4n } }));
+});
