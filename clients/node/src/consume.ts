@@ -1,6 +1,8 @@
+import { AsyncResource } from "node:async_hooks";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { type Attempt, StreamEnded } from "./attempt.js";
 import { Broker, type ConsumeRequestSchema, type Worker as Self } from "./contract/broker_pb.js";
+import type { Delivery, Handler } from "./delivery.js";
 import { Worker } from "./worker.js";
 
 type Frame = MessageInitShape<typeof ConsumeRequestSchema>;
@@ -10,6 +12,14 @@ export class ConsumeWorker extends Worker {
   protected readonly method = Broker.method.consume;
   /** The attempt whose stream was half-closed after draining. */
   private left: Attempt | undefined;
+  private readonly caller = new AsyncResource("RaftBrokerWorker");
+
+  /** Runs the handler in a copy of the caller's context, so that `enterWith` affects one message. */
+  protected override invoke(handler: Handler, message: Delivery): unknown {
+    return this.caller.runInAsyncScope(() =>
+      new AsyncResource("RaftBrokerHandler").runInAsyncScope(handler, undefined, message),
+    );
+  }
 
   protected async workAt(attempt: Attempt, self: Self, firstFrameMillis: number): Promise<void> {
     attempt.limit(firstFrameMillis);

@@ -70,8 +70,7 @@ export abstract class Worker {
         `drainTimeoutMillis is ${this.drainMillis}; it must be 1 to ${2 ** 31 - 1}`,
       );
     }
-    // Validate the handler, because Promise.then ignores a non-function argument and every message
-    // would be acknowledged unprocessed.
+    // Validate the handler, because every message would otherwise fail and be dead-lettered.
     if (typeof handler !== "function") {
       throw new TypeError(`the handler is of type ${typeof handler}; pass a function`);
     }
@@ -238,6 +237,10 @@ export abstract class Worker {
     this.onChange();
   }
 
+  protected invoke(handler: Handler, message: Delivery): unknown {
+    return handler(message);
+  }
+
   private async handle(run: Run): Promise<void> {
     const lease = run.message.lease!;
     let chosen: Settlement | undefined;
@@ -253,7 +256,7 @@ export abstract class Worker {
     };
     try {
       // Call asynchronously, or the stack would grow with each handler that throws synchronously.
-      if (isLazy(await Promise.resolve(message).then(this.handler))) {
+      if (isLazy(await Promise.resolve(message).then((m) => this.invoke(this.handler, m)))) {
         // Release instead of retrying: an invalid handler always fails, so retries would eventually
         // dead-letter every message in the group.
         message.release();
