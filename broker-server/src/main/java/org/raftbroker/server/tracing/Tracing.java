@@ -28,9 +28,6 @@ import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.StoredMessage;
-import org.raftbroker.proto.Worker;
-import org.raftbroker.proto.peer.DispatchedBatch;
-import org.raftbroker.proto.peer.DispatchedMessage;
 import org.raftbroker.server.grpc.broker.MessageTracer;
 import org.raftbroker.storage.Outcome;
 
@@ -147,17 +144,15 @@ public final class Tracing implements MessageTracer, AutoCloseable {
   }
 
   @Override
-  public void onDelivered(DispatchedBatch batch, Worker to) {
-    for (DispatchedMessage message : batch.getMessagesList()) {
-      delivery(message.getLease().getSubject(), message.getMessage().toByteArray())
-          .ifPresent(
-              span ->
-                  span.setAttribute(GROUP, to.getGroup())
-                      .setAttribute(WORKER, to.getName())
-                      .setAttribute(ATTEMPT, (long) message.getLease().getAttempt())
-                      .startSpan()
-                      .end());
-    }
+  public void onDelivered(Attempt attempt) {
+    delivery(attempt.subject(), attempt.frame().toByteArray())
+        .ifPresent(
+            span ->
+                span.setAttribute(GROUP, attempt.group())
+                    .setAttribute(WORKER, attempt.worker())
+                    .setAttribute(ATTEMPT, (long) attempt.number())
+                    .startSpan()
+                    .end());
   }
 
   /** Returns the delivery span of an encoded message, if the message is traced. */

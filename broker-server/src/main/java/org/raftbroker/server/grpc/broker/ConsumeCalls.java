@@ -33,6 +33,7 @@ import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.Worker;
 import org.raftbroker.proto.admin.Action;
 import org.raftbroker.proto.peer.DispatchedBatch;
+import org.raftbroker.proto.peer.DispatchedMessage;
 import org.raftbroker.proto.peer.SettleStatus;
 import org.raftbroker.server.access.Caller;
 import org.raftbroker.server.grpc.call.Authentication;
@@ -117,6 +118,18 @@ final class ConsumeCalls {
                             "Settle"))
                     .build(),
             loops.executorFor(caller.client()));
+  }
+
+  private void trace(DispatchedBatch batch, Worker to) {
+    for (DispatchedMessage message : batch.getMessagesList()) {
+      tracer.onDelivered(
+          new MessageTracer.Attempt(
+              to.getGroup(),
+              to.getName(),
+              message.getLease().getSubject(),
+              message.getLease().getAttempt(),
+              message.getMessage()));
+    }
   }
 
   /** Encodes settlement results and reports their errors. Must be called on an event loop. */
@@ -286,7 +299,7 @@ final class ConsumeCalls {
                             if (failure != null) {
                               throw BrokerException.of(failure, Reason.REPLICA_UNAVAILABLE);
                             }
-                            result.batches().forEach(batch -> tracer.onDelivered(batch, worker));
+                            result.batches().forEach(batch -> trace(batch, worker));
                             respond(result);
                           }),
                   loops.executorFor(meter.client()));
@@ -481,7 +494,7 @@ final class ConsumeCalls {
           frame = new Encoded();
         }
         frame.add(ConsumeResponse.BATCHES_FIELD_NUMBER, batch.toByteArray());
-        tracer.onDelivered(batch, identity);
+        trace(batch, identity);
         observer.onDelivered(batch.getMessagesCount(), batch.getSerializedSize());
       }
       send(frame);

@@ -1,12 +1,11 @@
 package org.raftbroker.server.grpc.broker;
 
+import com.google.protobuf.ByteString;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.engine.subscription.Outbound;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.StoredMessage;
-import org.raftbroker.proto.Worker;
-import org.raftbroker.proto.peer.DispatchedBatch;
 import org.raftbroker.storage.Outcome;
 
 /** Traces messages whose headers request tracing. Called on any thread, so it must not block. */
@@ -37,6 +36,9 @@ public interface MessageTracer {
   /** Called when a message is handed to the transport of a subscription. */
   default void onDelivered(StoredMessage message, Outbound to) {}
 
-  /** Called when a batch is handed to the transport of a worker. */
-  default void onDelivered(DispatchedBatch batch, Worker to) {}
+  /** One delivery of an encoded message to a worker. */
+  record Attempt(String group, String worker, String subject, int number, ByteString frame) {}
+
+  /** Called when a message is handed to the transport of a worker. */
+  default void onDelivered(Attempt attempt) {}
 }
