@@ -43,10 +43,18 @@ final class PendingWork {
    */
   private static final int REMOVED_TIMERS = 4_096;
 
+  /**
+   * Once the cursors whose timers an entry has changed hold this many open IDs (4 MiB of heap), the
+   * entry leaves further timer changes to the leader. Must be identical on all replicas.
+   */
+  private static final int RETAINED_IDS = 128 * Cursor.MAX_OPEN;
+
   private final ShardView view;
   private final GroupEdits edits;
   private final long nowMillis;
   private final Map<CursorKey, Group> woken = new LinkedHashMap<>();
+  private final Map<CursorKey, Long> retainedIds = new HashMap<>();
+  private long idBudget = RETAINED_IDS;
   private int searchBudget = SEARCHED_SUBJECTS;
   private int timerBudget = REMOVED_TIMERS;
 
@@ -88,13 +96,23 @@ final class PendingWork {
    * the cursor is too far behind, the leader creates the timer when it reaches the message.
    */
   private void defer(Group group, Subject subject, long id, long dueMillis) {
+    if (idBudget <= 0) {
+      return;
+    }
     Cursor cursor = edits.cursor(group, subject);
     if (cursor.isStarted() || group.startMillis() == 0) {
       if (cursor.apply(group, Step.defer(subject, id, dueMillis))) {
         edits.timers(group, subject).add(cursor, Cursor.Open.untried(id).dueAt(dueMillis));
       }
-      edits.put(group, subject, cursor); // also saves decoding the cursor for the next message
+      retain(group, subject, cursor); // also saves decoding the cursor for the next message
     }
+  }
+
+  private void retain(Group group, Subject subject, Cursor cursor) {
+    long openIds = cursor.unsettled(1, cursor.passedId());
+    Long charged = retainedIds.put(new CursorKey(group.epoch(), subject), openIds);
+    idBudget -= openIds - (charged == null ? 0 : charged);
+    edits.put(group, subject, cursor);
   }
 
   /**
@@ -195,6 +213,9 @@ final class PendingWork {
     if (cursor.mayBeResent(before.firstId())) {
       edits.dropResent(group, subject, before.firstId(), firstKeptId - 1);
     }
+    if (idBudget <= 0) {
+      return;
+    }
     if (before.lastId() < firstKeptId) {
       edits.clearTimers(group, subject, cursor);
     }
@@ -207,7 +228,7 @@ final class PendingWork {
       }
     }
     edits.counts(group).removed += before.count() - cursor.timers().count();
-    edits.put(group, subject, cursor);
+    retain(group, subject, cursor);
   }
 
   /**
@@ -261,7 +282,14 @@ final class PendingWork {
   void forgotten(Subject subject) {
     for (Group group : edits.groupsOf(subject)) {
       if (!group.isOrdered()) {
-        edits.clearTimers(group, subject, edits.cursor(group, subject));
+        Cursor cursor = edits.cursor(group, subject);
+        long leftOver = cursor.timers().count();
+        if (leftOver > 0 && edits.pending(group, subject) != null) {
+          edits.counts(group).backlog -= leftOver;
+          edits.counts(group).removed += leftOver;
+          edits.unschedule(group, subject);
+        }
+        edits.clearTimers(group, subject, cursor);
       }
       edits.put(group, subject, Cursor.decode(null));
       wake(group, subject);

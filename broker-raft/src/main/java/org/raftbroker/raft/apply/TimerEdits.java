@@ -1,9 +1,11 @@
 package org.raftbroker.raft.apply;
 
+import java.util.EnumMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.NavigableSet;
-import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Stream;
@@ -28,6 +30,8 @@ final class TimerEdits {
   private final NavigableSet<Open> addedById = new TreeSet<>(Order.BY_ID);
   private final NavigableSet<Open> addedByDueTime = new TreeSet<>(Order.BY_DUE_TIME);
   private final Set<Long> removedIds = new HashSet<>();
+  // The first stored timer in each order, as of the last search. Later searches continue from it.
+  private final Map<Order, Optional<Open>> firstStored = new EnumMap<>(Order.class);
   private boolean isCleared;
 
   TimerEdits(ShardView view, Group group, CursorKey key, List<TimerChange> changes) {
@@ -68,19 +72,22 @@ final class TimerEdits {
     cursor.setTimers(cursor.timers().cleared());
   }
 
+  /** Returns the timer that becomes the first in an order when the first is removed. */
   private Open successor(Order order, Open timer) {
-    Open stored = isCleared ? null : storedAfter(order, timer);
-    while (stored != null && removedIds.contains(stored.id())) {
-      stored = storedAfter(order, stored);
+    Optional<Open> stored =
+        isCleared
+            ? Optional.empty()
+            : firstStored.computeIfAbsent(order, absent -> storedAfter(order, timer));
+    while (stored.isPresent() && removedIds.contains(stored.get().id())) {
+      stored = storedAfter(order, stored.get());
     }
+    firstStored.put(order, stored);
     Open added = (order == Order.BY_ID ? addedById : addedByDueTime).higher(timer);
-    return Stream.of(stored, added).filter(Objects::nonNull).min(order).orElseThrow();
+    return Stream.concat(stored.stream(), Stream.ofNullable(added)).min(order).orElseThrow();
   }
 
-  private @Nullable Open storedAfter(Order order, Open timer) {
-    List<Open> next =
-        view.timers(
-            group, key.subject(), order, Open.untried(timer.id() + 1).dueAt(timer.dueMillis()), 1);
-    return next.isEmpty() ? null : next.get(0);
+  private Optional<Open> storedAfter(Order order, Open timer) {
+    Open from = Open.untried(timer.id() + 1).dueAt(timer.dueMillis());
+    return view.timers(group, key.subject(), order, from, 1).stream().findFirst();
   }
 }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -17,12 +18,14 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Pending;
 import org.raftbroker.group.Progress;
 import org.raftbroker.group.Step;
+import org.raftbroker.group.Timers;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
@@ -42,6 +45,7 @@ import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.storage.EvictedRange;
+import org.raftbroker.storage.GroupChanges;
 import org.raftbroker.storage.GroupReader;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.ShardReader;
@@ -306,6 +310,69 @@ final class PendingWorkTest {
     assertThat(reader.failures(group, "", 0, 100))
         .map(GroupReader.Failure::id)
         .containsExactly(99L, 100L);
+  }
+
+  /**
+   * Regression test: each delayed message kept a cursor of 32 KiB until its entry was applied, so
+   * one batch exhausted the heap of every replica.
+   */
+  @Test
+  void timerChangesRetainABoundedNumberOfLargeCursors() {
+    apply(Command.raiseLevel(FeatureLevel.ISOLATION));
+    apply(new ReplaceGroup("g", 0, group("g", true, 0)));
+    List<Subject> subjects =
+        IntStream.range(0, 300).mapToObj(i -> new Subject("jobs." + i)).toList();
+    subjects.forEach(subject -> apply(publish(subject, 0), Command.reserveIds(subject, 1_000)));
+
+    assertThat(preview(subjects.stream().map(subject -> reminders(subject, 1, 9))).cursors())
+        .hasSizeBetween(100, 150);
+
+    subjects.forEach(subject -> apply(reminders(subject, 1, 9)));
+    assertThat(preview(subjects.stream().map(Command::deleteSubject)).cursors())
+        .hasSizeBetween(100, 150);
+
+    apply(Command.replaceRetention(1, List.of(CLEANS_UP), false));
+    apply(
+        subjects.stream()
+            .map(subject -> Command.purgeSubject(subject, 1_002))
+            .toArray(Command[]::new));
+    nowMillis += 9_000;
+    apply(Command.expire(10_000));
+    apply(Command.applyRetention(subjects, List.of()));
+    assertThat(reader.subjects("", "", 1)).isEmpty();
+    checkIndex(requireNonNull(reader.group("g")));
+  }
+
+  /** Regression test: removing a new timer reread all stored timers that the entry had removed. */
+  @Test
+  @Timeout(5)
+  void removesTimersInLinearTime() {
+    Group group = group("g", true, 0);
+    apply(Command.raiseLevel(FeatureLevel.ISOLATION));
+    apply(new ReplaceGroup("g", 0, group), reminders(JOB, 2_000, 600_000));
+
+    apply(reminders(JOB, 2_001, 60_000), Command.purgeSubject(JOB, 4_000));
+
+    assertThat(reader.cursor(group, JOB).timers())
+        .isEqualTo(new Timers(1, 0, 4_001, 4_001, nowMillis + 60_000, 4_001));
+  }
+
+  private static Command reminders(Subject subject, int count, long delayMillis) {
+    return new AppendBatch(
+        Collections.nCopies(
+            count,
+            new NewMessage(
+                subject, ByteString.EMPTY, 0, Map.of(), null, NewMessage.ANY_HEAD, delayMillis)));
+  }
+
+  /** Returns the group changes of an entry without writing them. */
+  private GroupChanges preview(Stream<Command> commands) {
+    List<Submission> submissions =
+        commands.map(command -> new Submission(Submission.NO_ORIGIN, 0, command)).toList();
+    return Applier.apply(
+            store.view(), new Entry(1, store.appliedIndex() + 1, nowMillis, submissions))
+        .changes()
+        .groups();
   }
 
   private Command randomCommand(Random random) {

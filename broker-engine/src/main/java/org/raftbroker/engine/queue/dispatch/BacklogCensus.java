@@ -26,8 +26,8 @@ import org.raftbroker.storage.SubjectState;
 final class BacklogCensus {
   private static final int MAX_SUBJECTS = 1_000;
   private static final int MAX_READ_BYTES = 4 << 20;
-  private static final int MAX_TIMERS = 20_000;
-  private static final int TIMER_PAGE = 1_000;
+  private static final int MAX_TIMERS = 30_000;
+  private static final List<Integer> TIMER_PAGES = List.of(100, 1_000, 10_000);
 
   private final ShardReader reader;
   private final Group group;
@@ -145,31 +145,38 @@ final class BacklogCensus {
 
   /** Counts the timers that are not due, by reading whichever side of the current time is small. */
   private void countTimers(Subject subject, Timers timers, Sample sample) {
-    List<Cursor.Open> due =
-        timers.nextDueMillis() > nowMillis
-            ? List.of()
-            : timers(subject, timers.first(Order.BY_DUE_TIME)).stream()
-                .filter(timer -> timer.dueMillis() <= nowMillis)
-                .toList();
-    long waiting = timers.count() - due.size();
-    long failed = timers.failed() - due.stream().filter(Cursor.Open::hasFailed).count();
-    if (due.size() == TIMER_PAGE) {
-      List<Cursor.Open> later = timers(subject, Cursor.Open.untried(0).dueAt(nowMillis + 1));
-      isEstimated |= later.size() == TIMER_PAGE;
-      waiting = later.size() < TIMER_PAGE ? later.size() : waiting;
-      failed =
-          waiting
-              * later.stream().filter(Cursor.Open::hasFailed).count()
-              / Math.max(1, later.size());
+    long waiting = timers.count();
+    long failed = timers.failed();
+    boolean isExact = timers.nextDueMillis() > nowMillis;
+    for (int limit : TIMER_PAGES) {
+      if (isExact || timerBudget <= 0) {
+        break;
+      }
+      List<Cursor.Open> due =
+          timers(subject, timers.first(Order.BY_DUE_TIME), limit).stream()
+              .filter(timer -> timer.dueMillis() <= nowMillis)
+              .toList();
+      waiting = timers.count() - due.size();
+      failed = timers.failed() - due.stream().filter(Cursor.Open::hasFailed).count();
+      isExact = due.size() < limit;
+      if (!isExact) {
+        List<Cursor.Open> later =
+            timers(subject, Cursor.Open.untried(0).dueAt(nowMillis + 1), limit);
+        isExact = later.size() < limit;
+        waiting = isExact ? later.size() : waiting;
+        failed =
+            waiting
+                * later.stream().filter(Cursor.Open::hasFailed).count()
+                / Math.max(1, later.size());
+      }
     }
+    isEstimated |= !isExact;
     sample.retrying += failed;
     sample.delayed += waiting - failed;
   }
 
-  private List<Cursor.Open> timers(Subject subject, Cursor.Open from) {
-    isEstimated |= timerBudget <= 0;
-    List<Cursor.Open> page =
-        reader.timers(group, subject, Order.BY_DUE_TIME, from, timerBudget > 0 ? TIMER_PAGE : 0);
+  private List<Cursor.Open> timers(Subject subject, Cursor.Open from, int limit) {
+    List<Cursor.Open> page = reader.timers(group, subject, Order.BY_DUE_TIME, from, limit);
     timerBudget -= page.size();
     return page;
   }

@@ -339,7 +339,14 @@ final class BatchReader {
         toId < fromId ? null : term.reader.resent(cursors.group(), queue.subject, fromId, toId);
     long lastId = resent == null ? toId : resent.id() - 1;
     if (lastId >= fromId) {
-      cursors.advance(queue, Step.skip(queue.subject, fromId, lastId), applied -> {});
+      cursors.advance(
+          queue,
+          Step.skip(queue.subject, fromId, lastId),
+          applied -> {
+            if (lastId > fromId) {
+              cursors.deferrals.recheck(queue);
+            }
+          });
       queue.skipped();
     }
   }

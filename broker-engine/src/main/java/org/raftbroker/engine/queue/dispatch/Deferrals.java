@@ -69,6 +69,13 @@ record Deferrals(LeaderTerm term, Cursors cursors) {
     }
   }
 
+  /** Makes a queue read its timers again, because it may have skipped timers that it never saw. */
+  void recheck(SubjectQueue subject) {
+    if (subject instanceof UnorderedQueue queue && queue.mayDefer()) {
+      queue.timersDueMillis = 0;
+    }
+  }
+
   private void defer(UnorderedQueue queue, long id, long dueMillis) {
     queue.timersDueMillis = Math.min(queue.timersDueMillis, dueMillis);
     cursors.advance(

@@ -656,6 +656,38 @@ final class DispatcherTest {
     assertThat(describe().getGroup().getBacklog()).isZero();
   }
 
+  /**
+   * Regression test: the leader skipped purged messages without learning of their timers, which
+   * then stayed in the backlog.
+   */
+  @Test
+  void purgeRemovesTimersThatTheLeaderHasNotSeen() {
+    leader.apply(Command.raiseLevel(FeatureLevel.ISOLATION));
+    create(settings().setUnordered(true));
+    leader.publish(Stream.of("a"));
+    TestWorker worker = new TestWorker(1);
+    Lease busy = worker.next();
+    leader.shard.publish(Collections.nCopies(5_000, message("a", 0, 600_000))).join();
+    leader.shard.purge(new Subject("a"), 5_000).join();
+
+    worker.settle(busy, ACK);
+
+    await().atMost(TIMEOUT).until(() -> describe().getGroup().getBacklog() == 1);
+  }
+
+  /** Regression test: at most 1,000 overdue reminders counted as ready. */
+  @Test
+  void overdueRemindersDoNotCountAsDelayed() {
+    leader.apply(Command.raiseLevel(FeatureLevel.ISOLATION));
+    create(settings().setUnordered(true));
+    leader.shard.publish(Collections.nCopies(2_000, message("a", 0, 60_000))).join();
+    leader.shard.publish(Collections.nCopies(1_500, message("a", 0, 600_000))).join();
+
+    leader.moveClock(Duration.ofMinutes(2));
+
+    assertThat(describe().getCounts().getDelayed()).isEqualTo(1_500);
+  }
+
   @Test
   void remindersThatPredateTheGroupDoNotBlockADueJobAndSurviveASeek() {
     leader.apply(Command.raiseLevel(FeatureLevel.ISOLATION));
