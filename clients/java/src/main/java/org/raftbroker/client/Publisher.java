@@ -142,7 +142,12 @@ public final class Publisher implements AutoCloseable {
 
   /** Throws if there are unread failures, including those caused by {@link #abort}. */
   void reportFailures() {
+    // Wait even after an interrupt, because the aborted messages fail on another thread.
+    boolean wasInterrupted = Thread.interrupted();
     awaitUnlessInterrupted(times.attemptTimeout());
+    if (wasInterrupted) {
+      Thread.currentThread().interrupt();
+    }
     failures.report();
   }
 
