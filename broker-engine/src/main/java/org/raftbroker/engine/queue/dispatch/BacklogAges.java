@@ -190,9 +190,16 @@ final class BacklogAges {
   private CompletableFuture<Due> due(Group group, Pending pending) {
     Subject subject = pending.subject();
     Cursor cursor = shard.reader().cursor(group, subject);
+    // Ignore removed IDs, because the next retained message may be settled or have a timer.
+    long firstOpenId =
+        cursor
+            .open(shard.reader().firstId(subject))
+            .map(Cursor.Open::id)
+            .findFirst()
+            .orElse(cursor.passedId() + 1);
     CompletableFuture<Long> firstId =
         cursor.isStarted()
-            ? CompletableFuture.completedFuture(cursor.firstId())
+            ? CompletableFuture.completedFuture(firstOpenId)
             : shard.localFirstId(subject, group.startMillis());
     return (firstId.isDone()
             ? firstId.thenCompose(id -> read(subject, id))

@@ -688,6 +688,19 @@ final class DispatcherTest {
     assertThat(describe().getCounts().getDelayed()).isEqualTo(1_500);
   }
 
+  /** Regression test: after a purge, the first remaining reminder counted as overdue. */
+  @Test
+  void remindersHaveNoAgeAfterAPurge() {
+    leader.apply(Command.raiseLevel(FeatureLevel.ISOLATION));
+    create(settings().setUnordered(true));
+    leader.shard.publish(Collections.nCopies(3, message("a", 0, 600_000))).join();
+    leader.shard.purge(new Subject("a"), 1).join();
+
+    leader.moveClock(Duration.ofMinutes(2));
+
+    assertThat(describe().getOldest().getAgeMillis()).isZero();
+  }
+
   @Test
   void remindersThatPredateTheGroupDoNotBlockADueJobAndSurviveASeek() {
     leader.apply(Command.raiseLevel(FeatureLevel.ISOLATION));
