@@ -1,6 +1,8 @@
 package org.raftbroker.server;
 
+import io.grpc.ManagedChannel;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
@@ -16,9 +18,11 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.health.Condition;
 import org.raftbroker.cluster.health.NodeHealth;
 import org.raftbroker.config.Address;
+import org.raftbroker.engine.policy.Policy;
 import org.raftbroker.engine.queue.GroupService;
 import org.raftbroker.engine.queue.LeaderRouter;
 import org.raftbroker.engine.queue.dispatch.Dispatchers;
+import org.raftbroker.engine.quota.Quotas;
 import org.raftbroker.engine.retention.RetentionPolicies;
 import org.raftbroker.engine.retention.Sweepers;
 import org.raftbroker.engine.subscription.CursorDelivery;
@@ -27,6 +31,7 @@ import org.raftbroker.engine.subscription.pattern.PatternReader;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Reason;
+import org.raftbroker.proto.admin.AccessPolicy;
 import org.raftbroker.raft.ApplyListener;
 import org.raftbroker.raft.ReplicaDirectory;
 import org.raftbroker.raft.ReplicaStatus;
@@ -212,12 +217,7 @@ public final class BrokerNode {
             sharedStorage == null ? null : sharedStorage.forShards());
     peers.reportShardsTo(ratis.shards()::extendTo);
     catchUp = new CatchUp(ratis.shards(), shard -> lacksVote(shard));
-    Address ownPort = config.listen().grpc().fromThisMachine();
-    warmUp =
-        new WarmUp(
-            config.node().warmUp(),
-            ratis.shards(),
-            () -> loops.connect(PortTls.toPeer(own, self.id(), ownPort)).build());
+
     feeds = new PeerFeeds(directory, peers, loops);
     delivery =
         new CursorDelivery(ratis.shards(), feeds, config.delivery(), clock, scheduler, metrics);
@@ -309,6 +309,13 @@ public final class BrokerNode {
             credentials,
             security.access,
             metrics);
+    warmUp =
+        new WarmUp(
+            config.node().warmUp(),
+            ratis.shards(),
+            client -> serveSandbox(broadcast, client),
+            System::nanoTime);
+    ratis.deferLeadershipUntil(warmUp::allowsLeadership);
     console = config.console().enabled() ? console(config, own) : null;
     http =
         new HttpFront(
@@ -343,6 +350,49 @@ public final class BrokerNode {
     watch("grpc", grpc.connections());
     watch("http", http.connections());
     metrics.watchUnread(grpc::unreadBytes);
+  }
+
+  /**
+   * Implements {@link WarmUp.Sandbox} on a loopback port, with the node's TLS and authentication.
+   */
+  private void serveSandbox(PeerBroadcast broadcast, WarmUp.Client client)
+      throws IOException, InterruptedException {
+    try (var unexported = new BrokerMetrics();
+        var scratch =
+            new ScratchShard(own.id(), stores, config.node().dataDir().resolve("warm-up"))) {
+      Policy noTenants = new Policy(AccessPolicy.getDefaultInstance());
+      BrokerService broker =
+          new BrokerService(
+              membership,
+              scratch.start(peers, unexported),
+              delivery,
+              broadcast,
+              groups,
+              config.limits(),
+              new Quotas(() -> noTenants, System::nanoTime),
+              loops,
+              unexported,
+              MessageTracer.NONE);
+      String host = InetAddress.getLoopbackAddress().getHostAddress();
+      GrpcServer server =
+          new GrpcServer(
+              new Address(host, 0),
+              config.limits(),
+              loops,
+              broker,
+              own.certificates(),
+              security.access,
+              unexported);
+      server.start();
+      ManagedChannel channel =
+          loops.connect(PortTls.toPeer(own, own.id(), new Address(host, server.port()))).build();
+      try {
+        client.run(channel);
+      } finally {
+        channel.shutdownNow();
+        server.close(Duration.ofSeconds(1));
+      }
+    }
   }
 
   private void watch(String port, ConnectionLimit connections) {
@@ -603,6 +653,7 @@ public final class BrokerNode {
       sharedStorage.stopArchiving();
     }
     ratis.handOver();
+    warmUp.close();
     delivery.endAll(
         new BrokerException(
             Reason.SHUTTING_DOWN,

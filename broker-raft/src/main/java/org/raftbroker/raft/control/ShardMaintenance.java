@@ -12,6 +12,7 @@ import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import java.util.function.IntFunction;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -69,7 +70,7 @@ public final class ShardMaintenance implements AutoCloseable {
   private final List<ExecutorService> threads = new ArrayList<>();
   private final ExecutorService steps;
 
-  private volatile boolean asksForLeadership = true;
+  private volatile BooleanSupplier asksForLeadership = () -> true;
 
   private record Parts(
       ManagedReplica replica,
@@ -130,6 +131,14 @@ public final class ShardMaintenance implements AutoCloseable {
             });
   }
 
+  /**
+   * Requests leadership only once a condition holds. Until then, replicas still take part in
+   * elections and accept transfers. Call before {@link #start}.
+   */
+  public void deferLeadershipUntil(BooleanSupplier condition) {
+    asksForLeadership = condition;
+  }
+
   public void start() {
     repeat(
         "leadership",
@@ -162,7 +171,7 @@ public final class ShardMaintenance implements AutoCloseable {
    * requesting leadership. Returns after a few seconds at most.
    */
   public void handOver() {
-    asksForLeadership = false;
+    asksForLeadership = () -> false;
     List<CompletableFuture<String>> transfers =
         byShard.stream()
             .map(Parts::replica)
@@ -182,7 +191,7 @@ public final class ShardMaintenance implements AutoCloseable {
   }
 
   private boolean isPreferred(ManagedReplica replica) {
-    return asksForLeadership
+    return asksForLeadership.getAsBoolean()
         && LeadershipController.isPreferred(
             shared.selfId(), replica.number, placement(replica), replica.voterIds());
   }

@@ -17,6 +17,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import org.apache.ratis.conf.RaftProperties;
@@ -453,6 +454,11 @@ public final class RatisNode implements AutoCloseable {
             ? shards.all().get(shard).submit(submissions)
             : CompletableFuture.failedFuture(
                 new IllegalArgumentException("unknown shard " + shard));
+  }
+
+  /** See {@link ShardMaintenance#deferLeadershipUntil}. */
+  public void deferLeadershipUntil(BooleanSupplier condition) {
+    maintenance.deferLeadershipUntil(condition);
   }
 
   /** See {@link ShardMaintenance#handOver}. */

@@ -14,8 +14,11 @@ import io.netty.handler.codec.http2.Http2ConnectionHandler;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.config.Address;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
@@ -78,12 +81,48 @@ public final class GrpcServer {
       PeerCredentials credentials,
       Access access,
       RequestObserver observer) {
+    this(
+        listen,
+        limits,
+        loops,
+        broker,
+        List.of(admin.definition(limits, loops, observer)),
+        Stream.of(peers.definition(), cluster.bindService())
+            .map(
+                service ->
+                    ServerInterceptors.intercept(service, new PeersOnly(credentials, observer)))
+            .toList(),
+        credentials.node().certificates(),
+        access,
+        observer);
+  }
+
+  /** Creates a server without the admin and peer services. */
+  public GrpcServer(
+      Address listen,
+      LimitsConfig limits,
+      EventLoops loops,
+      BrokerService broker,
+      @Nullable NodeCertificates certificates,
+      Access access,
+      RequestObserver observer) {
+    this(listen, limits, loops, broker, List.of(), List.of(), certificates, access, observer);
+  }
+
+  private GrpcServer(
+      Address listen,
+      LimitsConfig limits,
+      EventLoops loops,
+      BrokerService broker,
+      List<ServerServiceDefinition> forClients,
+      List<ServerServiceDefinition> forPeers,
+      @Nullable NodeCertificates certificates,
+      Access access,
+      RequestObserver observer) {
     this.broker = broker;
-    NodeCertificates certificates = credentials.node().certificates();
     this.budget = new CallBudget(loops);
     ClientCertificates ofClients = new ClientCertificates(certificates);
     Authentication clients = new Authentication(access, ofClients, connections, loops, observer);
-    PeersOnly nodes = new PeersOnly(credentials, observer);
     Function<BindableService, ServerServiceDefinition> standard =
         service -> {
           ServerServiceDefinition definition = service.bindService();
@@ -99,10 +138,7 @@ public final class GrpcServer {
                 connections,
                 budget)
             .addService(ServerInterceptors.intercept(broker.definition(), clients))
-            .addService(
-                ServerInterceptors.intercept(admin.definition(limits, loops, observer), clients))
-            .addService(ServerInterceptors.intercept(peers.definition(), nodes))
-            .addService(ServerInterceptors.intercept(cluster, nodes))
+            .addServices(forPeers)
             .addService(
                 ServerInterceptors.intercept(
                     standard.apply(health.getHealthService()), clients.orProxy()))
@@ -113,6 +149,8 @@ public final class GrpcServer {
                 ServerInterceptors.intercept(standard.apply(reflectionForOlderTools()), clients))
             .addTransportFilter(StreamLimit.counting())
             .decompressorRegistry(RequestMarshaller.DEFERRED_GZIP);
+    forClients.forEach(
+        service -> builder.addService(ServerInterceptors.intercept(service, clients)));
     budget.watch(builder, limits.maxResetsPerWindow());
     builder.addTransportFilter(ofClients); // must be added after the budget filter, which it calls
     if (certificates != null) {
@@ -125,6 +163,11 @@ public final class GrpcServer {
 
   public void start() throws IOException {
     server.start();
+  }
+
+  /** Returns the port of the started server. */
+  public int port() {
+    return server.getPort();
   }
 
   public ConnectionLimit connections() {

@@ -34,6 +34,7 @@ import java.util.HexFormat;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLSocket;
@@ -51,11 +52,13 @@ import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.SubscribeRequest;
 import org.raftbroker.proto.admin.Action;
 import org.raftbroker.proto.admin.AdminGrpc;
+import org.raftbroker.proto.admin.Replica;
 import org.raftbroker.proto.admin.TransferLeadershipRequest;
 import org.raftbroker.proto.cluster.ClusterGrpc;
 import org.raftbroker.proto.peer.PeerGrpc;
 import org.raftbroker.systemtests.clients.SpringBootTest;
 import org.raftbroker.systemtests.cluster.BrokerProcess;
+import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 import org.raftbroker.systemtests.cluster.NodePlace;
@@ -84,14 +87,32 @@ class SecuredPortsTest {
   }
 
   @Test
-  void warmUpIsAuthorizedAndStoresNothing() {
+  void warmUpPrecedesLeadershipAndLeavesNoTrace() throws Exception {
+    String key = cluster.key("scraper", Action.PUBLISH);
+    cluster.grant("key:scraper", ">", Action.ADMINISTER);
     BrokerProcess node = cluster.nodes.node(2);
     node.kill();
+    IntStream.range(0, ClusterSpec.DEFAULT.shards()).forEach(cluster.nodes::leaderOf);
+    int logged = node.log().length();
     node.environment().put("BROKER_NODE_WARMUP", "1m");
 
-    cluster.nodes.restart(2);
+    node.start();
+    Awaitility.await("n2 leads a shard")
+        .atMost(LocalCluster.START_TIMEOUT)
+        .until(
+            () -> {
+              cluster.nodes.client(2).reconnectNow();
+              return cluster.nodes.replicas(2).stream()
+                  .anyMatch(replica -> replica.getRole() == Replica.Role.LEADER);
+            });
 
-    assertThat(node.log()).contains("warm-up ended rounds=250/250");
+    assertThat(node.log().substring(logged))
+        .contains("warm-up ended rounds=250/250")
+        .doesNotContain("Publish", "warm-up.");
+    assertThat(cluster.get(cluster.https(2) + "/metrics", key).body())
+        .contains("broker_messages_published_total 0.0")
+        .doesNotContainPattern("method=\"Publish\".*} [1-9]");
+    assertThat(node.place().dataDirectory().resolve("warm-up")).doesNotExist();
     assertThat(cluster.administer("subjects list")).doesNotContain("warm-up");
     cluster.nodes.awaitAllReplicas();
   }
