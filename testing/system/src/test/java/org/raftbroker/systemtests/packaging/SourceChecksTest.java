@@ -84,6 +84,13 @@ class SourceChecksTest {
   }
 
   @Test
+  @Tag("slow")
+  void microbenchmarksCompileAndRun() throws Exception {
+    assertThat(Shell.run("testing/jmh/run -f 0 -wi 0 -i 1 -r 10ms"))
+        .contains("EntryBenchmark.apply");
+  }
+
+  @Test
   @Tag("system")
   void programsBundleOnlyApprovedLibraries() throws Exception {
     Shell.run(".mvn/libraries/check");
