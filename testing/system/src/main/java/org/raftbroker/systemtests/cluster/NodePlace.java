@@ -79,6 +79,20 @@ public record NodePlace(
     return Optional.of(certificateDirectory).filter(Files::isDirectory);
   }
 
+  public NodePlace withCommandPrefix(List<String> other) {
+    return new NodePlace(
+        id,
+        host,
+        clientHost,
+        grpcPort,
+        raftPort,
+        httpPort,
+        gossipPort,
+        dataDirectory,
+        other,
+        certificateDirectory);
+  }
+
   public NodePlace withDataDirectory(Path other) {
     return new NodePlace(
         id,

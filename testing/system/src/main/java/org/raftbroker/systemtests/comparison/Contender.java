@@ -1,9 +1,10 @@
 package org.raftbroker.systemtests.comparison;
 
-import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Optional;
+import org.raftbroker.systemtests.cluster.EnvoyProcess;
 
 /** A broker system to benchmark, with its settings. */
 public enum Contender {
@@ -11,7 +12,9 @@ public enum Contender {
   NATS("nats", "NATS JetStream", "`sync_interval: always`", "fsynced by a majority"),
   NATS_DEFAULT(
       "nats-default", "NATS JetStream", "default settings", "in the page cache of a majority"),
-  KAFKA("kafka", "Kafka", "default settings", "in the page cache of all replicas in sync");
+  KAFKA("kafka", "Kafka", "default settings", "in the page cache of all replicas in sync"),
+  PRODUCTION(
+      "production", "RaftBroker", "mTLS, Envoy, Cassandra and PostgreSQL", "fsynced by a majority");
 
   /** The system's name on the command line. */
   public final String id;
@@ -47,19 +50,32 @@ public enum Contender {
    */
   public Optional<String> prepare() throws InterruptedException {
     return switch (this) {
-      case RAFTBROKER -> Optional.empty();
+      case RAFTBROKER -> RaftBrokerServers.prepare();
+      case PRODUCTION ->
+          EnvoyProcess.program().isEmpty() ? Optional.of("Envoy") : RaftBrokerServers.prepare();
       case NATS, NATS_DEFAULT -> NatsServers.prepare();
       case KAFKA -> KafkaServers.prepare();
     };
   }
 
-  /** Starts three servers with empty disks. */
-  Servers start(Path directory) throws IOException, InterruptedException {
+  /** Returns whether a suite is measured for this system. */
+  public boolean runs(Suite suite) {
     return switch (this) {
-      case RAFTBROKER -> new RaftBrokerServers(directory);
-      case NATS -> new NatsServers(directory, "sync_interval: always");
-      case NATS_DEFAULT -> new NatsServers(directory, "");
-      case KAFKA -> new KafkaServers(directory);
+      case RAFTBROKER, NATS, NATS_DEFAULT -> true;
+      case KAFKA -> suite != Suite.CONSUMERS;
+      // A short, heavy load would only fill the archive backlog; see testing/databases speed.
+      case PRODUCTION -> suite == Suite.LATENCY || suite == Suite.CALLERS;
+    };
+  }
+
+  /** Starts three servers with empty disks, prepending {@code prefix} to their command lines. */
+  Servers start(Path directory, List<String> prefix) throws Exception {
+    return switch (this) {
+      case RAFTBROKER -> RaftBrokerServers.embedded(directory, prefix);
+      case PRODUCTION -> RaftBrokerServers.production(directory, prefix);
+      case NATS -> new NatsServers(directory, prefix, "sync_interval: always");
+      case NATS_DEFAULT -> new NatsServers(directory, prefix, "");
+      case KAFKA -> new KafkaServers(directory, prefix);
     };
   }
 }

@@ -39,10 +39,11 @@ final class KafkaServers implements Servers {
   private static final Duration START_TIMEOUT = Duration.ofMinutes(2);
 
   private final PortBlock ports = PortBlock.reserve();
-  private final ServerProcesses processes = new ServerProcesses();
+  private final ServerProcesses processes;
   private final List<KafkaProducer<String, byte[]>> producers = new ArrayList<>();
 
-  KafkaServers(Path directory) throws IOException, InterruptedException {
+  KafkaServers(Path directory, List<String> prefix) throws IOException, InterruptedException {
+    processes = new ServerProcesses(prefix);
     String cluster = Uuid.randomUuid().toString();
     for (int n = 0; n < COUNT; n++) {
       Path config =
@@ -96,7 +97,7 @@ final class KafkaServers implements Servers {
 
   private static List<String> java(String... arguments) {
     List<String> command = new ArrayList<>();
-    command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
+    command.add(Programs.serverJava());
     command.addAll(
         List.of(
             "-Xms1g",

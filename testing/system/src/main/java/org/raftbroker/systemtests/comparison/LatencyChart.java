@@ -23,10 +23,20 @@ public final class LatencyChart {
   private static final int GRID_LINES = 5;
 
   private final Results results;
+  private final List<Contender> contenders;
   private final StringBuilder svg = new StringBuilder();
 
   private LatencyChart(Results results) {
     this.results = results;
+    this.contenders =
+        results.contenders().stream()
+            .filter(c -> P50.stream().allMatch(row -> results.median(c, row).isPresent()))
+            .toList();
+  }
+
+  /** Returns whether any system was measured at all rates. */
+  public static boolean canDraw(Results results) {
+    return !new LatencyChart(results).contenders.isEmpty();
   }
 
   public static String svg(Results results) {
@@ -42,12 +52,12 @@ public final class LatencyChart {
         """
             .formatted(
                 2 * PLOT_WIDTH + 3 * MARGIN,
-                LEGEND_TOP + LEGEND_STEP * results.contenders().size(),
+                LEGEND_TOP + LEGEND_STEP * contenders.size(),
                 Chart.STYLE));
     plot("p50", P50, MARGIN);
     plot("p99", P99, 2 * MARGIN + PLOT_WIDTH);
     int y = LEGEND_TOP;
-    for (Contender contender : results.contenders()) {
+    for (Contender contender : contenders) {
       line(contender, "%d,%d %d,%2$d".formatted(MARGIN, y, MARGIN + 30));
       text("start", MARGIN + 40, y + 5, contender.system + ": " + contender.acknowledged);
       y += LEGEND_STEP;
@@ -57,7 +67,7 @@ public final class LatencyChart {
 
   private void plot(String title, List<Row> rows, int left) {
     double slowest =
-        results.contenders().stream()
+        contenders.stream()
             .flatMapToDouble(contender -> Arrays.stream(millis(contender, rows)))
             .max()
             .orElseThrow();
@@ -77,7 +87,7 @@ public final class LatencyChart {
           BOTTOM + 22,
           String.format(Locale.ROOT, "%,d/s", rate.perSecond()));
     }
-    for (Contender contender : results.contenders()) {
+    for (Contender contender : contenders) {
       double[] millis = millis(contender, rows);
       line(
           contender,
@@ -109,6 +119,7 @@ public final class LatencyChart {
   private static String colour(Contender contender) {
     return switch (contender) {
       case RAFTBROKER -> "#0072b2";
+      case PRODUCTION -> "#56b4e9";
       case NATS -> "#e69f00";
       case NATS_DEFAULT -> "#009e73";
       case KAFKA -> "#cc79a7";

@@ -9,15 +9,20 @@ import java.util.UUID;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.HdrHistogram.Histogram;
 import org.HdrHistogram.Recorder;
 import org.jspecify.annotations.Nullable;
 
 /** Runs a workload once, with one thread per given publisher. */
 final class Load {
   static final String SUBJECTS = "comparison.";
+  static final int TIMEOUT_SECONDS = 120;
 
   /** Bodies are slices of random data, so that compression does not help any system. */
   private static final byte[] NOISE = new byte[1 << 20];
@@ -30,7 +35,8 @@ final class Load {
   private final Workload workload;
   private final LongAdder acknowledged = new LongAdder();
   private final LongAdder delivered = new LongAdder();
-  private final Recorder micros = new Recorder(3);
+  private final List<Recorder> microsByServer =
+      Stream.generate(() -> new Recorder(3)).limit(Servers.COUNT).toList();
   private final AtomicReference<@Nullable Throwable> failure = new AtomicReference<>();
   private volatile boolean stopped;
 
@@ -51,6 +57,7 @@ final class Load {
     for (int i = 0; i < workload.subscribers(); i++) {
       subscribers.add(servers.subscribe(i % Servers.COUNT, SUBJECTS + 0, delivered::increment));
     }
+    int leader = servers.leader().orElse(0);
     List<Thread> threads = new ArrayList<>();
     for (Servers.Publishing mode : ways) {
       int first = threads.size();
@@ -59,14 +66,14 @@ final class Load {
       threads.add(thread);
     }
     Thread.sleep(before.toMillis());
-    Sample sample = count(measured);
+    Sample sample = count(measured, leader);
     stopped = true;
     for (Thread thread : threads) {
       thread.join();
     }
     // Collect the latencies last, because the messages that were in flight at the end may be the
     // slowest.
-    sample.micros().add(micros.getIntervalHistogram());
+    sample = sample.plus(new Sample(0, 0, 0, takeLatencies(leader), 0, 0));
     subscribers.forEach(Servers.Subscriber::close);
     if (failure.get() != null) {
       throw new IllegalStateException(workload + ": a message failed", failure.get());
@@ -74,8 +81,8 @@ final class Load {
     return sample;
   }
 
-  private Sample count(Duration measured) throws InterruptedException {
-    var unused = micros.getIntervalHistogram();
+  private Sample count(Duration measured, int leader) throws InterruptedException {
+    microsByServer.forEach(Recorder::reset);
     long start = System.nanoTime();
     long acknowledgedBefore = acknowledged.sum();
     long deliveredBefore = delivered.sum();
@@ -85,9 +92,15 @@ final class Load {
         (System.nanoTime() - start) / 1e9,
         acknowledged.sum() - acknowledgedBefore,
         delivered.sum() - deliveredBefore,
-        micros.getIntervalHistogram(),
+        takeLatencies(leader),
         cpuSeconds() - cpuBefore,
         servers.pids().stream().mapToLong(ProcessStat::residentBytes).max().orElseThrow());
+  }
+
+  private List<Histogram> takeLatencies(int leader) {
+    return IntStream.range(leader, leader + Servers.COUNT)
+        .mapToObj(n -> microsByServer.get(n % Servers.COUNT).getIntervalHistogram())
+        .toList();
   }
 
   private double cpuSeconds() {
@@ -99,18 +112,30 @@ final class Load {
     long startNanos = System.nanoTime();
     try {
       for (long n = first; !stopped; n++) {
-        free.acquire();
-        int from = (int) (n * workload.bodyBytes() % NOISE.length);
-        byte[] body = Arrays.copyOfRange(NOISE, from, from + workload.bodyBytes());
+        acquire(free, 1);
+        byte[] body = body(n, workload.bodyBytes());
+        Recorder micros = microsByServer.get((int) (n % Servers.COUNT));
         String key = workload.hasRandomKeys() ? randomKey() : "";
         long dueNanos = awaitDue(startNanos, n);
         var unused =
             mode.publish(SUBJECTS + n % workload.subjects(), body, key)
-                .whenComplete((response, failed) -> responded(free, dueNanos, failed));
+                .whenComplete((response, failed) -> responded(free, micros, dueNanos, failed));
       }
-      free.acquire(workload.outstanding()); // drain before the next workload
+      acquire(free, workload.outstanding()); // drain before the next workload
     } catch (Exception e) {
       failed(e);
+    }
+  }
+
+  static byte[] body(long message, int bytes) {
+    int from = (int) (message * bytes % NOISE.length);
+    return Arrays.copyOfRange(NOISE, from, from + bytes);
+  }
+
+  private static void acquire(Semaphore free, int permits)
+      throws InterruptedException, TimeoutException {
+    if (!free.tryAcquire(permits, TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
+      throw new TimeoutException("no response within " + TIMEOUT_SECONDS + " s");
     }
   }
 
@@ -135,7 +160,8 @@ final class Load {
     return dueNanos;
   }
 
-  private void responded(Semaphore free, long dueNanos, @Nullable Throwable failed) {
+  private void responded(
+      Semaphore free, Recorder micros, long dueNanos, @Nullable Throwable failed) {
     if (failed == null) {
       acknowledged.increment();
       micros.recordValue(TimeUnit.NANOSECONDS.toMicros(System.nanoTime() - dueNanos));

@@ -12,6 +12,7 @@ import io.nats.client.api.ConsumerConfiguration;
 import io.nats.client.api.DeliverPolicy;
 import io.nats.client.api.StreamConfiguration;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -20,20 +21,23 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.awaitility.Awaitility;
 import org.raftbroker.localservers.PortBlock;
 
 /** NATS with one file-based stream for all subjects, replicated to each server. */
-final class NatsServers implements Servers {
+final class NatsServers implements ConsumerServers {
+  private static final String STREAM = "comparison";
   private static final String VERSION = "2.15.3";
   private static final Path DIRECTORY = Programs.path("target/nats-" + VERSION);
   private static final Path PROGRAM = DIRECTORY.resolve("nats-server");
   private static final Duration START_TIMEOUT = Duration.ofMinutes(1);
 
   private final PortBlock ports = PortBlock.reserve();
-  private final ServerProcesses processes = new ServerProcesses();
+  private final ServerProcesses processes;
   private final List<Connection> connections = new ArrayList<>();
 
   /**
@@ -42,7 +46,8 @@ final class NatsServers implements Servers {
    * @param jetStreamSettings the contents of the {@code jetstream} section of the configuration
    *     file
    */
-  NatsServers(Path directory, String jetStreamSettings) throws IOException {
+  NatsServers(Path directory, List<String> prefix, String jetStreamSettings) throws IOException {
+    processes = new ServerProcesses(prefix);
     String routes =
         IntStream.range(0, COUNT)
             .mapToObj(n -> "nats://127.0.0.1:" + routePort(n))
@@ -120,7 +125,7 @@ final class NatsServers implements Servers {
       throws IOException, JetStreamApiException {
     StreamConfiguration stream =
         StreamConfiguration.builder()
-            .name("comparison")
+            .name(STREAM)
             .subjects(Load.SUBJECTS + ">")
             .replicas(COUNT)
             .build();
@@ -167,6 +172,48 @@ final class NatsServers implements Servers {
   @Override
   public Subscriber subscribe(int server, String subject, Runnable onMessage)
       throws IOException, InterruptedException, JetStreamApiException {
+    return read(server, subject, DeliverPolicy.New, onMessage);
+  }
+
+  @Override
+  public Subscriber replay(int server, String subjects, Runnable onMessage)
+      throws IOException, InterruptedException, JetStreamApiException {
+    return read(server, subjects, DeliverPolicy.All, onMessage);
+  }
+
+  @Override
+  public OptionalInt leader() throws IOException, JetStreamApiException {
+    String name =
+        connections.get(0).jetStreamManagement().getStreamInfo(STREAM).getClusterInfo().getLeader();
+    return IntStream.range(0, COUNT).filter(n -> ("n" + n).equals(name)).findAny();
+  }
+
+  @Override
+  public void startWorkers(String subjects, Consumer<ByteBuffer> handler)
+      throws IOException, InterruptedException, JetStreamApiException {
+    // By default, a durable consumer has the stream's replicas and explicit acknowledgements.
+    ConsumerConfiguration queue =
+        ConsumerConfiguration.builder()
+            .durable("workers")
+            .filterSubject(subjects)
+            .deliverPolicy(DeliverPolicy.New)
+            .maxAckPending(MAX_UNACKNOWLEDGED)
+            .build();
+    for (int server = 0; server < COUNT; server++) {
+      var unused =
+          connect(url(server))
+              .getStreamContext(STREAM)
+              .createOrUpdateConsumer(queue)
+              .consume(
+                  job -> {
+                    handler.accept(ByteBuffer.wrap(job.getData()));
+                    job.ack();
+                  });
+    }
+  }
+
+  private Subscriber read(int server, String subject, DeliverPolicy start, Runnable onMessage)
+      throws IOException, InterruptedException, JetStreamApiException {
     Connection connection = connect(url(server));
     Dispatcher dispatcher = connection.createDispatcher();
     dispatcher.setPendingLimits(-1, -1); // by default, a slow consumer drops messages
@@ -180,8 +227,7 @@ final class NatsServers implements Servers {
                 false,
                 PushSubscribeOptions.builder()
                     .ordered(true)
-                    .configuration(
-                        ConsumerConfiguration.builder().deliverPolicy(DeliverPolicy.New).build())
+                    .configuration(ConsumerConfiguration.builder().deliverPolicy(start).build())
                     .build());
     return () -> close(connection);
   }

@@ -17,6 +17,12 @@ final class Programs {
 
   private Programs() {}
 
+  /** Returns the Java that {@code bin/broker-server} uses. */
+  static String serverJava() {
+    String home = System.getenv().getOrDefault("JAVA_HOME", "");
+    return home.isEmpty() ? "java" : home + "/bin/java";
+  }
+
   static Path path(String inSystemTests) {
     return SYSTEM_TESTS.resolve(inSystemTests);
   }

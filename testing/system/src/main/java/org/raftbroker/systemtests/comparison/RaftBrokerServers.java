@@ -3,45 +3,93 @@ package org.raftbroker.systemtests.comparison;
 import com.google.protobuf.UnsafeByteOperations;
 import io.grpc.Status;
 import io.grpc.stub.StreamObserver;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.client.BrokerClientException;
 import org.raftbroker.client.Publisher;
 import org.raftbroker.client.StartAt;
 import org.raftbroker.client.Subscription;
+import org.raftbroker.client.WorkerOptions;
 import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.PublishResponse;
+import org.raftbroker.proto.admin.GroupSettings;
+import org.raftbroker.systemtests.Command;
+import org.raftbroker.systemtests.cluster.ClientAccess;
 import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.LocalCluster;
+import org.raftbroker.systemtests.cluster.NodeClient;
+import org.raftbroker.systemtests.cluster.ServerProgram;
+import org.raftbroker.systemtests.runner.Deployment;
 
-/** Three RaftBroker nodes with default settings. */
-final class RaftBrokerServers implements Servers {
+/** Three RaftBroker nodes, on the Java version and with the AOT cache of the container image. */
+final class RaftBrokerServers implements ConsumerServers {
   private static final int DEFAULT_SHARDS = 1;
+  private static final int SHIPPED_JAVA = 25;
 
   private final LocalCluster cluster;
+  private final ClientAccess access;
+  private final Runnable stop;
+  private final List<NodeClient> plainClients;
 
   /** Each client initially connects to a different server. */
   private final List<BrokerClient> clients;
 
-  RaftBrokerServers(Path directory) {
-    cluster = LocalCluster.start(new ClusterSpec(COUNT, DEFAULT_SHARDS, ""), directory, directory);
+  private final List<BrokerClient> workers = new ArrayList<>();
+
+  private RaftBrokerServers(LocalCluster cluster, ClientAccess access, Runnable stop) {
+    this.cluster = cluster;
+    this.access = access;
+    this.stop = stop;
     clients = IntStream.range(0, COUNT).mapToObj(this::connect).toList();
+    plainClients = IntStream.rangeClosed(1, COUNT).mapToObj(access::connectTo).toList();
+  }
+
+  /** Creates the AOT cache if necessary, and returns the missing prerequisite, if any. */
+  static Optional<String> prepare() {
+    if (!Command.run(List.of(Programs.serverJava(), "-version"))
+        .contains("version \"" + SHIPPED_JAVA)) {
+      return Optional.of("Java " + SHIPPED_JAVA + " in JAVA_HOME");
+    }
+    Command.run(List.of(ServerProgram.launcher().resolveSibling("archive-classes").toString()));
+    return Optional.empty();
+  }
+
+  static Servers embedded(Path directory, List<String> prefix) {
+    LocalCluster cluster =
+        LocalCluster.start(
+            new ClusterSpec(COUNT, DEFAULT_SHARDS, ""),
+            directory,
+            directory,
+            place -> place.withCommandPrefix(prefix));
+    List<String> addresses =
+        IntStream.rangeClosed(1, COUNT)
+            .mapToObj(n -> "127.0.0.1:" + cluster.node(n).place().grpcPort())
+            .toList();
+    return new RaftBrokerServers(cluster, new ClientAccess(addresses, null), cluster::close);
+  }
+
+  static Servers production(Path directory, List<String> prefix) throws Exception {
+    Deployment deployment = new Deployment(directory, prefix);
+    return new RaftBrokerServers(deployment.cluster(), deployment.access(), deployment::close);
   }
 
   private BrokerClient connect(int server) {
-    List<String> addresses = new ArrayList<>();
-    for (int n = 1; n <= COUNT; n++) {
-      addresses.add("127.0.0.1:" + cluster.node(n).place().grpcPort());
-    }
-    Collections.rotate(addresses, -server);
-    return BrokerClient.connect(addresses.toArray(String[]::new));
+    return access.rotated(-server).connect();
+  }
+
+  @Override
+  public OptionalInt leader() {
+    return OptionalInt.of(cluster.leaderOf(0) - 1);
   }
 
   @Override
@@ -70,7 +118,7 @@ final class RaftBrokerServers implements Servers {
   /** Uses plain gRPC, because the Java client would switch to the leader. */
   @Override
   public Publishing pinnedPublisher(int server) {
-    BrokerGrpc.BrokerStub stub = BrokerGrpc.newStub(cluster.client(server + 1).channel());
+    BrokerGrpc.BrokerStub stub = BrokerGrpc.newStub(plainClients.get(server).channel());
     return (subject, body, key) -> {
       Response reply = new Response(new CompletableFuture<>());
       stub.publish(request(subject, body, key), reply);
@@ -105,8 +153,40 @@ final class RaftBrokerServers implements Servers {
   @Override
   public Subscriber subscribe(int server, String subject, Runnable onMessage)
       throws InterruptedException {
+    return startReader(server, subject, StartAt.newMessages(), onMessage);
+  }
+
+  @Override
+  public Subscriber replay(int server, String subjects, Runnable onMessage)
+      throws InterruptedException {
+    return startReader(server, subjects, StartAt.earliest(), onMessage);
+  }
+
+  @Override
+  public void startWorkers(String subjects, Consumer<ByteBuffer> handler)
+      throws InterruptedException {
+    String group = "workers";
+    clients
+        .get(0)
+        .groups()
+        .create(group, GroupSettings.newBuilder().addSubjects(subjects).setUnordered(true).build())
+        .join();
+    for (int server = 0; server < COUNT; server++) {
+      BrokerClient client = connect(server);
+      workers.add(client);
+      var unused =
+          client.consume(
+              WorkerOptions.of(group)
+                  .withConcurrency(MAX_UNACKNOWLEDGED / COUNT)
+                  .withoutShutdownHook(),
+              job -> handler.accept(job.message().getBody().asReadOnlyByteBuffer()));
+    }
+  }
+
+  private Subscriber startReader(int server, String subject, StartAt start, Runnable onMessage)
+      throws InterruptedException {
     BrokerClient client = connect(server);
-    Subscription subscription = client.subscribe(subject, StartAt.newMessages());
+    Subscription subscription = client.subscribe(subject, start);
     Thread reader = new Thread(() -> read(subscription, onMessage));
     reader.start();
     return () -> {
@@ -134,6 +214,8 @@ final class RaftBrokerServers implements Servers {
   @Override
   public void close() {
     clients.forEach(BrokerClient::close);
-    cluster.close();
+    workers.forEach(BrokerClient::close);
+    plainClients.forEach(NodeClient::close);
+    stop.run();
   }
 }

@@ -6,8 +6,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.OptionalDouble;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** The benchmark results of all rounds. */
@@ -27,6 +31,31 @@ public record Results(List<Turn> turns) {
   public void write(Path file) throws IOException {
     Gson gson = new Gson();
     Files.write(file, turns.stream().map(gson::toJson).toList());
+  }
+
+  /** Splits the results, because figures of different profiles must not be combined. */
+  public Map<Profile, Results> byProfile() {
+    return turns.stream()
+        .collect(
+            Collectors.groupingBy(
+                Turn::profile,
+                TreeMap::new,
+                Collectors.collectingAndThen(Collectors.toList(), Results::new)));
+  }
+
+  /** Returns how often a system's rows were measured: a number, or a range if they differ. */
+  String rounds(Contender contender) {
+    var counts =
+        Arrays.stream(Row.values())
+            .mapToLong(
+                row ->
+                    of(contender).stream().filter(turn -> turn.figures().containsKey(row)).count())
+            .filter(count -> count > 0)
+            .boxed()
+            .collect(Collectors.toCollection(TreeSet::new));
+    return counts.isEmpty()
+        ? "0"
+        : counts.first() + (counts.size() == 1 ? "" : " to " + counts.last());
   }
 
   List<Contender> contenders() {

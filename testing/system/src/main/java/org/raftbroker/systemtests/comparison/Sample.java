@@ -1,11 +1,14 @@
 package org.raftbroker.systemtests.comparison;
 
+import java.util.List;
+import java.util.stream.IntStream;
 import org.HdrHistogram.Histogram;
 
 /**
  * The result of one workload.
  *
- * @param micros latencies from the scheduled send time to the acknowledgement
+ * @param micros latencies from the scheduled send time to the acknowledgement. With {@link
+ *     Workload.Mode#ALL_SERVERS}, each histogram belongs to one server, and the leader's is first
  * @param cpuSeconds CPU time of all servers
  * @param residentBytes highest resident memory of any server at the end
  */
@@ -13,13 +16,15 @@ record Sample(
     double seconds,
     long acknowledged,
     long delivered,
-    Histogram micros,
+    List<Histogram> micros,
     double cpuSeconds,
     long residentBytes) {
 
   Sample plus(Sample other) {
-    Histogram both = micros.copy();
-    both.add(other.micros);
+    List<Histogram> both =
+        IntStream.range(0, micros.size())
+            .mapToObj(n -> sum(List.of(micros.get(n), other.micros.get(n))))
+            .toList();
     return new Sample(
         seconds + other.seconds,
         acknowledged + other.acknowledged,
@@ -30,7 +35,21 @@ record Sample(
   }
 
   double millis(double percentile) {
-    return micros.getValueAtPercentile(percentile) / 1e3;
+    return sum(micros).getValueAtPercentile(percentile) / 1e3;
+  }
+
+  double leaderMedianMillis() {
+    return micros.get(0).getValueAtPercentile(50) / 1e3;
+  }
+
+  double followerMedianMillis() {
+    return sum(micros.subList(1, micros.size())).getValueAtPercentile(50) / 1e3;
+  }
+
+  private static Histogram sum(List<Histogram> parts) {
+    Histogram sum = new Histogram(3);
+    parts.forEach(sum::add);
+    return sum;
   }
 
   double acknowledgedPerSecond() {

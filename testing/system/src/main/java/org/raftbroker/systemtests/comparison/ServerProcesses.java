@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.Stream;
 
 /** Processes that are killed when this object is closed, or when this JVM exits. */
 final class ServerProcesses implements AutoCloseable {
@@ -11,13 +12,16 @@ final class ServerProcesses implements AutoCloseable {
   private final List<Process> processes = new CopyOnWriteArrayList<>();
   private final Thread endWithThisJvm = new Thread(this::kill);
 
-  ServerProcesses() {
+  private final List<String> prefix;
+
+  ServerProcesses(List<String> prefix) {
+    this.prefix = prefix;
     Runtime.getRuntime().addShutdownHook(endWithThisJvm);
   }
 
   void start(Path log, List<String> command) throws IOException {
     processes.add(
-        new ProcessBuilder(command)
+        new ProcessBuilder(Stream.concat(prefix.stream(), command.stream()).toList())
             .redirectErrorStream(true)
             .redirectOutput(ProcessBuilder.Redirect.appendTo(log.toFile()))
             .start());

@@ -1,6 +1,7 @@
 package org.raftbroker.systemtests.comparison;
 
 import java.util.List;
+import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -37,6 +38,14 @@ interface Servers extends AutoCloseable {
   /** Returns a publisher pinned to one server, even a follower. Closed with the servers. */
   default Publishing pinnedPublisher(int server) throws Exception {
     return caller(server);
+  }
+
+  /**
+   * Returns the leader; empty if {@link #pinnedPublisher} cannot choose between leader and
+   * follower.
+   */
+  default OptionalInt leader() throws Exception {
+    return OptionalInt.empty();
   }
 
   /** Returns whether the system supports client-supplied idempotency keys. */

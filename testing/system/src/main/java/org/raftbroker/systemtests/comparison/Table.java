@@ -23,7 +23,14 @@ public final class Table {
     return page.substring(0, begin + BEGIN.length()) + "\n" + table + "\n" + page.substring(end);
   }
 
+  /** Returns one table per profile. */
   public static String markdown(Results results) {
+    return results.byProfile().entrySet().stream()
+        .map(each -> each.getKey().description + "\n\n" + table(each.getValue()))
+        .collect(Collectors.joining("\n"));
+  }
+
+  private static String table(Results results) {
     List<Contender> contenders = results.contenders();
     StringBuilder text = new StringBuilder();
     line(
@@ -36,6 +43,9 @@ public final class Table {
     line(text, "settings", contenders, c -> c.settings, "");
     line(text, "an acknowledged message is", contenders, c -> c.acknowledged, "");
     for (Row row : Row.values()) {
+      if (contenders.stream().allMatch(c -> results.median(c, row).isEmpty())) {
+        continue;
+      }
       var ratio = results.ratio(row);
       line(
           text,
@@ -44,7 +54,7 @@ public final class Table {
           c -> results.median(c, row).stream().mapToObj(row::show).findAny().orElse(""),
           ratio.isPresent() ? ratio(ratio.getAsDouble()) : "");
     }
-    line(text, "rounds", contenders, c -> Integer.toString(results.of(c).size()), "");
+    line(text, "rounds", contenders, results::rounds, "");
     return text.append('\n').append(conditions(results)).toString();
   }
 
@@ -59,12 +69,13 @@ public final class Table {
         Arrays.stream(Contender.values())
             .filter(contender -> !results.contenders().contains(contender))
             .map(contender -> contender.system + " with " + contender.settings)
-            .collect(Collectors.joining(", "));
+            .collect(Collectors.joining("; "));
     return String.format(
         Locale.ROOT,
         """
         Medians of all rounds, %s. Three servers and the load shared %d CPUs and %d GiB of memory; 4 KiB were durable in %.2f ms (median).
-        After %d s of warm-up, each fixed rate was measured for %d s, and each other row for %d s. The last column says how many times as good
+        After %d s of warm-up, each fixed rate was measured for %d s, synchronous publishers and work queues for %d s, writes with
+        2 GiB for %d s, and peak rates for %d s. Replays read %,d messages. The last column says how many times as good
         RaftBroker is: **below 1 it loses**.%s
         """,
         results.turns().stream()
@@ -77,7 +88,10 @@ public final class Table {
         Results.median(results.turns().stream().mapToDouble(Turn::fsyncMillis).toArray()),
         2 * Schedule.WARM_UP_UNITS * last.seconds(),
         Schedule.STEADY_UNITS * last.seconds(),
+        Schedule.MEDIUM_UNITS * last.seconds(),
+        Schedule.WRITES_UNITS * last.seconds(),
         last.seconds(),
+        Schedule.BACKLOG_PER_SECOND * last.seconds(),
         missing.isEmpty() ? "" : " Not measured: " + missing + ".");
   }
 

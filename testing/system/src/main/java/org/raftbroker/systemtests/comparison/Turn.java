@@ -6,8 +6,11 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.LocalDate;
 import java.time.ZoneOffset;
+import java.util.ArrayList;
 import java.util.EnumMap;
+import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.raftbroker.bench.FsyncProbe;
 import org.raftbroker.systemtests.cluster.DirectoryTree;
 
@@ -21,6 +24,7 @@ import org.raftbroker.systemtests.cluster.DirectoryTree;
  */
 public record Turn(
     Contender contender,
+    Profile profile,
     String version,
     String date,
     int processors,
@@ -29,20 +33,35 @@ public record Turn(
     long seconds,
     Map<Row, Double> figures) {
 
-  static Turn take(Contender contender, Path directory, Duration measured) throws Exception {
+  /** What a turn measures. */
+  public record Spec(Contender contender, Profile profile, Set<Suite> suites, int seconds) {}
+
+  static Turn take(Spec spec, Path directory) throws Exception {
     double fsyncMillis = FsyncProbe.medianMillis(directory);
-    String version;
+    Duration measured = Duration.ofSeconds(spec.seconds);
+    String version = "";
     Map<Row, Double> figures = new EnumMap<>(Row.class);
-    try (Servers servers = startEmpty(contender, directory)) {
-      version = servers.version();
-      figures.putAll(new Schedule(servers, measured).measureWarm(directory));
+    if (!spec.suites.equals(Set.of(Suite.WRITES))) {
+      try (Servers servers = startEmpty(spec, directory, "768MiB")) {
+        version = servers.version();
+        figures.putAll(new Schedule(servers, measured).measureWarm(directory, spec.suites));
+      }
     }
-    // Measure the cold start last, so that the load generator is already JIT-compiled.
-    try (Servers servers = startEmpty(contender, directory)) {
-      figures.putAll(new Schedule(servers, measured).measureCold());
+    // Measure the cold start afterwards, so that the load generator is already JIT-compiled.
+    if (spec.suites.contains(Suite.COLD)) {
+      try (Servers servers = startEmpty(spec, directory, "768MiB")) {
+        figures.putAll(new Schedule(servers, measured).measureCold());
+      }
+    }
+    if (spec.suites.contains(Suite.WRITES)) {
+      try (Servers servers = startEmpty(spec, directory, "2GiB")) {
+        version = servers.version();
+        figures.putAll(new Schedule(servers, measured).measureWrites(directory));
+      }
     }
     return new Turn(
-        contender,
+        spec.contender,
+        spec.profile,
         version,
         LocalDate.now(ZoneOffset.UTC).toString(),
         Runtime.getRuntime().availableProcessors(),
@@ -52,9 +71,11 @@ public record Turn(
         figures);
   }
 
-  private static Servers startEmpty(Contender contender, Path directory) throws Exception {
+  private static Servers startEmpty(Spec spec, Path directory, String memory) throws Exception {
     DirectoryTree.delete(directory);
-    return contender.start(Files.createDirectory(directory));
+    List<String> prefix = new ArrayList<>(spec.profile.serverPrefix());
+    prefix.addAll(List.of("env", "BROKER_MEMORY=" + memory));
+    return spec.contender.start(Files.createDirectory(directory), prefix);
   }
 
   private static long totalMemoryGib() {

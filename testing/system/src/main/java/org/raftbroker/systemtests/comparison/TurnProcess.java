@@ -2,15 +2,17 @@ package org.raftbroker.systemtests.comparison;
 
 import com.google.gson.Gson;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import org.raftbroker.systemtests.cluster.DirectoryTree;
 
 /** Runs a {@link Turn} in its own JVM, so that the load generator always starts cold. */
 public final class TurnProcess {
+  private static final String RESULT = "turn.json";
+
   private TurnProcess() {}
 
   /**
@@ -19,23 +21,21 @@ public final class TurnProcess {
    *
    * @return the results, or empty on failure, in which case the process has printed the reason
    */
-  public static Optional<Turn> run(Contender contender, Duration measured)
-      throws IOException, InterruptedException {
+  public static Optional<Turn> run(Turn.Spec spec) throws IOException, InterruptedException {
     // Avoid the system temp directory, which may be in memory, where fsync is free.
     Path directory = Files.createTempDirectory(Programs.path("target"), "compare-");
-    Process process =
-        new ProcessBuilder(
-                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                "-Xmx1500m",
-                "-Djava.util.logging.config.file=/dev/null",
-                "-cp",
-                System.getProperty("java.class.path"),
-                TurnProcess.class.getName(),
-                contender.id,
-                directory.toString(),
-                measured.toString())
-            .redirectError(ProcessBuilder.Redirect.INHERIT)
-            .start();
+    List<String> command = new ArrayList<>(spec.profile().loadPrefix());
+    command.addAll(
+        List.of(
+            Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+            "-Xmx1500m",
+            "-Djava.util.logging.config.file=/dev/null",
+            "-cp",
+            System.getProperty("java.class.path"),
+            TurnProcess.class.getName(),
+            new Gson().toJson(spec),
+            directory.toString()));
+    Process process = new ProcessBuilder(command).inheritIO().start();
     Thread onInterrupt =
         new Thread(
             () -> {
@@ -44,18 +44,18 @@ public final class TurnProcess {
               DirectoryTree.delete(directory);
             });
     Runtime.getRuntime().addShutdownHook(onInterrupt);
-    String response = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
     int status = process.waitFor();
     Runtime.getRuntime().removeShutdownHook(onInterrupt);
     if (status != 0) {
-      System.err.println(contender.id + " failed; its logs are kept in " + directory);
+      System.err.println(spec.contender().id + " failed; its logs are kept in " + directory);
       return Optional.empty();
     }
+    String response = Files.readString(directory.resolve(RESULT));
     DirectoryTree.delete(directory);
     return Optional.of(new Gson().fromJson(response, Turn.class));
   }
 
-  /** Runs the measurement and prints its results as JSON. */
+  /** Runs the measurement and saves its results as JSON. */
   public static void main(String[] args) throws Exception {
     // Without this handler, a crashed reader thread would only appear to be slow.
     Thread.setDefaultUncaughtExceptionHandler(
@@ -63,7 +63,7 @@ public final class TurnProcess {
           failure.printStackTrace();
           System.exit(1);
         });
-    Turn turn = Turn.take(Contender.of(args[0]), Path.of(args[1]), Duration.parse(args[2]));
-    System.out.println(new Gson().toJson(turn));
+    Turn turn = Turn.take(new Gson().fromJson(args[0], Turn.Spec.class), Path.of(args[1]));
+    Files.writeString(Path.of(args[1], RESULT), new Gson().toJson(turn));
   }
 }

@@ -64,7 +64,7 @@ final class Brokers {
 
   private NodePlace onOrdinaryDisk(NodePlace place) {
     if (testbed.plan.leakChart == null) {
-      return place;
+      return place.withCommandPrefix(testbed.plan.commandPrefix);
     }
     LoopDisk disk = LoopDisk.mountAt(place.dataDirectory(), SMALL_DISK_MIB);
     testbed.<AutoCloseable>own(disk::unmount);

@@ -115,6 +115,9 @@ final class Plan {
       description = "Initial shard count. Default: 3.")
   int shards = 3;
 
+  /** Prepended to the command line of brokers that have ordinary disks. */
+  List<String> commandPrefix = List.of();
+
   @Option(
       names = "--settings",
       paramLabel = "YAML",

@@ -43,7 +43,33 @@ class ResultsTest {
         .contains("| 100/s, p50 | 20.0 ms | 40.0 ms | 2.00 |\n")
         .contains("| rounds | 3 | 1 |  |\n")
         .contains(
-            "Not measured: NATS JetStream with default settings, Kafka with default settings.");
+            "Not measured: NATS JetStream with default settings; Kafka with default settings;");
+  }
+
+  @Test
+  void keepsProfilesApartAndCountsRoundsPerRow() {
+    Results results =
+        new Results(
+            List.of(
+                turn(Contender.NATS, 40),
+                inCloud(Row.CALLERS, 2),
+                inCloud(Row.CALLERS, 4),
+                inCloud(Row.QUEUE_JOBS, 9)));
+
+    assertThat(Table.markdown(results))
+        .containsSubsequence(
+            "**Cloud",
+            "24 subjects | 3/s",
+            "| rounds | 1 to 2 |",
+            "**Local",
+            "24 subjects | 40/s",
+            "| rounds | 1 |")
+        .containsOnlyOnce(Row.MEMORY.title);
+  }
+
+  private static Turn inCloud(Row row, double figure) {
+    return new Turn(
+        Contender.NATS, Profile.CLOUD, "1.0", "2026-12-18", 2, 24, 2.25, 10, Map.of(row, figure));
   }
 
   @Test
@@ -68,7 +94,7 @@ class ResultsTest {
     String chart = Chart.svg(TWO_SYSTEMS);
 
     assertThat(chart)
-        .contains("<rect class=\"worse\" x=\"450.0\" y=\"340\" width=\"170.0\"")
+        .contains("<rect class=\"worse\" x=\"450.0\" y=\"430\" width=\"170.0\"")
         .contains("<rect class=\"better\" x=\"620.0\" y=\"70\" width=\"170.0\"");
   }
 
@@ -110,6 +136,6 @@ class ResultsTest {
   private static Turn turn(Contender contender, double figure) {
     Map<Row, Double> figures = new EnumMap<>(Row.class);
     Arrays.stream(Row.values()).forEach(row -> figures.put(row, figure));
-    return new Turn(contender, "1.0", "2026-12-18", 2, 24, 0.25, 10, figures);
+    return new Turn(contender, Profile.LOCAL, "1.0", "2026-12-18", 2, 24, 0.25, 10, figures);
   }
 }
