@@ -3,6 +3,7 @@ package org.raftbroker.raft;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Deque;
 import java.util.HashSet;
 import java.util.Iterator;
@@ -11,6 +12,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.command.Command;
@@ -21,7 +23,9 @@ import org.raftbroker.storage.Outcome;
 /**
  * The leader side of group commit, which combines local and forwarded submissions into log entries.
  * The cost of an entry is dominated by thread hand-offs rather than bytes. The next entry therefore
- * accumulates while the previous entry is in flight, and is proposed earlier only if it is full.
+ * accumulates while the previous entry is in flight, and is proposed earlier only if it is full. If
+ * synchronous publishers use several nodes, the entry {@linkplain Linger lingers} until they are
+ * back.
  *
  * <p>Every entry passes through this class, which guarantees that a committed entry can be applied.
  * It fills entries up to the {@link ApplyCost} budget, based on the groups that the leader has
@@ -58,12 +62,14 @@ final class EntryQueue {
 
   // All guarded by "this".
   private final Deque<Waiting> waiting = new ArrayDeque<>();
+  private final Linger linger;
   private long waitingBytes;
   private int inFlight;
   private boolean pausesHighFanOut;
 
   EntryQueue(int shard, ReplicatedLog log, ReplicatedShard.Context shared, ApplyCost cost) {
     this.cost = cost;
+    this.linger = new Linger(shared.timer(), this::proposeWaiting);
     this.shard = shard;
     this.log = log;
     this.shared = shared;
@@ -116,7 +122,8 @@ final class EntryQueue {
   private List<Proposed> proposeReady() {
     List<Proposed> proposed = new ArrayList<>(1);
     while (!waiting.isEmpty()
-        && (inFlight == 0 || (waitingBytes >= maxEntryBytes && inFlight < MAX_FULL_IN_FLIGHT))) {
+        && ((inFlight == 0 && !linger.shouldLinger(messages(waiting), waitingBytes))
+            || (waitingBytes >= maxEntryBytes && inFlight < MAX_FULL_IN_FLIGHT))) {
       boolean wasPaused = pausesHighFanOut;
       List<Waiting> entry = takeEntry();
       if (entry.isEmpty()) {
@@ -199,6 +206,15 @@ final class EntryQueue {
       Proposed done, @Nullable List<Outcome> outcomes, @Nullable Throwable failure) {
     synchronized (this) {
       inFlight--;
+      // A single node's publishers have already lingered on that node.
+      boolean spansNodes =
+          Stream.concat(done.entry.stream(), waiting.stream())
+                  .filter(one -> one.messages() > 0)
+                  .mapToLong(one -> one.submission.origin())
+                  .distinct()
+                  .count()
+              > 1;
+      linger.responded(spansNodes ? messages(done.entry) : 0, messages(waiting), done.startNanos);
     }
     if (done.startsPause) {
       long nanos = Math.min(shared.timer().nanoTime() - done.startNanos, MAX_PAUSE_NANOS);
@@ -222,6 +238,14 @@ final class EntryQueue {
     proposeWaiting();
   }
 
+  private static int messages(Collection<Waiting> submissions) {
+    int messages = 0;
+    for (Waiting one : submissions) {
+      messages += one.messages();
+    }
+    return messages;
+  }
+
   private void endPause() {
     synchronized (this) {
       pausesHighFanOut = false;
@@ -230,17 +254,16 @@ final class EntryQueue {
   }
 
   private void observe(Proposed done) {
-    int messages = 0;
-    int bytes = 0;
-    for (Waiting one : done.entry) {
-      messages += one.submission.command().messageCount();
-      bytes += one.bytes;
-    }
+    int bytes = done.entry.stream().mapToInt(Waiting::bytes).sum();
     long nanos = shared.timer().nanoTime() - done.startNanos;
-    shared.observer().onCommitted(shard, messages, bytes, nanos);
+    shared.observer().onCommitted(shard, messages(done.entry), bytes, nanos);
   }
 
-  private record Waiting(Submission submission, int bytes, CompletableFuture<Outcome> outcome) {}
+  private record Waiting(Submission submission, int bytes, CompletableFuture<Outcome> outcome) {
+    int messages() {
+      return submission.command().messageCount();
+    }
+  }
 
   private record Proposed(
       List<Waiting> entry,

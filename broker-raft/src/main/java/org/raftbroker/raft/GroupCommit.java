@@ -28,8 +28,10 @@ import org.raftbroker.time.Scheduler;
 
 /**
  * Batches this node's requests for one shard into submissions, and retries each submission at the
- * leader until it has been applied exactly once. The next submission accumulates while the previous
- * submission is in flight; an idle shard sends immediately.
+ * leader until it has been applied exactly once. On the leader, the next submission accumulates
+ * while the previous submission is in flight. Other nodes pipeline a few submissions, because a
+ * submission that waited for the previous response would just miss the next log entry. An idle
+ * shard sends immediately.
  *
  * <p>Retries are safe because a submission is identified by its origin (a producer session ID) and
  * sequence number, and the shard applies each submission once and in order. A submission's outcome
@@ -46,14 +48,19 @@ import org.raftbroker.time.Scheduler;
  * because completions run callbacks.
  */
 final class GroupCommit {
-  /** Maximum number of full submissions in flight: half of the shard's deduplication window. */
-  private static final int MAX_FULL_IN_FLIGHT = OriginState.WINDOW / 2;
+  /** Maximum number of submissions in flight: half of the shard's deduplication window. */
+  private static final int MAX_IN_FLIGHT = OriginState.WINDOW / 2;
 
   /**
    * The idle time after which this node starts a new producer session (origin). It is well below
    * the one hour after which the shard expires idle sessions.
    */
   private static final long ORIGIN_IDLE_NANOS = TimeUnit.MINUTES.toNanos(10);
+
+  /**
+   * Minimum interval between pipelined submissions. Below it, they cost more time than they save.
+   */
+  private static final long MIN_SPACING_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
 
   private static final long FIRST_RETRY_MILLIS = 5;
   private static final long MAX_RETRY_MILLIS = 100;
@@ -76,6 +83,7 @@ final class GroupCommit {
   private long nextSequence = 1;
   private long lastSentNanos;
   private long retryMillis = FIRST_RETRY_MILLIS;
+  private long roundTripNanos; // a moving average
   private boolean retrying;
   private boolean ticking;
   private boolean closed;
@@ -321,7 +329,7 @@ final class GroupCommit {
     }
     lastSentNanos = now;
     List<Attempt> attempts = new ArrayList<>(1);
-    while (!queue.isEmpty() && (inFlightBatches.isEmpty() || mayFillAnotherBatch())) {
+    while (!queue.isEmpty() && (inFlightBatches.isEmpty() || mayPipeline(now))) {
       InFlightBatch inFlight = new InFlightBatch(takeBatch(), now);
       inFlightBatches.add(inFlight);
       if (inFlightBatches.size() > 1 && !inFlightBatches.peek().inProgress) {
@@ -333,15 +341,35 @@ final class GroupCommit {
   }
 
   /**
-   * Returns whether a full submission may be sent while others are in flight. In-flight data must
-   * be limited because a submission with large messages can far exceed the batch size, and the
-   * leader holds all nodes' submissions in memory.
+   * Returns whether a submission may be sent while others are in flight. In-flight data must be
+   * limited because a submission with large messages can far exceed the batch size, and the leader
+   * holds all nodes' submissions in memory.
    */
-  private boolean mayFillAnotherBatch() {
-    return queue.bytes() >= config.maxBatchBytes()
-        && !inFlightBatches.getLast().batch.selection.isCostly
-        && inFlightBatches.size() < MAX_FULL_IN_FLIGHT
-        && inFlightBytes() < (long) MAX_FULL_IN_FLIGHT * config.maxBatchBytes();
+  private boolean mayPipeline(long now) {
+    InFlightBatch last = inFlightBatches.getLast();
+    // Count from the oldest submission, whose outcome must stay in the deduplication window even if
+    // later responses overtake it.
+    if (nextSequence - inFlightBatches.getFirst().batch.submission.sequence() >= MAX_IN_FLIGHT
+        || last.batch.selection.isCostly) {
+      return false;
+    }
+    if (queue.bytes() >= config.maxBatchBytes()) {
+      return inFlightBytes() < (long) MAX_IN_FLIGHT * config.maxBatchBytes();
+    }
+    // Spread small submissions over a round trip. No timer sends the remainder, because that would
+    // split synchronous publishers, which arrive together, into many submissions.
+    return last.inProgress
+        && !shared.selfId().equals(last.sentTo)
+        && inFlightBytes() <= config.maxBatchBytes() / MAX_IN_FLIGHT
+        && now - last.startNanos >= Math.max(MIN_SPACING_NANOS, roundTripNanos / MAX_IN_FLIGHT);
+  }
+
+  private int pendingMessages() {
+    int messages = queue.messages();
+    for (InFlightBatch inFlight : inFlightBatches) {
+      messages += inFlight.batch.submission.command().messageCount();
+    }
+    return messages;
   }
 
   private void sendWaiting() {
@@ -423,8 +451,9 @@ final class GroupCommit {
         inFlightBatches.remove(inFlight);
         linger.responded(
             inFlight.batch.submission.command().messageCount(),
-            queue.messages(),
+            pendingMessages(),
             inFlight.startNanos);
+        roundTripNanos += (timer.nanoTime() - inFlight.startNanos - roundTripNanos) / 8;
         inFlight.outcome = outcome;
         done = List.of(inFlight);
         retryMillis = FIRST_RETRY_MILLIS;
