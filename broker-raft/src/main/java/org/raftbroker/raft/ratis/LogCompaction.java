@@ -39,6 +39,8 @@ final class LogCompaction {
    */
   private static final long PINNED_CHECK_NANOS = TimeUnit.SECONDS.toNanos(10);
 
+  private static final long PURGE_SECONDS = 2;
+
   private final RatisReplica replica;
   private final Disk disk;
 
@@ -187,7 +189,15 @@ final class LogCompaction {
     }
     long index = replica.logFiles.nextToDrop(Math.min(droppableIndex, machine.snapshotIndex()));
     if (index >= 0) {
-      var unused = raftLog.purge(index); // Ratis logs any failure
+      // Ratis logs any failure. A log that has closed never completes the purge.
+      replica.logFiles.deleteUpTo(
+          index,
+          () ->
+              raftLog
+                  .purge(index)
+                  .exceptionally(failure -> index)
+                  .completeOnTimeout(index, PURGE_SECONDS, TimeUnit.SECONDS)
+                  .join());
     } else if (machine.snapshotsBeingSent.get() == 0) {
       snapshotted = null;
     }

@@ -149,13 +149,31 @@ final class LogFiles {
 
   /**
    * Returns the index up to which to purge the log now, or -1 if no segment ends before {@code
-   * index}. Log writes stall while segments are deleted, so each step deletes only ten segments or
-   * a tenth of them, whichever is more.
+   * index}. Freeing blocks competes with log writes, so each step deletes only ten segments or a
+   * tenth of them, whichever is more.
    */
   long nextToDrop(long index) throws IOException {
     List<Segment> old = endingBefore(index);
     int files = Math.min(old.size(), Math.max(DROPPED_FILES, old.size() / DROPPED_FILES));
     return files == 0 ? -1 : old.get(files - 1).last;
+  }
+
+  /**
+   * Runs a purge while its segments are open. The log's thread then only unlinks them, and the
+   * calling thread frees their blocks, which takes milliseconds per file.
+   */
+  void deleteUpTo(long index, Runnable purge) throws IOException {
+    List<FileChannel> open = new ArrayList<>();
+    try {
+      for (Segment segment : endingBefore(index + 1)) {
+        open.add(FileChannel.open(segment.file));
+      }
+      purge.run();
+    } finally {
+      for (FileChannel file : open) {
+        file.close();
+      }
+    }
   }
 
   private List<Segment> endingBefore(long index) throws IOException {
