@@ -18,6 +18,18 @@ import org.jspecify.annotations.Nullable;
  * dropped. Thread-safe and non-blocking.
  */
 public interface Scheduler extends Executor, AutoCloseable {
+  /**
+   * The size of each pool that reads from disk: one thread per CPU and per 100 MiB of heap, from 2
+   * to 16.
+   */
+  int READ_THREADS =
+      (int)
+          Math.max(
+              2,
+              Math.min(
+                  Math.min(Runtime.getRuntime().availableProcessors(), 16),
+                  Runtime.getRuntime().maxMemory() / (100 << 20)));
+
   /** A handle to a scheduled task. */
   interface Timer {
     /** Cancels all runs that have not started. */

@@ -23,10 +23,12 @@ public record DiskBudget(long totalBytes, long reserveBytes) {
 
   /**
    * Returns the space budget for a disk. The default reserve is 10% of the disk size, clamped
-   * between 96 MiB and 2 GiB, and at most 25% of the disk size.
+   * between 96 MiB and 2 GiB, and at most 25% of the disk size. Large write buffers raise the upper
+   * bound.
    */
   public static DiskBudget of(long totalBytes, DiskConfig config) {
-    long tenth = Math.max(MIN_RESERVE_BYTES, Math.min(totalBytes / 10, MAX_RESERVE_BYTES));
+    long maxBytes = Math.max(MAX_RESERVE_BYTES, 2 * config.compactionBytes());
+    long tenth = Math.max(MIN_RESERVE_BYTES, Math.min(totalBytes / 10, maxBytes));
     return new DiskBudget(
         totalBytes,
         config.reserveBytes() > 0 ? config.reserveBytes() : Math.min(tenth, totalBytes / 4));

@@ -129,7 +129,7 @@ public final class RatisNode implements AutoCloseable {
       throws IOException {
     this.data = data;
     this.timer = scheduler.fork("commit-timer", 1);
-    this.diskReads = scheduler.fork("disk-reads", 2);
+    this.diskReads = scheduler.fork("disk-reads", Scheduler.READ_THREADS);
     this.bootstrap = data.bootstrap();
     this.peers = new RaftPeers(settings.raftAddressById);
     peers.learnUnknown(bootstrap.raftAddressById());

@@ -19,8 +19,17 @@ final class DiskBudgetTest {
   }
 
   @Test
+  void largeCompactionsRaiseTheReserveOnlyOnLargeDisks() {
+    DiskConfig config = new DiskConfig(0, 6 * GIB);
+
+    assertThat(DiskBudget.of(500 * GIB, config).compactionBytes()).isEqualTo(6 * GIB);
+    assertThat(DiskBudget.of(20 * GIB, config).reserveBytes()).isEqualTo(2 * GIB);
+  }
+
+  @Test
   void usesConfiguredReserveUnchanged() {
-    assertThat(DiskBudget.of(GIB, new DiskConfig(700 * MIB)).reserveBytes()).isEqualTo(700 * MIB);
+    assertThat(DiskBudget.of(GIB, new DiskConfig(700 * MIB, 0)).reserveBytes())
+        .isEqualTo(700 * MIB);
   }
 
   @Test

@@ -87,6 +87,18 @@ public record NodeConfig(
     // Cap the heap size used to derive default cache sizes, so that the defaults stay within their
     // allowed ranges.
     long heapBytes = Math.min(Runtime.getRuntime().maxMemory(), 64 * ConfigSection.GIB);
+    JGroupsConfig jgroups =
+        JGroupsConfig.read(membership.section("jgroups"), cluster.gossipAddresses());
+    SerfConfig serf = SerfConfig.read(membership.section("serf"));
+    KubernetesConfig kubernetes =
+        KubernetesConfig.read(
+            membership.section("kubernetes"),
+            environment,
+            node.id(),
+            provider.provider() != MembershipConfig.Provider.STATIC);
+    GroupCommitConfig groupCommit = GroupCommitConfig.read(yaml.section("groupCommit"));
+    RaftConfig raft = RaftConfig.read(yaml.section("raft"));
+    StoreConfig store = StoreConfig.read(yaml.section("store"), heapBytes);
     NodeConfig config =
         new NodeConfig(
             cluster,
@@ -94,17 +106,13 @@ public record NodeConfig(
             listen,
             security,
             provider,
-            JGroupsConfig.read(membership.section("jgroups"), cluster.gossipAddresses()),
-            SerfConfig.read(membership.section("serf")),
-            KubernetesConfig.read(
-                membership.section("kubernetes"),
-                environment,
-                node.id(),
-                provider.provider() != MembershipConfig.Provider.STATIC),
-            GroupCommitConfig.read(yaml.section("groupCommit")),
-            RaftConfig.read(yaml.section("raft")),
-            StoreConfig.read(yaml.section("store"), heapBytes),
-            DiskConfig.read(yaml.section("disk")),
+            jgroups,
+            serf,
+            kubernetes,
+            groupCommit,
+            raft,
+            store,
+            DiskConfig.read(yaml.section("disk"), store.compactionBytes()),
             ArchiveConfig.read(yaml.section("archive")),
             CassandraConfig.read(yaml.section("cassandra")),
             PostgresConfig.read(yaml.section("postgres")),

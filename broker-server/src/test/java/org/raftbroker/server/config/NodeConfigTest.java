@@ -53,7 +53,8 @@ class NodeConfigTest {
     assertThat(config.cluster().shards()).isEqualTo(1);
     assertThat(config.cluster().replicas()).isEqualTo(3);
     assertThat(config.groupCommit()).isEqualTo(GroupCommitConfig.DEFAULT);
-    assertThat(config.store().writeBufferBytes()).isEqualTo(StoreConfig.DEFAULT.writeBufferBytes());
+    assertThat(config.store().writeBufferBytes())
+        .isBetween(StoreConfig.DEFAULT.writeBufferBytes(), 256L << 20);
     assertThat(config.store().blockCacheBytes())
         .isCloseTo(Runtime.getRuntime().maxMemory() / 7, within(1L << 20));
     assertThat(config.archive()).isEqualTo(ArchiveConfig.DEFAULT);

@@ -134,21 +134,29 @@ final class Database implements AutoCloseable {
    * false.
    */
   void scan(ColumnFamilyHandle family, byte[] from, byte[] end, Predicate<Row> wanted) {
-    iterate(family, from, end, iterator -> wanted.test(row(iterator)));
+    iterate(family, from, end, 0, iterator -> wanted.test(row(iterator)));
   }
 
-  /** Like {@link #scan}, but passes only message frames and does not copy keys. */
-  void scanFrames(byte[] from, byte[] end, Predicate<byte[]> wanted) {
-    iterate(messages, from, end, iterator -> wanted.test(iterator.value()));
+  /**
+   * Like {@link #scan}, but passes only message frames and does not copy keys. A read-ahead of 0
+   * selects RocksDB's default, which starts small.
+   */
+  void scanFrames(byte[] from, byte[] end, int readAheadBytes, Predicate<byte[]> wanted) {
+    iterate(messages, from, end, readAheadBytes, iterator -> wanted.test(iterator.value()));
   }
 
   private void iterate(
-      ColumnFamilyHandle family, byte[] from, byte[] end, Predicate<RocksIterator> wanted) {
+      ColumnFamilyHandle family,
+      byte[] from,
+      byte[] end,
+      int readAheadBytes,
+      Predicate<RocksIterator> wanted) {
     whileOpen(
         "read",
         () -> {
           try (Slice upper = new Slice(end);
-              ReadOptions options = new ReadOptions().setIterateUpperBound(upper);
+              ReadOptions options =
+                  new ReadOptions().setIterateUpperBound(upper).setReadaheadSize(readAheadBytes);
               RocksIterator iterator = db.newIterator(family, options)) {
             iterator.seek(from);
             while (iterator.isValid() && wanted.test(iterator)) {
@@ -215,7 +223,7 @@ final class Database implements AutoCloseable {
   /** Returns the keys of a range, without reading the values, which may be large messages. */
   List<byte[]> keys(ColumnFamilyHandle family, byte[] from, byte[] end) {
     List<byte[]> keys = new ArrayList<>();
-    iterate(family, from, end, iterator -> keys.add(iterator.key()));
+    iterate(family, from, end, 0, iterator -> keys.add(iterator.key()));
     return keys;
   }
 

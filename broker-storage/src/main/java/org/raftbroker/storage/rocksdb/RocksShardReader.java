@@ -43,6 +43,12 @@ abstract class RocksShardReader implements ShardReader {
    */
   private static final int MAX_POINT_READS = 64;
 
+  /** The size of each disk read during a long replay. Cloud disks limit the reads per second. */
+  private static final int READ_AHEAD_BYTES = 256 << 10;
+
+  /** The backlog above which a subject fills the read-ahead in each file that a scan opens. */
+  private static final long LONG_REPLAY_BYTES = 16 << 20;
+
   /** Runs a query, possibly more than once. The query must read only the store that it is given. */
   abstract <T extends @Nullable Object> T read(Function<RocksShardStore, T> query);
 
@@ -340,9 +346,15 @@ abstract class RocksShardReader implements ShardReader {
               break; // too many messages for point reads
             }
           }
+          boolean isLongReplay =
+              maxBytes >= READ_AHEAD_BYTES / 2
+                  && !found.isEmpty()
+                  && state.head().messageId() - fromId
+                      > LONG_REPLAY_BYTES / found.get(0).frame().length;
           store.db.scanFrames(
               Rows.messageKey(state.number(), fromId + found.size()),
               Rows.after(Rows.MESSAGE, state.number()),
+              isLongReplay ? READ_AHEAD_BYTES : 0,
               frame -> {
                 found.add(StoredMessage.ofFrame(subject, frame));
                 bytes[0] += frame.length;

@@ -57,6 +57,11 @@ public final class RocksStores implements AutoCloseable {
   private static final int LEVEL0_FILES = 16;
 
   /**
+   * The size of a full level-0 compaction, relative to the write buffers of both column families.
+   */
+  static final int COMPACTION_PER_BUFFER = 3 * LEVEL0_FILES / 2;
+
+  /**
    * The number of level-0 files that are compacted together for non-message rows. It is low,
    * because each new idempotency key is looked up in every level-0 file.
    */
@@ -100,9 +105,15 @@ public final class RocksStores implements AutoCloseable {
    */
   public RocksStores(StoreConfig config, int shards, long journalBytes, long compactionBytes) {
 
+    // Beyond the default size, larger buffers help only if all level-0 files fit into one
+    // compaction.
+    long usefulBytes =
+        Math.max(
+            StoreConfig.DEFAULT.writeBufferBytes(),
+            Math.min(compactionBytes / COMPACTION_PER_BUFFER, config.writeBufferBytes()) * shards);
     long bufferBytes =
         Math.min(
-            config.writeBufferBytes(),
+            Math.min(config.writeBufferBytes(), usefulBytes),
             Math.max(2 * StoreBudget.MIN_WRITE_BUFFER_BYTES, compactionBytes / 4));
     RocksDB.loadLibrary();
     long heapBytes = Runtime.getRuntime().maxMemory() / 8;

@@ -13,15 +13,22 @@ import org.raftbroker.config.ConfigSection;
  *     seventh of the heap's size, but at least 32 MiB. The operating system's page cache serves the
  *     remaining data
  * @param writeBufferBytes memory for the newest messages before they are flushed; 8 MiB to 16 GiB,
- *     default 40 MiB. Larger buffers produce fewer, larger files
+ *     default a sixth of the heap's size, from 40 to 256 MiB. Larger buffers produce fewer, larger
+ *     files
  */
 public record StoreConfig(long blockCacheBytes, long writeBufferBytes) {
   public static final StoreConfig DEFAULT = new StoreConfig(32L * MIB, 40L * MIB);
 
   public static StoreConfig read(ConfigSection yaml, long heapBytes) {
     long cacheBytes = Math.max(DEFAULT.blockCacheBytes, heapBytes / 7 / MIB * MIB);
+    long bufferBytes = Math.max(DEFAULT.writeBufferBytes, Math.min(heapBytes / 6 / MIB, 256) * MIB);
     return new StoreConfig(
         yaml.bytes("blockCacheBytes", cacheBytes, 4L * MIB, 64 * GIB),
-        yaml.bytes("writeBufferBytes", DEFAULT.writeBufferBytes, 8L * MIB, 16 * GIB));
+        yaml.bytes("writeBufferBytes", bufferBytes, 8L * MIB, 16 * GIB));
+  }
+
+  /** Returns the temporary disk space with which compactions write the least. */
+  public long compactionBytes() {
+    return RocksStores.COMPACTION_PER_BUFFER * writeBufferBytes;
   }
 }

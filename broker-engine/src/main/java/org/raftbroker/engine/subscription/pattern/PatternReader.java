@@ -71,7 +71,7 @@ public final class PatternReader implements ApplyListener, AutoCloseable {
   private final FairLimiter scanTurns;
 
   public PatternReader(ReplicatedShards shards, Scheduler scheduler) {
-    this.reads = scheduler.fork("pattern-read", 2);
+    this.reads = scheduler.fork("pattern-read", Scheduler.READ_THREADS);
     this.scans = scheduler.fork("pattern-scan", 2);
     this.readTurns = new FairLimiter(reads, 4, Integer.MAX_VALUE);
     this.scanTurns = new FairLimiter(scans, 2, Integer.MAX_VALUE);
