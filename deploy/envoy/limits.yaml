@@ -52,12 +52,16 @@ resources:
           token_bucket: &fetch {tokens_per_fill: 5000, fill_interval: 1s, max_tokens: 10000}
         - entries: [{key: method, value: /broker.Broker/Fetch}, *no-certificate, *address]
           token_bucket: *fetch
-        # Used by browser workers. Each worker has one call in flight, with up to 1,000 settlements.
+        # Used by browser and Pull workers. Each worker has one call in flight, with up to 1,000 settlements.
         - entries: [{key: method, value: /broker.Broker/Settle}, *certificate]
           token_bucket: &settle {tokens_per_fill: 1000, fill_interval: 1s, max_tokens: 2000}
         - entries: [{key: method, value: /broker.Broker/Settle}, *no-certificate, *address]
           token_bucket: *settle
-        # Broadcast, IncIdx, Consume, Receive, Pull, health, reflection and unknown methods, counted together.
+        - entries: [{key: method, value: /broker.Broker/Pull}, *certificate]
+          token_bucket: *settle
+        - entries: [{key: method, value: /broker.Broker/Pull}, *no-certificate, *address]
+          token_bucket: *settle
+        # Broadcast, IncIdx, Consume, Receive, health, reflection and unknown methods, counted together.
         - entries: [{key: method, value: other}, *certificate]
           token_bucket: &other {tokens_per_fill: 200, fill_interval: 1s, max_tokens: 400}
         - entries: [{key: method, value: other}, *no-certificate, *address]
@@ -86,6 +90,6 @@ resources:
                 headers:
                   - name: ":path"
                     string_match:
-                      safe_regex: {regex: /broker\.Broker/(Publish|PublishBatch|PublishStream|Subscribe|SubscribeBatches|Settle|Fetch)}
+                      safe_regex: {regex: /broker\.Broker/(Publish|PublishBatch|PublishStream|Subscribe|SubscribeBatches|Settle|Pull|Fetch)}
             - *by-certificate
         - actions: [*other-method, *without-certificate, *by-address]

@@ -62,7 +62,7 @@ spec:
               keys: https://kubernetes.default.svc/openid/v1/jwks
               name: kubernetes
               tokenFile: /var/run/secrets/kubernetes.io/serviceaccount/token
-        checksum/envoy: 1f6f3c39b85effa3e12ee8f785b186173305f806f5487e0373e49896ea4a314f
+        checksum/envoy: 7b5b9838148a49b2dbefe704c24f2e19946ff460704a1fbadf4c71e84999477a
     spec:
       serviceAccountName: broker
       automountServiceAccountToken: true
