@@ -74,6 +74,12 @@ final class ArchitectureRulesTest {
     wrong("metadata", "cluster.metadata", "org.raftbroker.raft.Shard shard;");
     wrong("placement", "cluster.placement", "org.raftbroker.raft.Shard shard;");
     wrong("upgrade", "cluster.upgrade", "org.raftbroker.raft.Shard shard;");
+    wrong("nodeHealth", "cluster.health", "org.raftbroker.raft.Shard shard;");
+    wrong("clock", "cluster.clock", "org.raftbroker.raft.Shard shard;");
+    wrong("leadership", "cluster.leadership", "org.raftbroker.raft.Shard shard;");
+    wrong("reconciliation", "cluster.replica", "org.raftbroker.raft.Shard shard;");
+    wrong("split", "cluster.split", "org.raftbroker.raft.Shard shard;");
+    wrong("control", "raft.control", "org.raftbroker.raft.ratis.RatisNode node;");
     wrong("bootstrap", "cluster.bootstrap", "org.raftbroker.raft.Shard shard;");
     wrong("cluster", "server.cluster", "org.raftbroker.server.grpc.call.RequestObserver observer;");
     wrong("applyIsPure", "raft.apply", "long now() { return System.currentTimeMillis(); }");

@@ -117,9 +117,9 @@ class ConfigProblemsTest {
                 + " such as 65536, 64KiB or 4MiB (default 8GiB)"),
         file(
             "size beyond any",
-            GOOD + "store:\n  writeBufferBytes: 99999999TiB\n",
-            "line 12: store.writeBufferBytes is \"99999999TiB\"; must be a size from 8MiB to 16GiB,"
-                + " such as 65536, 64KiB or 4MiB (default 40MiB)"),
+            GOOD + "raft:\n  snapshotEveryBytes: 99999999TiB\n",
+            "line 12: raft.snapshotEveryBytes is \"99999999TiB\"; must be a size from 1MiB to 64GiB,"
+                + " such as 65536, 64KiB or 4MiB (default 256MiB)"),
         file(
             "time without a unit",
             GOOD + "shutdown:\n  timeout: 20\n",
