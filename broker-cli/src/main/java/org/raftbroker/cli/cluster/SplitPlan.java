@@ -81,9 +81,17 @@ record SplitPlan(int shards) implements MoveGoal {
           "shard %s has no healthy replica on %s"
               .formatted(shard.number(), String.join(", ", lacking)));
     }
-    return shard.leader().isEmpty()
-        ? Optional.of("shard " + shard.number() + " has no leader")
-        : Optional.empty();
+    return Optional.empty();
+  }
+
+  /** Returns why a requested split has not started. An election only delays a split. */
+  private static Optional<String> delay(ShardReplicas shard) {
+    return unhealthy(shard)
+        .or(
+            () ->
+                shard.leader().isEmpty()
+                    ? Optional.of("shard " + shard.number() + " has no leader")
+                    : Optional.empty());
   }
 
   /** Describes the progress of the running split; empty if there is none. */
@@ -112,7 +120,7 @@ record SplitPlan(int shards) implements MoveGoal {
               next,
               next + 1,
               shards / 2,
-              view.shard(next).flatMap(SplitPlan::unhealthy).map(why -> ", but " + why).orElse(""));
+              view.shard(next).flatMap(SplitPlan::delay).map(why -> ", but " + why).orElse(""));
     }
     long pruning = view.shards().stream().filter(SplitPlan::isPruning).count();
     return pruning == 0 ? "" : "pruning moved subjects from " + Quantity.count(pruning, "shard");

@@ -30,6 +30,14 @@ class SplitPlanTest {
   }
 
   @Test
+  void acceptsASplitDuringALeadershipTransfer() {
+    n1.getReplicasBuilder(0).setRole(Replica.Role.FOLLOWER);
+    n2.getReplicasBuilder(0).setRole(Replica.Role.CANDIDATE);
+
+    assertThat(SplitPlan.of(view(), null).shards()).isEqualTo(2);
+  }
+
+  @Test
   void rejectsAnUnhealthyReplica() {
     n2.getReplicasBuilder(0).setProblem("the disk hangs");
 
