@@ -79,7 +79,7 @@ public final class RatisNode implements AutoCloseable {
   private final Scheduler diskReads;
   private final ExecutorService responses =
       Executors.newFixedThreadPool(2, ShardMaintenance.daemon("raft-answers"));
-  private final List<RatisReplica> replicas = new CopyOnWriteArrayList<>();
+  final List<RatisReplica> replicas = new CopyOnWriteArrayList<>();
   private final Map<RaftGroupId, RatisReplica> replicaByGroup = new ConcurrentHashMap<>();
   private final ReplicatedShards shards;
   private final ReplicaCloner splits;

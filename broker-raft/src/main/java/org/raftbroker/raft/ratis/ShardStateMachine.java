@@ -246,7 +246,11 @@ final class ShardStateMachine extends BaseStateMachine {
     isApplying = true;
     try {
       replaceCommitSignalOnce();
-      return CompletableFuture.completedFuture(apply(logEntry, transaction));
+      Message reply = apply(logEntry, transaction);
+      // Count the entry last, so that any snapshot that resets the counters contains it.
+      entriesSinceSnapshot.incrementAndGet();
+      bytesSinceSnapshot.addAndGet(logEntry.getStateMachineLogEntry().getLogData().size());
+      return CompletableFuture.completedFuture(reply);
     } catch (RuntimeException | Error e) {
       fail("log entry " + logEntry.getIndex() + " cannot be applied", e);
       throw e;
@@ -269,8 +273,6 @@ final class ShardStateMachine extends BaseStateMachine {
       throw new IllegalStateException("the store is closed");
     }
     long index = logEntry.getIndex();
-    entriesSinceSnapshot.incrementAndGet();
-    bytesSinceSnapshot.addAndGet(logEntry.getStateMachineLogEntry().getLogData().size());
     if (index <= store.appliedIndex()) {
       updateLastAppliedTermIndex(logEntry.getTerm(), index);
       return Message.EMPTY; // replayed after a restart

@@ -13,6 +13,7 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Random;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
@@ -136,5 +137,27 @@ class LogCompactionTest {
       throw new UncheckedIOException(e);
     }
     return sizes.values().stream().mapToLong(Long::longValue).sum();
+  }
+
+  /**
+   * Regression test: an entry was counted before it was stored. A concurrent snapshot then reset
+   * the count without including the entry, and no further snapshot became due.
+   */
+  @Test
+  void countsEntryTowardNextSnapshotOnlyAfterItIsStored() throws IOException {
+    try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, RaftConfig.DEFAULT)) {
+      ThreeReplicas.Node node = cluster.node("n1");
+      ShardStateMachine machine = Objects.requireNonNull(node.ratis.replicas.get(0).stateMachine());
+      for (int id = 1; id <= 10; id++) {
+        var published =
+            node.shard(0).publish(List.of(ThreeReplicas.message(ORDERS, "x".repeat(MIB))));
+        while (machine.bytesSinceSnapshot.get() < id * (long) MIB && !published.isDone()) {
+          Thread.onSpinWait();
+        }
+        long counted = machine.bytesSinceSnapshot.get() / MIB;
+        assertThat(node.shard(0).localHead(ORDERS)).isGreaterThanOrEqualTo(counted);
+        published.join();
+      }
+    }
   }
 }
