@@ -36,7 +36,7 @@ import picocli.CommandLine.Option;
     sortOptions = false,
     description = {
       "Benchmarks RaftBroker and other brokers one at a time on this machine.",
-      "By default, each system takes 15 minutes per round and profile, and about 15 GB of disk space.",
+      "By default, each system takes 18 minutes per round and profile, and about 15 GB of disk space.",
       "RaftBroker needs Java 25 in JAVA_HOME. The cloud profile needs root, iptables and a C compiler."
     })
 public final class Compare implements Callable<Integer> {

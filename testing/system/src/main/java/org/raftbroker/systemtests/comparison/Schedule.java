@@ -32,7 +32,7 @@ final class Schedule {
   private static final Duration COLD = Duration.ofSeconds(20);
 
   /** Long enough for compactions, which large write buffers postpone. */
-  static final int WRITES_UNITS = 12;
+  static final int WRITES_UNITS = 30;
 
   /** The size of a replayed backlog, for each second of the unit. */
   static final int BACKLOG_PER_SECOND = 20_000;

@@ -29,6 +29,7 @@ public final class TurnProcess {
         List.of(
             Path.of(System.getProperty("java.home"), "bin", "java").toString(),
             "-Xmx1500m",
+            "-Dslf4j.internal.verbosity=ERROR",
             "-Djava.util.logging.config.file=/dev/null",
             "-cp",
             System.getProperty("java.class.path"),
