@@ -12,6 +12,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  */
 @Tag("simulation")
 final class SimulationTest {
+  private static final int FIRST_SEED = Integer.getInteger("simulation.firstSeed", 1);
   private static final int SEEDS = Integer.getInteger("simulation.seeds", 1_000);
 
   @ParameterizedTest
@@ -26,6 +27,7 @@ final class SimulationTest {
   @ParameterizedTest
   @EnumSource
   void guaranteesHoldForAllSeeds(Plane plane) {
-    assertThat(Simulate.failures(Simulate.run(plane, 1, SEEDS))).isEmpty();
+    assertThat(Simulate.failures(Simulate.run(plane, FIRST_SEED, FIRST_SEED + SEEDS - 1L)))
+        .isEmpty();
   }
 }
