@@ -263,7 +263,7 @@ final class BatchReader {
     int bytes = first.frame().length;
     for (long id = first.id() + 1;
         batch.size() < maxSize
-            && queue.isFree(id)
+            && queue.mayGrant(id)
             && queue.dueMillis(id) <= nowMillis
             && !queue.wasPulled(id);
         id++) {

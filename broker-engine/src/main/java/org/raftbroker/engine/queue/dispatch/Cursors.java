@@ -94,15 +94,19 @@ final class Cursors {
    * update took effect.
    */
   void advance(SubjectQueue subject, Step step, Consumer<Boolean> then) {
+    long reachBefore = subject.cursor.reach(group);
     if (subject.isDropped() || !subject.cursor.apply(group, step)) {
       then.accept(false); // a seek or skip moved the cursor past the message
       changed(subject);
       return;
     }
+    long extension = subject.cursor.reach(group) - reachBefore;
+    subject.uncommittedReach += extension;
     propose(
         subject,
         step,
         result -> {
+          subject.uncommittedReach -= extension;
           if (!result.isApplied() && !closed && !subject.isDropped()) {
             if (step.kind() != Step.Kind.SKIP) {
               throw new IllegalStateException(

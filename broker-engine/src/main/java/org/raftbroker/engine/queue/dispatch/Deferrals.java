@@ -34,7 +34,7 @@ record Deferrals(LeaderTerm term, Cursors cursors) {
    * or whose messages were removed.
    */
   void advance(UnorderedQueue queue, long nowMillis) {
-    if (queue.freeSlots() < Cursor.MAX_OPEN / 2) {
+    if (queue.committedFreeSlots() < Cursor.MAX_OPEN / 2) {
       queue
           .deferrable(nowMillis)
           .toList()
@@ -50,7 +50,8 @@ record Deferrals(LeaderTerm term, Cursors cursors) {
         timer -> timer.dueMillis() <= nowMillis || queue.isRemoved(timer.id());
     term
         .reader
-        .timers(cursors.group(), queue.subject, order, timers.first(order), queue.freeSlots())
+        .timers(
+            cursors.group(), queue.subject, order, timers.first(order), queue.committedFreeSlots())
         .stream()
         .takeWhile(isWanted)
         .forEach(timer -> resume(queue, timer));

@@ -212,7 +212,12 @@ final class GroupQueue {
     int ready = mayLease ? scheduler.ready() : 0;
     workers.offerWork(ready);
     boolean isExhausted =
-        mayLease && !hasMore && ready == 0 && reader.isIdle() && !leases.isExpiring();
+        !scheduler.awaitsReach()
+            && mayLease
+            && !hasMore
+            && ready == 0
+            && reader.isIdle()
+            && !leases.isExpiring();
     workers.all().forEach(worker -> worker.reportSupply(isExhausted));
     // Flush sooner in a fair group, because a tenant with a single subject cannot be served again
     // until its cursor updates are committed.

@@ -33,6 +33,11 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
   /** The queue's position in the scheduler. Written only by the scheduler. */
   final Placement placement = new Placement();
 
+  /**
+   * How far uncommitted updates have extended the cursor's reach. Written only by {@link Cursors}.
+   */
+  long uncommittedReach;
+
   // IDs that a worker holds, or whose settlement is not committed yet.
   private final Set<Long> taken = new HashSet<>(2);
   private long lastMessageId;
@@ -115,11 +120,14 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
     return cursor.isRemoved(id, firstKeptId);
   }
 
-  /**
-   * Returns whether an ID may be added to a new or reclaimed batch. The due time is not checked.
-   */
+  /** Returns whether an ID may be added to a reclaimed batch. */
   boolean isFree(long id) {
     return id <= head() && cursor.unsettled(id) != null && !taken.contains(id);
+  }
+
+  /** Returns whether an ID may be added to a new batch. The due time is not checked. */
+  boolean mayGrant(long id) {
+    return isFree(id);
   }
 
   /**
@@ -143,6 +151,11 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
 
   /** Returns whether the in-flight limit holds back messages of this subject. */
   boolean isAtLimit() {
+    return false;
+  }
+
+  /** Returns whether a new message may be granted as soon as the cursor updates are committed. */
+  boolean awaitsReach() {
     return false;
   }
 

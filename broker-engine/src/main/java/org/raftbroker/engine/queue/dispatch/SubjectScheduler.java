@@ -74,6 +74,7 @@ final class SubjectScheduler {
   // The due subjects by tenant share, or null if the group has no fairness depth.
   private final @Nullable Shares shares;
   private final Set<SubjectQueue> atLimit = new HashSet<>();
+  private final Set<SubjectQueue> awaitingReach = new HashSet<>();
   private long sequence;
   private int ready;
   private int polledBucket;
@@ -284,6 +285,9 @@ final class SubjectScheduler {
     if (queue.isAtLimit()) {
       atLimit.add(queue);
     }
+    if (queue.awaitsReach()) {
+      awaitingReach.add(queue);
+    }
     long dueMillis = next == null ? 0 : queue.dueSince(next);
     Placement place = queue.placement;
     if (next != null
@@ -442,6 +446,12 @@ final class SubjectScheduler {
   /** Returns whether all queues would still fit in memory with their prefetched messages. */
   boolean mayReadAhead() {
     return 2L * queues.size() * ReadAhead.MAX_BYTES < idle.limitBytes();
+  }
+
+  /** Returns whether any queue {@linkplain SubjectQueue#awaitsReach awaits its reach}. */
+  boolean awaitsReach() {
+    awaitingReach.removeIf(queue -> !queue.awaitsReach());
+    return !awaitingReach.isEmpty();
   }
 
   boolean hasSubjectAtLimit() {

@@ -71,7 +71,7 @@ final class UnorderedQueue extends SubjectQueue {
     if (timerMillis <= nowMillis && canMakeRoom(nowMillis)) {
       return new Next(TIMERS, timerMillis);
     }
-    if (isFree(newId)) {
+    if (mayGrant(newId)) {
       return new Next(newId, 0);
     }
     if (newId <= head() && deferrable(nowMillis).findAny().isPresent()) {
@@ -84,7 +84,7 @@ final class UnorderedQueue extends SubjectQueue {
   }
 
   private boolean canMakeRoom(long nowMillis) {
-    return freeSlots() > 0 || deferrable(nowMillis).findAny().isPresent();
+    return committedFreeSlots() > 0 || deferrable(nowMillis).findAny().isPresent();
   }
 
   /** Returns how many IDs can be resumed without pushing a leased ID out of the cursor's reach. */
@@ -94,6 +94,11 @@ final class UnorderedQueue extends SubjectQueue {
       lastId = Math.max(lastId, id);
     }
     return (int) Math.max(0, cursor.reach(group) - lastId);
+  }
+
+  /** Like {@link #freeSlots}, but excludes the slots that uncommitted updates have freed. */
+  int committedFreeSlots() {
+    return (int) Math.max(0, freeSlots() - uncommittedReach);
   }
 
   boolean mayDefer() {
@@ -127,6 +132,11 @@ final class UnorderedQueue extends SubjectQueue {
   @Override
   boolean isAtLimit() {
     return takenIds().size() >= Cursor.MAX_OPEN;
+  }
+
+  @Override
+  boolean awaitsReach() {
+    return uncommittedReach > 0 && isFree(newId) && !mayGrant(newId);
   }
 
   private void passKnownIds() {
@@ -186,6 +196,12 @@ final class UnorderedQueue extends SubjectQueue {
   @Override
   boolean isFree(long id) {
     return super.isFree(id) && id <= cursor.reach(group);
+  }
+
+  /** Stays within the committed reach, because the next leader would reject a lease beyond it. */
+  @Override
+  boolean mayGrant(long id) {
+    return isFree(id) && id <= cursor.reach(group) - uncommittedReach;
   }
 
   @Override

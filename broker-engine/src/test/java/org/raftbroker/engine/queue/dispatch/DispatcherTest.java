@@ -444,6 +444,60 @@ final class DispatcherTest {
   }
 
   /**
+   * Regression test: uncommitted settlements made room for new messages and timers, whose leases
+   * the next leader rejected.
+   */
+  @Test
+  void unorderedLeasesStayWithinCommittedReach() {
+    leader.apply(Command.raiseLevel(FeatureLevel.ISOLATION));
+    create(settings().setUnordered(true).setMaxBatchSize(10));
+    leader.shard.publish(List.of(message("a", 0, 0), message("a", 0, 60_000))).join();
+    leader.publish(Collections.nCopies(1_100, "a").stream());
+    long reach = Cursor.MAX_OPEN + 1; // the timer takes no slot
+    TestWorker worker = new TestWorker(1);
+    Lease last = worker.next();
+
+    Runnable commit = leader.delayCommits();
+    worker.send(last, ACK);
+    while (last.getId() < reach) {
+      for (Lease lease : worker.nextRun()) {
+        worker.send(lease, ACK);
+        last = lease;
+      }
+    }
+    assertThat(last.getId()).isEqualTo(reach);
+    leader.moveClock(Duration.ofMinutes(2));
+    assertThat(worker.nextUntilIdle()).isEmpty();
+
+    commit.run();
+    assertThat(worker.finish(1).get(0).getId()).isEqualTo(2);
+    assertThat(worker.nextRun().get(0).getId()).isEqualTo(reach + 1);
+  }
+
+  @Test
+  void pullWaitsForMessageBeyondCommittedReach() {
+    create(settings().setUnordered(true));
+    leader.publish(Collections.nCopies(2_001, "a").stream());
+    leader.shard.purge(new Subject("a"), 2_000).join();
+    BlockingQueue<DispatchResponse> frames = new LinkedBlockingQueue<>();
+
+    dispatcher.attach(
+        Attach.newBuilder()
+            .setGroupId(GROUP_ID)
+            .setWorker(Worker.newBuilder().setGroup("g").setConcurrency(1).setSession(1))
+            .setDurable(true)
+            .setVisibilityMillis(60_000)
+            .build(),
+        frames::add);
+
+    for (DispatchResponse frame = take(frames);
+        frame.getBatchesCount() == 0;
+        frame = take(frames)) {
+      assertThat(frame.getExhausted()).isFalse();
+    }
+  }
+
+  /**
    * Regression test: a new leader skipped the purged message before its worker had reconnected, and
    * leased the next message.
    */
