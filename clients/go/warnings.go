@@ -9,7 +9,7 @@ import (
 
 const (
 	warnTimedOut   = "the handler timed out, so the attempt failed; make the handler faster, or raise HandlerTimeout"
-	warnLost       = "the lease was lost, so the message may be processed again; look for pauses of this process or its network, or raise the group's lease"
+	warnLost       = "the lease was lost, so the message may be processed again unless it was already settled; if no leader changed, look for pauses of this process or its network, or raise the group's lease"
 	warnCutOff     = "no node confirmed the lease in time, so the handler must stop; check the network and the cluster"
 	warnRollback   = "history was rolled back, so messages that this subscriber received are lost"
 	warnHeadBehind = "the subject's head is below this subscriber's position, so messages up to that position are skipped; subscribe again if the cluster was replaced"

@@ -3,7 +3,7 @@ import type { Lease } from "./contract/broker_pb.js";
 export const TIMED_OUT =
   "the handler timed out, so the attempt failed; make the handler faster, or raise handlerTimeoutMillis";
 export const LOST =
-  "the lease was lost, so the message may be processed again; look for pauses of this process or its network, or raise the group's lease";
+  "the lease was lost, so the message may be processed again unless it was already settled; if no leader changed, look for pauses of this process or its network, or raise the group's lease";
 export const CUT_OFF =
   "no node confirmed the lease in time, so the handler must stop; check the network and the cluster";
 export const STILL_STUCK = "the handler of an earlier attempt timed out and is still running";

@@ -9,8 +9,8 @@ from raftbroker.contract.broker_pb2 import Lease
 
 TIMED_OUT = "the handler timed out, so the attempt failed; make the handler faster, or raise handler_timeout"
 LOST = (
-    "the lease was lost, so the message may be processed again; look for pauses of this process or its network, or"
-    " raise the group's lease"
+    "the lease was lost, so the message may be processed again unless it was already settled; if no leader changed,"
+    " look for pauses of this process or its network, or raise the group's lease"
 )
 CUT_OFF = "no node confirmed the lease in time, so the handler must stop; check the network and the cluster"
 STILL_STUCK = "the handler of an earlier attempt timed out and is still running"

@@ -13,8 +13,9 @@ final class Warnings {
       "the handler timed out, so the attempt failed; make the handler faster, or raise"
           + " WorkerOptions.handlerTimeout";
   static final String LOST =
-      "the lease was lost, so the message may be processed again; look for pauses of this"
-          + " process or its network, or raise the group's lease";
+      "the lease was lost, so the message may be processed again unless it was already settled;"
+          + " if no leader changed, look for pauses of this process or its network, or raise the"
+          + " group's lease";
   static final String CUT_OFF =
       "no node confirmed the lease in time, so the handler must stop; check the network and the"
           + " cluster";
