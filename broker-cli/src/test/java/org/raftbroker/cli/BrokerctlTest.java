@@ -8,6 +8,7 @@ import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.util.JsonFormat;
+import io.grpc.Status;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -254,6 +255,18 @@ class BrokerctlTest {
     assertThat(run.err())
         .contains("0 lines were published; it is unknown whether lines 1 to 10 were published")
         .contains("with --idempotency-key a retry is safe");
+  }
+
+  /** Regression test: the same error was printed for every line. */
+  @ParameterizedTest
+  @ValueSource(strings = {"UNAUTHENTICATED", "PERMISSION_DENIED"})
+  void reportsDeniedLinesOnce(Status.Code code) {
+    broker.rejectPublishStreams(code);
+
+    Ctl run = withInput(lines(10), "publish", "orders", "-");
+
+    assertThat(run.exitCode()).isEqualTo(ExitCode.REJECTED);
+    assertThat(run.err()).hasLineCount(1).contains(code.name(), "in line 1; publishing stopped");
   }
 
   @Test

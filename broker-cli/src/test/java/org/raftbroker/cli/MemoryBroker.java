@@ -74,6 +74,7 @@ public final class MemoryBroker implements AutoCloseable {
   private final String address;
   private final List<StreamObserver<?>> openStreams = new CopyOnWriteArrayList<>();
   private final AtomicInteger rejections = new AtomicInteger();
+  private volatile Status publishStreamStatus = Status.OK;
   private final AtomicInteger calls = new AtomicInteger();
   private final AtomicInteger responsesUntilBreak = new AtomicInteger(Integer.MAX_VALUE);
   private volatile NodeDescription description = NodeDescription.getDefaultInstance();
@@ -124,6 +125,10 @@ public final class MemoryBroker implements AutoCloseable {
    */
   void breakPublishStreamAfter(int responses) {
     responsesUntilBreak.set(responses);
+  }
+
+  void rejectPublishStreams(Status.Code code) {
+    publishStreamStatus = code.toStatus();
   }
 
   public void describedAs(NodeDescription node) {
@@ -318,7 +323,12 @@ public final class MemoryBroker implements AutoCloseable {
 
     PublishStream(StreamObserver<PublishStreamResponse> response) {
       this.response = response;
-      openStreams.add(response);
+      ended = !publishStreamStatus.isOk();
+      if (ended) {
+        response.onError(publishStreamStatus.asRuntimeException());
+      } else {
+        openStreams.add(response);
+      }
     }
 
     @Override

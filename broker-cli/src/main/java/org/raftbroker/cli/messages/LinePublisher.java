@@ -1,6 +1,7 @@
 package org.raftbroker.cli.messages;
 
 import com.google.protobuf.ByteString;
+import io.grpc.Status;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -30,6 +31,7 @@ final class LinePublisher {
   private long lastSent;
   private long published;
   private boolean rejected;
+  private boolean denied;
   private @Nullable Failure outage;
   private long firstUnknown;
 
@@ -72,7 +74,7 @@ final class LinePublisher {
   }
 
   private synchronized boolean isOver() {
-    return outage != null;
+    return outage != null || denied;
   }
 
   private synchronized void printCompleted() {
@@ -105,7 +107,15 @@ final class LinePublisher {
       return;
     }
     rejected = true;
-    brokerctl.terminal.note(failure.line() + " in line " + number);
+    // All lines have the same credential and subject, so the remaining lines would be denied too.
+    boolean isDenial =
+        cause.code() == Status.Code.UNAUTHENTICATED
+            || cause.code() == Status.Code.PERMISSION_DENIED;
+    if (!(isDenial && denied)) {
+      brokerctl.terminal.note(
+          failure.line() + " in line " + number + (isDenial ? "; publishing stopped" : ""));
+    }
+    denied |= isDenial;
   }
 
   private synchronized @Nullable Failure lost() {
