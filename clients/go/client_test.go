@@ -2,10 +2,16 @@ package raftbroker
 
 import (
 	"errors"
+	"net"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"raftbroker.org/raftbroker/contract"
 )
@@ -28,6 +34,74 @@ func TestFlushReportsUnreadFailuresOnce(t *testing.T) {
 	}
 	if err := client.Close(); err != nil {
 		t.Errorf("Close() = %v, want nil", err)
+	}
+}
+
+// rejectingNode ends its first stream with an error, and accepts all messages of later streams.
+type rejectingNode struct {
+	contract.UnimplementedBrokerServer
+	code          codes.Code
+	respondsFirst bool
+	published     chan struct{}
+	hasRejected   atomic.Bool
+}
+
+func (n *rejectingNode) PublishStream(stream contract.Broker_PublishStreamServer) error {
+	<-n.published
+	one := []*contract.PublishResult{{}}
+	for {
+		frame, err := stream.Recv()
+		if err != nil {
+			return err
+		}
+		if !n.hasRejected.Swap(true) {
+			if n.respondsFirst {
+				_ = stream.Send(&contract.PublishStreamResponse{Results: one})
+			}
+			return status.Error(n.code, "rejected")
+		}
+		_ = stream.Send(&contract.PublishStreamResponse{Results: slices.Repeat(one, len(frame.Messages))})
+	}
+}
+
+func TestOnlyAnInvalidTokenFailsAllMessages(t *testing.T) {
+	for token, test := range map[string]struct {
+		code     codes.Code
+		failures int
+	}{"invalid": {codes.Unauthenticated, 10}, "revoked": {codes.Unauthenticated, 1}, "expired": {codes.Unavailable, 0}} {
+		t.Run(token, func(t *testing.T) {
+			listener, err := net.Listen("tcp", "127.0.0.1:0")
+			if err != nil {
+				t.Fatal(err)
+			}
+			node := &rejectingNode{code: test.code, respondsFirst: token != "invalid", published: make(chan struct{})}
+			server := grpc.NewServer()
+			contract.RegisterBrokerServer(server, node)
+			go server.Serve(listener)
+			defer server.Stop()
+			client, err := New(listener.Addr().String())
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer client.Close()
+
+			publisher := client.NewPublisher()
+			var messages []*Pending
+			for range 10 {
+				messages = append(messages, publisher.Publish(t.Context(), "orders", nil))
+			}
+			close(node.published)
+
+			failures := 0
+			for _, message := range messages {
+				if _, err := message.ID(t.Context()); err != nil {
+					failures++
+				}
+			}
+			if failures != test.failures {
+				t.Errorf("%d messages failed, want %d", failures, test.failures)
+			}
+		})
 	}
 }
 

@@ -62,6 +62,8 @@ type Publisher struct {
 	// moving is whether the current stream should close after its last response, so that the publisher can switch to
 	// the leader.
 	moving bool
+	// accepted is whether the current stream has received a response.
+	accepted bool
 	// silence is the timer that cancels the current stream if the node does not respond in time.
 	silence *time.Timer
 	// largest is the size of the largest frame sent on the current stream.
@@ -195,6 +197,7 @@ func (p *Publisher) publishAt(node *node) error {
 	ctx, cancel := context.WithCancelCause(p.ctx)
 	p.mutex.Lock()
 	p.largest = 0
+	p.accepted = false
 	p.silence = time.AfterFunc(p.allowance(), func() { cancel(errSilent) })
 	p.mutex.Unlock()
 	var sender sync.WaitGroup
@@ -315,6 +318,7 @@ func (p *Publisher) settle(results []*contract.PublishResult, node *node) error 
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	p.retries.timeouts = 0
+	p.accepted = true
 	var outage error
 	var elsewhere, later []*Pending
 	var pause time.Duration
@@ -351,7 +355,10 @@ func (p *Publisher) requeue(failure *Error, failFast bool) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	p.sent = 0
-	if !failure.isTransient() && len(p.unanswered) > 0 {
+	if failure.Code == codes.Unauthenticated && !p.accepted {
+		// The current credential was rejected. An accepted stream's credential may have been replaced since.
+		failFast = true
+	} else if !failure.isTransient() && len(p.unanswered) > 0 {
 		// Fail the first in-flight message. It must belong to the rejected frame, because the node responds to all
 		// earlier frames before rejecting a frame.
 		p.answer(p.unanswered[0], 0, failure)

@@ -68,6 +68,8 @@ export class Publisher {
    * the leader.
    */
   private moving = false;
+  /** Whether the current stream has received a response. */
+  private accepted = false;
   private running = false;
   private closed = false;
   private readonly failures = new UnreadFailures();
@@ -199,6 +201,7 @@ export class Publisher {
     const attempt = (this.attempt = new Attempt(this.nodes, node, Broker.method.publishStream));
     try {
       this.largestBytes = 0;
+      this.accepted = false;
       this.watch(true);
       const next = await attempt.open(Broker.method.publishStream, this.frames(attempt.signal));
       for (;;) {
@@ -279,6 +282,7 @@ export class Publisher {
    */
   private settle(results: readonly PublishResult[], node: Node): BrokerError | undefined {
     this.retries.timeouts = 0;
+    this.accepted = true;
     const answered = this.unanswered.splice(0, results.length);
     const elsewhere: Pending[] = [];
     const later: Pending[] = [];
@@ -314,6 +318,11 @@ export class Publisher {
   /** Requeues all in-flight messages, except those that have failed. */
   private requeue(failure: BrokerError, failFast: boolean): void {
     this.sent = 0;
+    if (failure.code === Code.Unauthenticated && !this.accepted) {
+      // The current credential was rejected. An accepted stream's credential may have been replaced since.
+      this.unanswered.splice(0).forEach((message) => this.fail(message, failure));
+      return;
+    }
     // A node rejects a whole frame only after responding to the earlier frames, so the first in-flight message is in
     // the rejected frame.
     const failed = failure.isTransient

@@ -118,6 +118,8 @@ export abstract class Worker {
       if (this.failure !== undefined) {
         throw this.failure;
       }
+    } catch (cause) {
+      throw this.failure ?? cause; // a drain error must not hide the reason for draining
     } finally {
       signal?.removeEventListener("abort", this.drain);
       clearTimeout(this.deadline);

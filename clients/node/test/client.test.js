@@ -1,8 +1,12 @@
 // Unit tests, which need no broker. They run against the output of `clients/build node`.
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:http2";
 import { test } from "node:test";
+import { ConnectError } from "@connectrpc/connect";
+import { connectNodeAdapter } from "@connectrpc/connect-node";
 import { Batches } from "../dist/batches.js";
-import { Settlement_Action as Action } from "../dist/contract/broker_pb.js";
+import { Settlement_Action as Action, Broker } from "../dist/contract/broker_pb.js";
 import { Client, Code } from "../dist/index.js";
 import { isBeyond } from "../dist/message.js";
 
@@ -14,6 +18,60 @@ function deliver(batches, now, ...ids) {
   batches.receive({ batches: [{ messages, leaseMillis: 60_000n }], lost: [] }, now);
   return batches.start(now);
 }
+
+async function connect(t, methods) {
+  const routes = (router) => router.service(Broker, methods);
+  const server = createServer(connectNodeAdapter({ routes })).listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const client = new Client([`127.0.0.1:${server.address().port}`]);
+  t.after(() => client.close().finally(() => server.close()));
+  return client;
+}
+
+for (const [token, code, failures] of [
+  ["invalid", Code.Unauthenticated, 10],
+  ["revoked", Code.Unauthenticated, 1],
+  ["expired", Code.Unavailable, 0],
+]) {
+  test(`${failures} of 10 messages fail if the first stream's token is ${token}`, async (t) => {
+    let frames = 0;
+    const client = await connect(t, {
+      async *publishStream(requests) {
+        for await (const { messages } of requests) {
+          if (frames++ === 0) {
+            if (token !== "invalid") {
+              yield { results: [{ id: 1n }] };
+            }
+            throw new ConnectError(token, code);
+          }
+          yield { results: messages.map(() => ({ id: 1n })) };
+        }
+      },
+    });
+    const publisher = client.publisher();
+
+    const results = await Promise.allSettled(
+      Array.from({ length: 10 }, async () => await (await publisher.publish("orders", "x")).id),
+    );
+
+    assert.equal(results.filter(({ status }) => status === "rejected").length, failures);
+  });
+}
+
+test("a drain timeout does not hide the worker's failure", async (t) => {
+  const client = await connect(t, {
+    async *consume(_, { signal }) {
+      const messages = [{ lease: { id: 1n }, message: { id: 1n } }];
+      yield { batches: [{ messages, leaseMillis: 60_000n }] };
+      await once(signal, "abort");
+    },
+  });
+
+  await assert.rejects(
+    client.consume("jobs", function* () {}, { drainTimeoutMillis: 50 }),
+    /returned a generator/,
+  );
+});
 
 test("flush reports unread failures once", async () => {
   const client = new Client(NOBODY);

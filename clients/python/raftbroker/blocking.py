@@ -200,8 +200,7 @@ def _messages(start: Callable[[], Worker]) -> Generator[Delivery, None, None]:
                     worker.loop.call_soon_threadsafe(worker.finish, message, failure)
         finally:
             if not sys.is_finalizing():  # the loop's thread has stopped by then
-                _wait(worker.close)
-                worker.raise_failure()
+                _close(worker)
 
 
 def _handle(worker: Worker, handler: _Handler) -> None:
@@ -223,8 +222,14 @@ def _handle(worker: Worker, handler: _Handler) -> None:
                 threading.Thread(target=work, name="raftbroker-handler", daemon=True).start()
             _wait(lambda: asyncio.wait([worker.task]))
         finally:
-            _wait(worker.close)
-            worker.raise_failure()
+            _close(worker)
+
+
+def _close(worker: Worker) -> None:
+    try:
+        _wait(worker.close)
+    finally:
+        worker.raise_failure()  # takes precedence over a drain error
 
 
 class _Answer(Future[int]):

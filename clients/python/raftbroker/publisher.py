@@ -57,6 +57,8 @@ class Publisher:
         self._sent = 0
         # Whether the stream should close after its last response, so that the publisher can switch to the leader.
         self._moving = False
+        # Whether the current stream has received a response.
+        self._accepted = False
         self._added = asyncio.Event()
         # Cancels the current stream if the node does not respond in time.
         self._silence: asyncio.Timeout
@@ -71,6 +73,7 @@ class Publisher:
         # Passes on the messages that a `BlockingPublisher` has buffered.
         self._hand_over: Callable[[], Awaitable[None]] | None = None
         self._task = asyncio.create_task(self._run())
+        self._task.add_done_callback(lambda _: self._abandon())
 
     async def __aenter__(self) -> Self:
         return self
@@ -131,6 +134,13 @@ class Publisher:
     def _add(self, messages: Sequence[_Pending]) -> None:
         self._unanswered += messages
         self._added.set()
+        if self._task.done():
+            self._abandon()
+
+    def _abandon(self) -> None:
+        """Fails the messages that are left after the task was cancelled, for example by `asyncio.run` on exit."""
+        text = "the publisher was cancelled; the message may have been published"
+        self._requeue(BrokerError(self._nodes.current.address, grpc.StatusCode.CANCELLED, text), fail_fast=True)
 
     async def _run(self) -> None:
         """Keeps reopening the stream while there are messages to send."""
@@ -156,6 +166,7 @@ class Publisher:
     async def _publish_at(self, node: Node) -> None:
         """Sends all unacknowledged and new messages to a node. Returns when the publisher should switch to the
         leader."""
+        self._accepted = False
         stream = node.broker.PublishStream(metadata=node.metadata())
         self._largest = 0
         writer = asyncio.create_task(self._write(stream))
@@ -217,6 +228,7 @@ class Publisher:
         """Completes the oldest messages with the responses, in order. If a message fails but might succeed on another
         node, it keeps its queue position and the error is returned."""
         self._retries.timeouts = 0
+        self._accepted = True
         outage: BrokerError | None = None
         elsewhere: list[_Pending] = []
         later: list[_Pending] = []
@@ -246,6 +258,9 @@ class Publisher:
         self._sent = 0
         if failure.is_transient:
             failed = [message for message in self._unanswered if fail_fast or message.is_overdue]
+        elif failure.code is grpc.StatusCode.UNAUTHENTICATED and not self._accepted:
+            # The current credential was rejected. An accepted stream's credential may have been replaced since.
+            failed = self._unanswered[:]
         else:
             # Fail the first in-flight message. It must belong to the rejected frame, because the node responds to all
             # earlier frames before rejecting a frame.

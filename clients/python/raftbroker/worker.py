@@ -259,8 +259,10 @@ async def messages(start: Callable[[], Worker]) -> AsyncGenerator[Delivery, None
                 finally:
                     worker.finish(message, failure)
         finally:
-            await worker.close()
-            worker.raise_failure()
+            try:
+                await worker.close()
+            finally:
+                worker.raise_failure()
 
 
 async def handle(start: Callable[[], Worker], handler: Callable[[Delivery], Awaitable[object]]) -> None:

@@ -2,6 +2,7 @@
 
 import asyncio
 import sys
+import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextvars import ContextVar
@@ -17,18 +18,33 @@ from raftbroker.contract.broker_pb2_grpc import BrokerServicer, add_BrokerServic
 NOBODY = ["127.0.0.1:1"]
 
 
-class TwoJobs(BrokerServicer):
+class FakeNode(BrokerServicer):
     def Consume(self, requests: Iterator[broker.ConsumeRequest], _: object) -> Iterator[broker.ConsumeResponse]:
         messages = [{"lease": {"id": id}, "message": {"id": id}} for id in (1, 2)]
         yield broker.ConsumeResponse(batches=[{"messages": messages, "lease_millis": 60_000}])
+        if next(requests).worker.group == "slow-drain":
+            time.sleep(1)
         for request in requests:
             yield broker.ConsumeResponse(results=[{"id": sent.lease.id} for sent in request.settlements])
+
+    def PublishStream(
+        self, requests: Iterator[broker.PublishStreamRequest], context: grpc.ServicerContext
+    ) -> Iterator[broker.PublishStreamResponse]:
+        token = dict(context.invocation_metadata())["authorization"].removeprefix("Bearer ")
+        for request in requests:
+            if token in ("revoked", "expired"):
+                yield broker.PublishStreamResponse(results=[{"id": 1}])
+            if token != "valid":
+                context.abort(
+                    grpc.StatusCode.UNAVAILABLE if token == "expired" else grpc.StatusCode.UNAUTHENTICATED, ""
+                )
+            yield broker.PublishStreamResponse(results=[{"id": 1} for _ in request.messages])
 
 
 @pytest.fixture
 def addresses() -> Iterator[list[str]]:
     server = grpc.server(ThreadPoolExecutor(1))
-    add_BrokerServicer_to_server(TwoJobs(), server)
+    add_BrokerServicer_to_server(FakeNode(), server)
     port = server.add_insecure_port("127.0.0.1:0")
     server.start()
     yield [f"127.0.0.1:{port}"]
@@ -53,6 +69,35 @@ def test_handlers_have_separate_contexts_and_can_exit(addresses: list[str], bloc
     with pytest.raises(SystemExit, match="3"), BlockingClient(addresses) as client:
         client.consume("jobs", handler) if blocking else asyncio.run(consume())
     assert seen == [0, 0]
+
+
+def test_drain_timeout_does_not_hide_an_exit(addresses: list[str]) -> None:
+    with pytest.raises(SystemExit, match="3"), BlockingClient(addresses) as client:
+        client.consume("slow-drain", lambda _: sys.exit(3), drain_timeout=0.05)
+
+
+@pytest.mark.parametrize(("token", "failures"), [("invalid", 10), ("revoked", 1), ("expired", 0)])
+def test_only_an_invalid_token_fails_all_messages(addresses: list[str], token: str, failures: int) -> None:
+    tokens = iter([token])
+
+    async def publish() -> list[int | BaseException]:
+        async with Client(addresses, token=lambda: next(tokens, "valid")) as client, client.publisher() as publisher:
+            answers = [await publisher.publish("orders", "x") for _ in range(10)]
+            return await asyncio.gather(*answers, return_exceptions=True)
+
+    assert sum(isinstance(result, BrokerError) for result in asyncio.run(publish())) == failures
+
+
+def test_close_returns_after_all_tasks_are_cancelled() -> None:
+    async def publish() -> None:
+        async with asyncio.timeout(5), Client(NOBODY) as client, client.publisher() as publisher:
+            await publisher.publish("orders", "x")
+            await asyncio.sleep(0)
+            for task in asyncio.all_tasks() - {asyncio.current_task()}:
+                task.cancel()
+
+    with pytest.raises(BrokerError, match="the publisher was cancelled"):
+        asyncio.run(publish())
 
 
 def test_flush_reports_unread_failures_once() -> None:
