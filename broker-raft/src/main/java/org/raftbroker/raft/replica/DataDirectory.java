@@ -33,6 +33,7 @@ import org.slf4j.LoggerFactory;
  * quarantine/N      marks shard N as corrupt or new, and records its rebuild progress
  * checkpoints/ID    a checkpoint that a backup is copying
  * staging/N         shard N while it is being restored, or split from its parent
+ * warm-up           a temporary store, while the node warms up
  * probe, ballast    see {@link Disk}
  * librocksdbjni…    RocksDB's native library, unpacked at each start
  * </pre>
@@ -49,6 +50,7 @@ public final class DataDirectory implements AutoCloseable {
           "quarantine",
           "checkpoints",
           "staging",
+          "warm-up",
           "probe",
           "ballast",
           "bootstrap",

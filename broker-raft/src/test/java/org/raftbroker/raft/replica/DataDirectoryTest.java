@@ -73,7 +73,7 @@ class DataDirectoryTest {
   /** Regression test: a node deleted these entries even in a directory that it had never used. */
   @Test
   void rejectsNewDirectoryWithConflictingEntries() throws Exception {
-    for (String entry : List.of("checkpoints", "staging", "ballast")) {
+    for (String entry : List.of("checkpoints", "staging", "ballast", "warm-up")) {
       Path used = parent.resolve("with-" + entry);
       Files.createDirectories(used.resolve(entry));
 
