@@ -16,10 +16,17 @@ public record DiskBudget(long totalBytes, long reserveBytes) {
   private static final long MAX_RESERVE_BYTES = 2 * GIB;
 
   /**
-   * Maximum ballast size. Deleting a ballast file of this size frees enough space to flush the
+   * The usual ballast size. Deleting a ballast file of this size frees enough space to flush the
    * stores' write buffers, after which a purge can free more.
    */
-  private static final long MAX_BALLAST_BYTES = 64L * MIB;
+  private static final long BALLAST_BYTES = 64L * MIB;
+
+  /**
+   * The ballast grows with a large reserve, because a store may buffer up to 1/48 of the reserve.
+   */
+  private static final long RESERVE_PER_BALLAST = 32;
+
+  private static final long MAX_BALLAST_BYTES = 384L * MIB;
 
   /**
    * Returns the space budget for a disk. The default reserve is 10% of the disk size, clamped
@@ -62,6 +69,7 @@ public record DiskBudget(long totalBytes, long reserveBytes) {
   }
 
   long ballastBytes() {
-    return Math.min(reserveBytes / 3, MAX_BALLAST_BYTES);
+    long scaledBytes = Math.min(reserveBytes / RESERVE_PER_BALLAST, MAX_BALLAST_BYTES);
+    return Math.min(reserveBytes / 3, Math.max(BALLAST_BYTES, scaledBytes));
   }
 }

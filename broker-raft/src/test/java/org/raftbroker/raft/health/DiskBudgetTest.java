@@ -26,6 +26,16 @@ final class DiskBudgetTest {
     assertThat(DiskBudget.of(20 * GIB, config).reserveBytes()).isEqualTo(2 * GIB);
   }
 
+  /** Regression test: on a full disk, large write buffers could not be flushed after a purge. */
+  @Test
+  void ballastHasRoomForTheLargestDefaultWriteBuffers() {
+    DiskBudget large = DiskBudget.of(500 * GIB, new DiskConfig(0, 6 * GIB));
+
+    assertThat(large.ballastBytes()).isGreaterThan(256 * MIB);
+    assertThat(of(500 * GIB).ballastBytes()).isEqualTo(64 * MIB);
+    assertThat(new DiskBudget(4_000 * GIB, 400 * GIB).ballastBytes()).isEqualTo(384 * MIB);
+  }
+
   @Test
   void usesConfiguredReserveUnchanged() {
     assertThat(DiskBudget.of(GIB, new DiskConfig(700 * MIB, 0)).reserveBytes())
