@@ -124,7 +124,7 @@ final class GroupCommit {
     this.lastSentNanos = timer.nanoTime();
   }
 
-  CompletableFuture<Outcome> publish(List<NewMessage> messages) {
+  CompletableFuture<Outcome> publish(List<NewMessage> messages, @Nullable PublishFence fence) {
     List<Request> parts = new ArrayList<>(1);
     int from = 0;
     int bytes = 0;
@@ -133,18 +133,19 @@ final class GroupCommit {
       boolean full =
           bytes + estimatedBytes > config.maxBatchBytes() || i - from == config.maxBatchMessages();
       if (i > from && full) {
-        parts.add(new Request(messages.subList(from, i), null, bytes, deadline()));
+        parts.add(new Request(messages.subList(from, i), null, bytes, deadline(), fence));
         from = i;
         bytes = 0;
       }
       bytes += estimatedBytes;
     }
-    parts.add(new Request(messages.subList(from, messages.size()), null, bytes, deadline()));
+    parts.add(new Request(messages.subList(from, messages.size()), null, bytes, deadline(), fence));
     return add(parts);
   }
 
   CompletableFuture<Outcome> submit(SingleCommand command) {
-    return add(List.of(new Request(List.of(), command, command.estimatedBytes(), deadline())));
+    return add(
+        List.of(new Request(List.of(), command, command.estimatedBytes(), deadline(), null)));
   }
 
   private long deadline() {
@@ -172,8 +173,41 @@ final class GroupCommit {
   }
 
   private void enqueue(List<Request> requests, boolean inFront) {
-    queue.add(requests, inFront);
+    queue.add(inFront ? requests : rejectFenced(requests), inFront);
     tickLater();
+  }
+
+  /** Fails the requests that would overtake a failed message, and returns the other requests. */
+  private List<Request> rejectFenced(List<Request> requests) {
+    List<Request> admitted = new ArrayList<>(requests.size());
+    for (Request request : requests) {
+      PublishFence fence = request.fence();
+      BrokerException cause = fence == null ? null : fence.check(request.messages());
+      if (cause == null) {
+        admitted.add(request);
+      } else {
+        timer.execute(() -> request.outcome().completeExceptionally(cause));
+      }
+    }
+    return admitted;
+  }
+
+  /** Fences the subjects of requests that will not be sent again. */
+  private void fence(List<Request> dropped, BrokerException cause) {
+    boolean hasFenced = false;
+    for (Request request : dropped) {
+      if (request.fence() != null) {
+        request.fence().fence(request.messages(), cause);
+        hasFenced = true;
+      }
+    }
+    if (hasFenced) {
+      rejectFencedInQueue();
+    }
+  }
+
+  private void rejectFencedInQueue() {
+    enqueue(queue.removeWhile(request -> true), false);
   }
 
   private long inFlightBytes() {
@@ -289,6 +323,7 @@ final class GroupCommit {
 
   private synchronized void release() {
     awaitsParent = false;
+    rejectFencedInQueue(); // the parent may have abandoned earlier messages
     timer.execute(this::sendWaiting);
   }
 
@@ -467,7 +502,7 @@ final class GroupCommit {
               new BrokerException(
                   Reason.SHARD_INVALID,
                   "shard " + shard + " received a subject that belongs to another shard");
-          done = abandonBatches();
+          done = abandonBatches(lost);
         }
         attempts = sendReady();
       } else if (outcome != null && inFlight.oldestAtAttempt) {
@@ -480,7 +515,7 @@ final class GroupCommit {
                   "shard "
                       + shard
                       + " can no longer determine whether the request was applied; retry");
-          done = abandonBatches();
+          done = abandonBatches(lost);
         } else {
           requeue(inFlight);
           queue.shrinkBatches(inFlight.batch.selection.requests);
@@ -550,9 +585,11 @@ final class GroupCommit {
       InFlightBatch oldest = inFlightBatches.peek();
       if (oldest != null
           && (leaderless || now - oldest.startNanos >= config.commitTimeout().toNanos())) {
-        givenUp = abandonBatches();
+        givenUp = abandonBatches(reason);
       }
-      denied.addAll(queue.removeWhile(isOverdue));
+      List<Request> expired = queue.removeWhile(isOverdue);
+      fence(expired, reason);
+      denied.addAll(expired);
       followNewLeader();
       attempts = sendReady();
       tickLater();
@@ -582,10 +619,10 @@ final class GroupCommit {
             shard, config.commitTimeout().toMillis()));
   }
 
-  private List<InFlightBatch> abandonBatches() {
+  private List<InFlightBatch> abandonBatches(BrokerException cause) {
     List<InFlightBatch> givenUp = List.copyOf(inFlightBatches);
     inFlightBatches.clear();
-
+    givenUp.forEach(inFlight -> fence(inFlight.batch.selection.requests, cause));
     origin = newOrigin();
     nextSequence = 1;
     return givenUp;

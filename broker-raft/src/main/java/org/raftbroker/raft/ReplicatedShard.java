@@ -241,10 +241,11 @@ public final class ReplicatedShard implements Shard {
   }
 
   @Override
-  public CompletableFuture<Outcome> publish(List<NewMessage> messages) {
+  public CompletableFuture<Outcome> publish(
+      List<NewMessage> messages, @Nullable PublishFence fence) {
     BrokerException rejection = rejection();
     return rejection == null
-        ? groupCommit.publish(messages)
+        ? groupCommit.publish(messages, fence)
         : CompletableFuture.failedFuture(rejection);
   }
 

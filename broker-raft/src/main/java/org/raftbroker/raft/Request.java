@@ -21,9 +21,15 @@ record Request(
     @Nullable SingleCommand command,
     int bytes,
     long deadlineNanos,
+    @Nullable PublishFence fence,
     CompletableFuture<Outcome> outcome) {
-  Request(List<NewMessage> messages, @Nullable SingleCommand command, int bytes, long deadline) {
-    this(messages, command, bytes, deadline, new CompletableFuture<>());
+  Request(
+      List<NewMessage> messages,
+      @Nullable SingleCommand command,
+      int bytes,
+      long deadline,
+      @Nullable PublishFence fence) {
+    this(messages, command, bytes, deadline, fence, new CompletableFuture<>());
   }
 
   /**
@@ -127,6 +133,6 @@ record Request(
 
   private Request part(List<NewMessage> some) {
     return new Request(
-        some, null, some.stream().mapToInt(NewMessage::estimatedBytes).sum(), deadlineNanos);
+        some, null, some.stream().mapToInt(NewMessage::estimatedBytes).sum(), deadlineNanos, fence);
   }
 }

@@ -42,10 +42,16 @@ public interface Shard extends ShardQueries {
    * leader has applied them.
    *
    * @param messages must not be empty
+   * @param fence shared by calls whose order must survive retries, or null
    * @return one ID per message; a message with a repeated idempotency key gets the ID of the
    *     original message (see {@link Outcome#isKeyReused})
    */
-  CompletableFuture<Outcome> publish(List<NewMessage> messages);
+  CompletableFuture<Outcome> publish(List<NewMessage> messages, @Nullable PublishFence fence);
+
+  /** Publishes messages regardless of whether earlier calls have failed. */
+  default CompletableFuture<Outcome> publish(List<NewMessage> messages) {
+    return publish(messages, null);
+  }
 
   /** Applies a command once, and returns its result. */
   CompletableFuture<Long> submit(SingleCommand command);

@@ -14,11 +14,13 @@ import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -76,8 +78,8 @@ class GroupCommitTest {
       List<CompletableFuture<Outcome>> fromHere = new ArrayList<>();
       List<CompletableFuture<Outcome>> fromThere = new ArrayList<>();
       for (int i = 0; i < 1_000; i++) {
-        fromHere.add(here.publish(List.of(message("here-" + i))));
-        fromThere.add(there.publish(List.of(message("there-" + i))));
+        fromHere.add(here.publish(List.of(message("here-" + i)), null));
+        fromThere.add(there.publish(List.of(message("there-" + i)), null));
       }
 
       Map<Long, String> bodyById = new HashMap<>();
@@ -90,17 +92,30 @@ class GroupCommitTest {
   }
 
   @Test
-  void unacknowledgedPublishTimesOut() throws Exception {
+  void laterMessagesDoNotOvertakeATimedOutMessage() throws Exception {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
         UnreliableLog log = new UnreliableLog(stores.open(directory), 1)) {
       log.dropResponses();
-      GroupCommitConfig impatient =
-          new GroupCommitConfig(64 * 1024, 64, 1 << 20, Duration.ofMillis(300));
-      GroupCommit commit = groupCommit("n1", log, impatient);
+      GroupCommit commit =
+          groupCommit(
+              "n1", log, new GroupCommitConfig(64 * 1024, 64, 1 << 20, Duration.ofSeconds(2)));
+      PublishFence fence = new PublishFence();
+      var first = commit.publish(List.of(message("first")), fence);
+      // The second message has time left when the first message times out.
+      Executor later = CompletableFuture.delayedExecutor(1, TimeUnit.SECONDS);
+      var queued =
+          CompletableFuture.supplyAsync(() -> List.of(message("queued")), later)
+              .thenCompose(messages -> commit.publish(messages, fence));
 
-      assertRejected(commit.publish(List.of(message("a"))), Reason.TIMED_OUT);
+      assertRejected(first, Reason.TIMED_OUT);
+      Awaitility.await().until(() -> fence.failure() != null);
       log.restoreResponses();
-      assertThat(commit.publish(List.of(message("b"))).get(30, TimeUnit.SECONDS).size()).isOne();
+
+      assertRejected(queued, Reason.TIMED_OUT);
+      assertRejected(commit.publish(List.of(message("new")), fence), Reason.TIMED_OUT);
+      assertThat(commit.publish(List.of(message("other", 1)), fence).join().id(0)).isOne();
+      assertThat(commit.publish(List.of(message("unrelated")), null).join().id(0)).isPositive();
+      assertThat(log.bodyById().values()).doesNotContain("queued", "new");
     }
   }
 
@@ -114,7 +129,7 @@ class GroupCommitTest {
       for (int i = 0; i < 2_000; i++) {
         outcomes.add(
             i % 500 == 0
-                ? commit.publish(List.of(message("a")))
+                ? commit.publish(List.of(message("a")), null)
                 : commit.submit(Command.reserveIds(ORDERS, 1)));
       }
       log.restoreResponses();
@@ -163,8 +178,9 @@ class GroupCommitTest {
               "n1", log, LONG_TIMEOUTS, senderKnowsGroups ? MANY_GROUPS : NO_GROUPS, MANY_GROUPS);
       CompletableFuture<Outcome> costly =
           commit.publish(
-              IntStream.range(0, 2_000).mapToObj(i -> message("acme." + i % 100, 0)).toList());
-      CompletableFuture<Outcome> other = commit.publish(List.of(message("a")));
+              IntStream.range(0, 2_000).mapToObj(i -> message("acme." + i % 100, 0)).toList(),
+              null);
+      CompletableFuture<Outcome> other = commit.publish(List.of(message("a")), null);
 
       log.restoreResponses();
 
@@ -218,11 +234,12 @@ class GroupCommitTest {
       GroupCommit commit = groupCommit("n1", log, LONG_TIMEOUTS);
 
       for (int i = 0; i < 200; i++) {
-        var unused = commit.publish(List.of(message("acme.a", 10_000)));
+        var unused = commit.publish(List.of(message("acme.a", 10_000)), null);
       }
 
-      assertRejected(commit.publish(List.of(message("acme.a", 10_000))), Reason.TOO_MANY_PENDING);
-      assertThat(commit.publish(List.of(message("other", 200_000)))).isNotDone();
+      assertRejected(
+          commit.publish(List.of(message("acme.a", 10_000)), null), Reason.TOO_MANY_PENDING);
+      assertThat(commit.publish(List.of(message("other", 200_000)), null)).isNotDone();
     }
   }
 
@@ -238,11 +255,11 @@ class GroupCommitTest {
       log.dropResponses();
       GroupCommit commit = groupCommit("n1", log, LONG_TIMEOUTS);
 
-      var unused = commit.publish(List.of(message("acme.a", 2 << 20)));
+      var unused = commit.publish(List.of(message("acme.a", 2 << 20)), null);
 
-      assertRejected(commit.publish(List.of(message("acme.a", 1))), Reason.TOO_MANY_PENDING);
-      assertThat(commit.publish(List.of(message("other", 1)))).isNotDone();
-      assertThat(commit.publish(List.of(message("other", 1)))).isNotDone();
+      assertRejected(commit.publish(List.of(message("acme.a", 1)), null), Reason.TOO_MANY_PENDING);
+      assertThat(commit.publish(List.of(message("other", 1)), null)).isNotDone();
+      assertThat(commit.publish(List.of(message("other", 1)), null)).isNotDone();
     }
   }
 
@@ -255,7 +272,7 @@ class GroupCommitTest {
       List<CompletableFuture<Outcome>> outcomes = new ArrayList<>();
       for (int i = 0; i < 300; i++) {
         tenants = i / 50 % 2 == 0 ? Tenants.NONE : ACME;
-        outcomes.add(commit.publish(List.of(message("other", 0), message("acme.a", 0))));
+        outcomes.add(commit.publish(List.of(message("other", 0), message("acme.a", 0)), null));
       }
 
       log.restoreResponses();
@@ -274,9 +291,9 @@ class GroupCommitTest {
       log.dropResponses();
       GroupCommit commit = groupCommit("n1", log, LONG_TIMEOUTS);
       NewMessage large = message("x".repeat(600_000));
-      var unused = commit.publish(List.of(large));
+      var unused = commit.publish(List.of(large), null);
 
-      assertRejected(commit.publish(List.of(large)), Reason.TOO_MANY_PENDING);
+      assertRejected(commit.publish(List.of(large), null), Reason.TOO_MANY_PENDING);
     }
   }
 
@@ -287,7 +304,7 @@ class GroupCommitTest {
       log.dropResponses();
       GroupCommit commit = groupCommit("n1", log, LONG_TIMEOUTS);
       for (int i = 0; i < 5; i++) {
-        var unused = commit.publish(List.of(message("x".repeat(200_000))));
+        var unused = commit.publish(List.of(message("x".repeat(200_000))), null);
       }
 
       assertThat(log.inFlight())
@@ -301,11 +318,11 @@ class GroupCommitTest {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
         UnreliableLog log = new UnreliableLog(stores.open(directory), 1)) {
       GroupCommit commit = groupCommit("n1", log, LONG_TIMEOUTS);
-      CompletableFuture<Outcome> before = commit.publish(List.of(message("a")));
+      CompletableFuture<Outcome> before = commit.publish(List.of(message("a")), null);
       commit.close().get(30, TimeUnit.SECONDS);
 
       assertThat(before).isCompleted();
-      assertRejected(commit.publish(List.of(message("b"))), Reason.SHUTTING_DOWN);
+      assertRejected(commit.publish(List.of(message("b")), null), Reason.SHUTTING_DOWN);
     }
   }
 
@@ -319,7 +336,7 @@ class GroupCommitTest {
         messages.add(message("m" + i));
       }
 
-      Outcome outcome = commit.publish(messages).get(30, TimeUnit.SECONDS);
+      Outcome outcome = commit.publish(messages, null).get(30, TimeUnit.SECONDS);
 
       assertThat(outcome.size()).isEqualTo(500);
       for (int i = 0; i < 500; i++) {

@@ -19,7 +19,7 @@ import org.raftbroker.proto.PublishRequest;
  * <p>An idempotency key is generated for each message that has none. If a node fails, all in-flight
  * messages are resent to the next node in order, and are still published exactly once. Within a
  * subject, IDs are assigned in call order. The exception is a message that is temporarily rejected
- * with {@code TOO_MANY_PENDING}, which is resent after the accepted messages.
+ * with {@code RESOURCE_EXHAUSTED}, which is resent after the accepted messages.
  *
  * <p>Thread-safe.
  */

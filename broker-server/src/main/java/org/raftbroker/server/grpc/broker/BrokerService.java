@@ -18,6 +18,7 @@ import org.raftbroker.proto.PublishBatchRequest;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.PublishResponse;
 import org.raftbroker.proto.admin.Action;
+import org.raftbroker.raft.PublishFence;
 import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.server.access.Caller;
@@ -181,7 +182,7 @@ public final class BrokerService {
   private CompletableFuture<Encoded> publishBatch(Caller caller, PublishBatchRequest request) {
     PublishFrame frame = frame(caller, request.getMessagesList());
     CompletableFuture<List<PublishFrame>> responded = new CompletableFuture<>();
-    frame.publish(() -> responded.complete(List.of(frame)));
+    frame.publish(new PublishFence(), () -> responded.complete(List.of(frame)));
     // Encode the results asynchronously, to avoid delaying the apply thread that all clients share.
     return responded.thenApplyAsync(
         frames -> PublishResults.encode(frames, "", observer, BrokerGrpc.getPublishBatchMethod()),

@@ -1,5 +1,6 @@
 package org.raftbroker.server.grpc.broker;
 
+import io.grpc.Status;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -14,6 +15,7 @@ import org.raftbroker.message.Layout;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Reason;
 import org.raftbroker.proto.PublishRequest;
+import org.raftbroker.raft.PublishFence;
 import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.server.grpc.call.ErrorStatus;
@@ -157,7 +159,7 @@ final class PublishFrame {
    * sequentially on its event loop. {@code onResponse} is called once when all messages have
    * results, on any thread, possibly before this method returns.
    */
-  void publish(Runnable onResponse) {
+  void publish(PublishFence fence, Runnable onResponse) {
     if (parts.isEmpty()) {
       onResponse.run();
       return;
@@ -168,7 +170,7 @@ final class PublishFrame {
     MessageTracer spans = tracer;
     remaining.set(parts.size());
     for (Part part : parts) {
-      CompletableFuture<Outcome> future = part.shard.publish(part.messages);
+      CompletableFuture<Outcome> future = part.shard.publish(part.messages, fence);
       MessageTracer.@Nullable Publish publish =
           part.isFollowed
               ? new MessageTracer.Publish(
@@ -178,6 +180,11 @@ final class PublishFrame {
       var unused =
           future.whenComplete(
               (outcome, failure) -> {
+                if (failure != null && ErrorStatus.of(failure).code() == Status.Code.UNAVAILABLE) {
+                  // The shard fences only messages that it had queued.
+                  fence.fence(
+                      part.messages, BrokerException.of(failure, Reason.REPLICA_UNAVAILABLE));
+                }
                 part.complete(outcome, failure);
                 if (publish != null) {
                   spans.onResponse(publish, outcome, failure);

@@ -19,6 +19,7 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.PublishStreamRequest;
+import org.raftbroker.raft.PublishFence;
 import org.raftbroker.server.access.Caller;
 import org.raftbroker.server.grpc.call.Authentication;
 import org.raftbroker.server.grpc.call.Encoded;
@@ -33,7 +34,8 @@ import org.raftbroker.server.transport.MeteredCall;
  * Handles this node's publish streams. A stream's frames are published as they arrive and
  * acknowledged in the same order; one response covers all completed frames. When the limit on
  * in-flight messages is reached, the node stops reading the stream, so flow control applies
- * backpressure. Messages whose responses the client has not read still count as in flight.
+ * backpressure. Messages whose responses the client has not read still count as in flight. An
+ * outage ends the stream; see {@link PublishFence}.
  */
 final class PublishStreams implements ServerCallHandler<Request<PublishStreamRequest>, Encoded> {
   /**
@@ -107,6 +109,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
     private final AtomicBoolean drainScheduled = new AtomicBoolean();
 
     private final Queue<PublishFrame> inFlight = new ArrayDeque<>();
+    private final PublishFence fence = new PublishFence();
     private long inFlightBytes;
     private int inFlightMessages;
     private long errorBytes;
@@ -154,7 +157,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
       inFlightBytes += frame.estimatedBytes();
       errorBytes += frame.errorBytes();
       inFlightMessages += frame.messages();
-      frame.publish(this::onResponse);
+      frame.publish(fence, this::onResponse);
       continueReading();
     }
 
@@ -209,6 +212,9 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
                 responded, leader.address(), observer, BrokerGrpc.getPublishStreamMethod());
 
         call.sendMessage(response);
+      }
+      if (ending == null) {
+        ending = fence.failure();
       }
       continueReading();
       closeIfComplete();

@@ -134,7 +134,7 @@ final class PublishStreamTest {
   }
 
   @Test
-  void shardFailureReturnsRetryableErrorsInOrder() throws Exception {
+  void shardOutageReturnsRetryableErrorAndEndsTheStream() throws Exception {
     started = TestNode.alone(directory).holdPublishes();
     Received<PublishStreamRequest, PublishStreamResponse> responses = Received.all();
     ClientCallStreamObserver<PublishStreamRequest> requests = open(responses);
@@ -150,8 +150,7 @@ final class PublishStreamTest {
     assertThat(rejection.code()).isEqualTo(Code.UNAVAILABLE);
     assertThat(rejection.reason()).isEqualTo("NO_QUORUM");
     assertThat(rejection.retryMillis()).isEqualTo(500);
-    requests.onCompleted();
-    assertThat(responses.end()).isNull();
+    assertThat(Rejection.of(responses.end()).reason()).isEqualTo("NO_QUORUM");
   }
 
   @Test
