@@ -8,6 +8,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -52,6 +53,7 @@ public final class ClusterJoin {
 
   private volatile @Nullable String waitsFor = "the node has just started";
   private boolean registered;
+  private boolean replaced;
   private volatile boolean removed;
   private volatile boolean bootstrappedEmpty;
 
@@ -244,24 +246,29 @@ public final class ClusterJoin {
       reject(current.map());
       return;
     }
-    ClusterMember known = current.map().member(self.id());
-    if (known != null
-        && !known.disk().isEmpty()
-        && !known.disk().equals(self.disk())
-        && !disk.isEmpty()) {
-      wait(
-          String.format(
-              "another disk has replaced this one since it was last used (the cluster"
-                  + " expects disk %s, but this disk is %s); stop this node, or start it with an"
-                  + " empty directory (node.dataDir)",
-              known.disk(), self.disk()));
+    boolean hasData = !disk.isEmpty();
+    Predicate<ClusterMap> replacesDisk = map -> hasData && !expectedDisk(map).equals(self.disk());
+    if (replaced && replacesDisk.test(current.map())) {
       return;
     }
     try {
-      disk.belongsTo(
+      // Only a successful write proves that a map is current. A restarted node's map may predate
+      // this disk, or the disk that replaced it.
+      ClusterMap latest =
           editor
-              .change(map -> withSelf(disk.afterRecovery(map)))
-              .get(CHANGE_SECONDS, TimeUnit.SECONDS));
+              .change(map -> replacesDisk.test(map) ? map : withSelf(disk.afterRecovery(map)))
+              .get(CHANGE_SECONDS, TimeUnit.SECONDS);
+      replaced = replacesDisk.test(latest);
+      if (replaced) {
+        wait(
+            String.format(
+                "another disk has replaced this one since it was last used (the cluster"
+                    + " expects disk %s, but this disk is %s); stop this node, or start it with an"
+                    + " empty directory (node.dataDir)",
+                expectedDisk(latest), self.disk()));
+        return;
+      }
+      disk.belongsTo(latest);
       registered = true;
       waitsFor = null;
     } catch (ExecutionException | TimeoutException e) {
@@ -272,6 +279,11 @@ public final class ClusterJoin {
                   ? "; if a new cluster has replaced the one that this node found, restart the node"
                   : ""));
     }
+  }
+
+  private String expectedDisk(ClusterMap map) {
+    ClusterMember known = map.member(self.id());
+    return known == null || known.disk().isEmpty() ? self.disk() : known.disk();
   }
 
   private static String rootMessage(Throwable failure) {
