@@ -310,7 +310,7 @@ final class LogSender extends LogAppenderBase {
   private RpcConnection connection() throws IOException {
     RpcConnection open = connection;
     if (open == null) {
-      open = calls.connect(getFollowerId());
+      open = calls.pool(getFollowerId()).take();
       connection = open;
       if (!isRunning()) {
         throw new IOException("the log sender was stopped");

@@ -1,15 +1,21 @@
 package org.raftbroker.raft.ratis;
 
 import java.io.IOException;
-import java.io.UncheckedIOException;
+import java.util.Map;
 import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.protocol.RaftPeerId;
+import org.raftbroker.raft.rpc.ConnectionPool;
 import org.raftbroker.raft.rpc.RpcConnection;
 import org.raftbroker.tls.NodeCredentials;
 
 /** Calls to the Raft ports of other nodes. Thread-safe; blocks. */
-record PeerCalls(RaftPeers peers, NodeCredentials credentials) {
-  RpcConnection connect(RaftPeerId id) throws IOException {
+record PeerCalls(
+    RaftPeers peers, NodeCredentials credentials, Map<RaftPeerId, ConnectionPool> pools) {
+  ConnectionPool pool(RaftPeerId id) {
+    return pools.computeIfAbsent(id, absent -> new ConnectionPool(() -> connect(id)));
+  }
+
+  private RpcConnection connect(RaftPeerId id) throws IOException {
     RaftPeer peer = peers.get(id);
     if (peer == null) {
       throw new IOException("the address of " + id + " is unknown");
@@ -17,26 +23,9 @@ record PeerCalls(RaftPeers peers, NodeCredentials credentials) {
     return RpcConnection.open(id.toString(), peer.getAddress(), credentials);
   }
 
-  /**
-   * Calls a node over a new connection. Intended for infrequent calls. A rejection is thrown as an
-   * {@link IOException}.
-   */
+  /** Makes an idempotent call. A rejection is thrown as an {@link IOException}. */
   byte[] ask(RaftPeerId id, RaftMethod method, byte[] request, long timeoutMillis)
       throws IOException {
-    long begin = System.nanoTime();
-    try (RpcConnection connection = connect(id)) {
-      return connection.call(
-          method.number,
-          request,
-          () -> {
-            if (System.nanoTime() - begin > timeoutMillis * 1_000_000) {
-              throw new UncheckedIOException(
-                  new IOException(
-                      id + " did not respond to " + method + " within " + timeoutMillis + " ms"));
-            }
-          });
-    } catch (UncheckedIOException e) {
-      throw e.getCause();
-    }
+    return pool(id).call(method.number, request, timeoutMillis);
   }
 }

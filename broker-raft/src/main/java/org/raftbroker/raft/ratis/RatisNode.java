@@ -134,7 +134,7 @@ public final class RatisNode implements AutoCloseable {
     this.peers = new RaftPeers(settings.raftAddressById);
     peers.learnUnknown(bootstrap.raftAddressById());
     Layout layout = bootstrap.layout(settings.shards);
-    PeerCalls calls = new PeerCalls(peers, settings.credentials);
+    PeerCalls calls = new PeerCalls(peers, settings.credentials, new ConcurrentHashMap<>());
     RaftProperties properties = RaftSettings.of(settings.raft, layout.count(), data.raft());
     this.server = newServer(settings, calls, properties);
 

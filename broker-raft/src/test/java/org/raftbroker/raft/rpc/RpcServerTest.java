@@ -11,6 +11,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.AfterEach;
@@ -171,5 +174,59 @@ class RpcServerTest {
   void rejectsUnexpectedNodeAtAddress() {
     assertThatThrownBy(() -> RpcConnection.open("n2", address, N1))
         .hasMessageEndingWith("is node n1, not n2");
+  }
+
+  /**
+   * Regression test: each vote needed a TLS handshake, so simultaneous elections never finished.
+   */
+  @Test
+  void poolReusesConnectionUntilItBreaks() throws IOException {
+    List<RpcConnection> opened = new ArrayList<>();
+    ConnectionPool pool =
+        new ConnectionPool(
+            () -> {
+              opened.add(0, RpcConnection.open("n1", address, N1));
+              return opened.get(0);
+            });
+
+    assertThatThrownBy(() -> pool.call(REJECT, new byte[0], 10_000)).hasMessage("not today");
+    assertThat(pool.call(ECHO, new byte[] {1}, 10_000)).containsExactly(1);
+    assertThat(opened).hasSize(1);
+
+    opened.get(0).close();
+    assertThat(pool.call(ECHO, new byte[] {2}, 10_000)).containsExactly(2);
+    assertThat(pool.take()).isSameAs(opened.get(0));
+    assertThat(opened).hasSize(2);
+  }
+
+  @Test
+  void poolDoesNotReturnLateResponseToNextCall() throws IOException {
+    ConnectionPool pool = new ConnectionPool(() -> RpcConnection.open("n1", address, N1));
+
+    assertThatThrownBy(() -> pool.call(WAIT, new byte[] {1}, 1))
+        .hasMessageContaining("within 1 ms");
+    slow.countDown();
+
+    assertThat(pool.call(ECHO, new byte[] {2}, 10_000)).containsExactly(2);
+  }
+
+  @Test
+  void poolLimitsConcurrentHandshakes() throws Exception {
+    Semaphore started = new Semaphore(0);
+    CompletableFuture<RpcConnection> handshake = new CompletableFuture<>();
+    ConnectionPool pool =
+        new ConnectionPool(
+            () -> {
+              started.release();
+              return handshake.orTimeout(30, TimeUnit.SECONDS).join();
+            });
+    for (int i = 0; i < ConnectionPool.MAX_HANDSHAKES; i++) {
+      new Thread(new FutureTask<>(pool::take)).start();
+    }
+    started.acquire(ConnectionPool.MAX_HANDSHAKES);
+
+    assertThatThrownBy(pool::take).hasMessageContaining("no connection was available");
+    handshake.complete(RpcConnection.open("n1", address, N1));
+    assertThat(pool.take()).isSameAs(handshake.join());
   }
 }
