@@ -622,7 +622,7 @@ final class GroupCommit {
   private List<InFlightBatch> abandonBatches(BrokerException cause) {
     List<InFlightBatch> givenUp = List.copyOf(inFlightBatches);
     inFlightBatches.clear();
-    givenUp.forEach(inFlight -> fence(inFlight.batch.selection.requests, cause));
+    fence(givenUp.stream().flatMap(one -> one.batch.selection.requests.stream()).toList(), cause);
     origin = newOrigin();
     nextSequence = 1;
     return givenUp;

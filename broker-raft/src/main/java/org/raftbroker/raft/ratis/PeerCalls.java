@@ -12,7 +12,8 @@ import org.raftbroker.tls.NodeCredentials;
 record PeerCalls(
     RaftPeers peers, NodeCredentials credentials, Map<RaftPeerId, ConnectionPool> pools) {
   ConnectionPool pool(RaftPeerId id) {
-    return pools.computeIfAbsent(id, absent -> new ConnectionPool(() -> connect(id)));
+    return pools.computeIfAbsent(
+        id, absent -> new ConnectionPool(id.toString(), () -> connect(id)));
   }
 
   private RpcConnection connect(RaftPeerId id) throws IOException {

@@ -25,6 +25,7 @@ public final class ConnectionPool {
   /** Spans several elections, but is short because a host can fail without closing connections. */
   private static final long IDLE_SECONDS = 10;
 
+  private final String nodeId;
   private final Connector connector;
 
   // Guarded by "this"; most recently used first.
@@ -38,7 +39,8 @@ public final class ConnectionPool {
 
   private record Idle(RpcConnection connection, long sinceNanos) {}
 
-  public ConnectionPool(Connector connector) {
+  public ConnectionPool(String nodeId, Connector connector) {
+    this.nodeId = nodeId;
     this.connector = connector;
   }
 
@@ -58,7 +60,7 @@ public final class ConnectionPool {
         () -> {
           if (System.nanoTime() - endNanos > 0) {
             throw new UncheckedIOException(
-                new IOException("the node did not respond within " + timeoutMillis + " ms"));
+                new IOException(nodeId + " did not respond within " + timeoutMillis + " ms"));
           }
         };
     while (true) {
@@ -88,7 +90,7 @@ public final class ConnectionPool {
     while (idle.isEmpty() && handshakes == MAX_HANDSHAKES) {
       long leftNanos = endNanos - System.nanoTime();
       if (leftNanos <= 0) {
-        throw new IOException("no connection was available within " + MAX_WAIT_SECONDS + " s");
+        throw new IOException("cannot connect to " + nodeId + " within " + MAX_WAIT_SECONDS + " s");
       }
       try {
         TimeUnit.NANOSECONDS.timedWait(this, leftNanos);

@@ -184,6 +184,7 @@ class RpcServerTest {
     List<RpcConnection> opened = new ArrayList<>();
     ConnectionPool pool =
         new ConnectionPool(
+            "n1",
             () -> {
               opened.add(0, RpcConnection.open("n1", address, N1));
               return opened.get(0);
@@ -201,7 +202,7 @@ class RpcServerTest {
 
   @Test
   void poolDoesNotReturnLateResponseToNextCall() throws IOException {
-    ConnectionPool pool = new ConnectionPool(() -> RpcConnection.open("n1", address, N1));
+    ConnectionPool pool = new ConnectionPool("n1", () -> RpcConnection.open("n1", address, N1));
 
     assertThatThrownBy(() -> pool.call(WAIT, new byte[] {1}, 1))
         .hasMessageContaining("within 1 ms");
@@ -216,6 +217,7 @@ class RpcServerTest {
     CompletableFuture<RpcConnection> handshake = new CompletableFuture<>();
     ConnectionPool pool =
         new ConnectionPool(
+            "n1",
             () -> {
               started.release();
               return handshake.orTimeout(30, TimeUnit.SECONDS).join();
@@ -225,7 +227,7 @@ class RpcServerTest {
     }
     started.acquire(ConnectionPool.MAX_HANDSHAKES);
 
-    assertThatThrownBy(pool::take).hasMessageContaining("no connection was available");
+    assertThatThrownBy(pool::take).hasMessageContaining("cannot connect to n1");
     handshake.complete(RpcConnection.open("n1", address, N1));
     assertThat(pool.take()).isSameAs(handshake.join());
   }
