@@ -17,6 +17,7 @@ jobs:
       matrix:
         command:
           - ./test --slow
+          - ./test --long
           - testing/run --preset production
           - testing/run --preset disaster --storage databases
           - testing/run --preset power

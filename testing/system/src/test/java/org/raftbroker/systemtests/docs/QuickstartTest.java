@@ -83,6 +83,7 @@ class QuickstartTest {
 
   /** The script fails unless its nodes reject an unauthenticated client and a forbidden subject. */
   @Test
+  @Tag("long")
   void secureClusterStartsAndRestoresItsOwnBackup(@TempDir Path backups) throws Exception {
     String admin = "bin/brokerctl --tls-ca data/certs/ca.crt --token-file data/admin.token ";
     Shell.run("./quickstart --secure --detach");
@@ -95,6 +96,7 @@ class QuickstartTest {
   }
 
   @Test
+  @Tag("long")
   void sharedStorageArchivesMessagesAndStopsWithTheNodes() throws Exception {
     Program.skipUnless(Runtime.version().feature() == 17, "Java 17, as Cassandra 5.0 does");
     Shell.run("./quickstart --storage shared --detach");

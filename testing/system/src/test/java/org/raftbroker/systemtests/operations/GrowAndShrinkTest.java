@@ -26,6 +26,7 @@ import org.raftbroker.systemtests.support.OwnCluster;
 
 @Tag("system")
 @Tag("slow")
+@Tag("long")
 class GrowAndShrinkTest {
   private static final Duration TIMEOUT = Duration.ofMinutes(1);
 

@@ -13,6 +13,7 @@ import org.raftbroker.testservers.NeedsPostgres;
 /** Runs {@code testing/run --preset split} on a single cluster. */
 @Tag("system")
 @Tag("slow")
+@Tag("long")
 @NeedsPostgres
 class SplitTest {
   @Test

@@ -11,7 +11,6 @@ import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestReporter;
-import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.systemtests.cluster.ClusterSpec;
@@ -25,10 +24,7 @@ import org.raftbroker.systemtests.support.Shell;
 /** Tests six nodes in three zones: n1 and n2 in the first, n3 and n4 in the second, and so on. */
 @Tag("system")
 @Tag("slow")
-@EnabledIfSystemProperty(
-    named = "zones",
-    matches = "true",
-    disabledReason = "run with -Dzones=true")
+@Tag("long")
 class ZoneFailureTest {
   private static final Duration TIMEOUT = Duration.ofMinutes(1);
   private static final Duration MAX_STALL = Duration.ofSeconds(10);

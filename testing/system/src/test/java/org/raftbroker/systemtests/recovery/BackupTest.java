@@ -107,6 +107,7 @@ class BackupTest {
   }
 
   @Test
+  @Tag("long")
   void pointInTimeRestoreFromS3UndoesAPurge() throws IOException {
     Program.requireOrSkip("testing/install-tools", "weed");
     try (SeaweedFs s3 = new SeaweedFs(directory.resolve("s3"))) {
@@ -148,6 +149,7 @@ class BackupTest {
   }
 
   @Test
+  @Tag("long")
   void continuousBackupSpansSplitsAndRestoresEveryLayout() throws IOException {
     LocalCluster old = clusters.start(new ClusterSpec(1, 1, ""), directory.resolve("old"));
     String followed = directory.resolve("followed").toString();
@@ -188,6 +190,7 @@ class BackupTest {
   }
 
   @Test
+  @Tag("long")
   void restoresPreviousReleaseBackupWithInt32Ids() throws IOException, InterruptedException {
     Path bin = Path.of(Shell.run("testing/previous-release"), "bin");
     Path backups = directory.resolve("backups");
@@ -210,6 +213,7 @@ class BackupTest {
   }
 
   @Test
+  @Tag("long")
   void restoreSkipsTheIdsOfAnEarlierForcedRecovery() throws IOException {
     LocalCluster cluster = clusters.start(new ClusterSpec(1, 1, ""), directory.resolve("old"));
     Path backups = directory.resolve("backups");
@@ -265,6 +269,7 @@ class BackupTest {
   }
 
   @Test
+  @Tag("long")
   void rejectsCorruptBackupUntilRepaired() throws IOException {
     LocalCluster cluster = clusters.start(new ClusterSpec(1, 1, ""), directory.resolve("one"));
     Path backups = directory.resolve("backups");

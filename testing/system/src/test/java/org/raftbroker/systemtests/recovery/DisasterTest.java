@@ -21,6 +21,7 @@ import org.raftbroker.testservers.NeedsPostgres;
  */
 @Tag("system")
 @Tag("slow")
+@Tag("long")
 @Isolated // up to nine servers
 @NeedsCassandra
 @NeedsPostgres

@@ -13,6 +13,7 @@ import org.raftbroker.testservers.NeedsPostgres;
 /** Runs one shortened round of {@code testing/run --preset production}. */
 @Tag("system")
 @Tag("slow")
+@Tag("long")
 @Isolated // its 14 processes need both CPUs
 @NeedsCassandra
 @NeedsPostgres

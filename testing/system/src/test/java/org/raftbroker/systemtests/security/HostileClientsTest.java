@@ -60,6 +60,7 @@ import org.raftbroker.systemtests.support.Envoy;
  */
 @Tag("system")
 @Tag("slow")
+@Tag("long")
 @Isolated
 @EnabledOnOs(OS.LINUX)
 class HostileClientsTest {

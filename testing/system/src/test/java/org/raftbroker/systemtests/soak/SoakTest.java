@@ -14,6 +14,7 @@ import org.raftbroker.systemtests.support.Shell;
  */
 @Tag("system")
 @Tag("slow")
+@Tag("long")
 class SoakTest {
   @Test
   void everyJobIsProcessedAndRemovedDespiteHandlerWorkerAndNodeFailures() throws Exception {

@@ -90,6 +90,7 @@ class DiskFullTest {
   }
 
   @Test
+  @Tag("long")
   void clusterToleratesOneFullDiskAndTheNodeRecoversAutomatically(TestReporter reporter)
       throws InterruptedException, IOException {
     LocalCluster cluster = start();
@@ -128,6 +129,7 @@ class DiskFullTest {
 
   /** Regression test: the snapshot was resent forever, and no problem was reported. */
   @Test
+  @Tag("long")
   void replacementDiskThatIsTooSmallWaitsForSpace() throws IOException {
     LocalCluster cluster = start();
     publishLarge(cluster.client(1), 160);

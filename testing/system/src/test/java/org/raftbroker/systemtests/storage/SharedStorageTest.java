@@ -236,6 +236,7 @@ class SharedStorageTest {
   }
 
   @Test
+  @Tag("long")
   void aRunningClusterEnablesTheDatabasesOneNodeAtATime(
       @TempDir Path directory, TestReporter reporter) throws Exception {
     try (LocalCluster nodes =
@@ -420,6 +421,7 @@ class SharedStorageTest {
   /** The system property {@code outageSeconds} sets the length of the outage. */
   @ParameterizedTest
   @EnumSource
+  @Tag("long")
   void publishingContinuesDuringADatabaseOutage(Outage outage, TestReporter reporter)
       throws Exception {
     LocalCluster nodes = cluster();
