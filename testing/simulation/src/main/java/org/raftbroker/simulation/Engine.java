@@ -67,7 +67,7 @@ final class Engine
 
   private final Cluster cluster;
   private final Node node;
-  private final Dispatchers dispatchers;
+  final Dispatchers dispatchers;
   private final PatternReader matches;
   private final Sweepers sweepers;
 

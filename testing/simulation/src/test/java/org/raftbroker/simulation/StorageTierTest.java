@@ -6,6 +6,7 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -16,15 +17,26 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.raftbroker.group.Cursor;
+import org.raftbroker.group.Group;
+import org.raftbroker.group.Progress;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.SettingsChange;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
+import org.raftbroker.proto.Worker;
+import org.raftbroker.proto.log.LogGroupSettings;
+import org.raftbroker.proto.peer.Attach;
+import org.raftbroker.proto.peer.GroupRequest;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.command.Command;
+import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.storage.LostRange;
+import org.raftbroker.storage.ShardReader;
 
 /** Runs scripted archive faults on a simulated cluster with one shard. */
 final class StorageTierTest {
@@ -114,6 +126,63 @@ final class StorageTierTest {
     assertThat(tier.archive.subjects()).filteredOn(ORDERS.name()::equals).isEmpty();
   }
 
+  /**
+   * Regression test: the leader resolves a start time that lies in the archive. It granted leases
+   * before that position was committed, and the next leader rejected them.
+   */
+  @ParameterizedTest
+  @CsvSource({"false, 1", "false, 3", "true, 1", "true, 3"})
+  void firstLeaseWaitsUntilStartPositionIsCommitted(boolean isUnordered, int startId) {
+    join(
+        leader()
+            .submit(
+                Command.createSubject(ORDERS, new SettingsChange(null, null, null, null, null))));
+    IntStream.range(1, startId).forEach(id -> publish(List.of(ORDERS)));
+    world.run(ofSeconds(1));
+    publishAndEvict(ORDERS);
+    ShardReader reader = leader().reader();
+    Group group = createGroup(isUnordered, requireNonNull(reader.subject(ORDERS)).head().millis());
+    assertThat(reader.cursor(group, ORDERS).isStarted()).isFalse();
+    List<Cursor> committedAtGrant = new ArrayList<>();
+
+    leaderEngine()
+        .dispatchers
+        .attach(
+            Attach.newBuilder()
+                .setGroupId(group.id())
+                .setWorker(
+                    Worker.newBuilder().setGroup(group.name()).setConcurrency(1).setSession(1))
+                .build(),
+            frame ->
+                frame
+                    .getBatchesList()
+                    .forEach(batch -> committedAtGrant.add(reader.cursor(group, ORDERS))));
+    await(() -> !committedAtGrant.isEmpty());
+
+    assertThat(committedAtGrant.get(0).isStarted()).isTrue();
+    assertThat(committedAtGrant.get(0).firstId()).isEqualTo(startId);
+  }
+
+  private Group createGroup(boolean isUnordered, long startMillis) {
+    LogGroupSettings settings =
+        LogGroupSettings.newBuilder()
+            .addSubjects(ORDERS.name())
+            .setUnordered(isUnordered)
+            .setMaxBatchSize(1)
+            .setLeaseMillis(60_000)
+            .setMaxAttempts(1)
+            .build();
+    Group group = new Group("g", settings, 1, 1, 1, 1, startMillis, Progress.NONE);
+    var create = new Command.ReplaceGroup(group.name(), Group.NO_REVISION, group);
+    join(
+        leaderEngine()
+            .dispatchers
+            .get(0)
+            .ask(GroupRequest.newBuilder().setReplace(CommandCodec.toProto(create)).build()));
+    await(() -> leader().reader().pending(group, ORDERS) != null);
+    return group;
+  }
+
   private void keepPublishing(List<Subject> subjects, int rounds) {
     for (int round = 0; round < rounds; round++) {
       publish(subjects);
@@ -143,9 +212,13 @@ final class StorageTierTest {
   }
 
   private ReplicatedShard leader() {
+    return leaderEngine().shards.all().get(0);
+  }
+
+  private Engine leaderEngine() {
     return cluster.nodes.stream()
-        .map(node -> node.engine().shards.all().get(0))
-        .filter(ReplicatedShard::leads)
+        .map(Node::engine)
+        .filter(engine -> engine.shards.all().get(0).leads())
         .findAny()
         .orElseThrow();
   }

@@ -161,10 +161,7 @@ final class BatchReader {
           queue,
           next.id(),
           term.shard.localFirstId(queue.subject, startMillis),
-          startId -> {
-            queue.begin();
-            skip(queue, 1, startId - 1);
-          });
+          startId -> start(queue, startId));
       return List.of();
     }
     if (queue.isRemoved(next.id())) {
@@ -179,6 +176,20 @@ final class BatchReader {
     return isDeliverable(queue, first, nowMillis)
         ? batchFrom(queue, first, queue.cursor.isSuspect(first.id()) ? 1 : maxSize, nowMillis)
         : List.of();
+  }
+
+  /**
+   * Commits a subject's start position before its first lease, because the next leader would reject
+   * a lease on an unstarted cursor.
+   */
+  private void start(SubjectQueue queue, long startId) {
+    queue.begin();
+    skip(queue, 1, startId - 1);
+    if (!queue.cursor.isStarted()) {
+      // There is nothing to skip. A release starts the cursor without counting an attempt.
+      cursors.advance(queue, Step.release(queue.subject, 1, 1, 0), applied -> {});
+    }
+    queue.awaitCommit();
   }
 
   /** Returns a message from memory or the store, and reads ahead if many small messages follow. */

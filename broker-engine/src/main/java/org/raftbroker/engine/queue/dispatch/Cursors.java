@@ -94,6 +94,7 @@ final class Cursors {
    * update took effect.
    */
   void advance(SubjectQueue subject, Step step, Consumer<Boolean> then) {
+    boolean setsStart = !subject.cursor.isStarted() && group.startMillis() > 0;
     long reachBefore = subject.cursor.reach(group);
     if (subject.isDropped() || !subject.cursor.apply(group, step)) {
       then.accept(false); // a seek or skip moved the cursor past the message
@@ -108,7 +109,7 @@ final class Cursors {
         result -> {
           subject.uncommittedReach -= extension;
           if (!result.isApplied() && !closed && !subject.isDropped()) {
-            if (step.kind() != Step.Kind.SKIP) {
+            if (step.kind() != Step.Kind.SKIP && !setsStart) {
               throw new IllegalStateException(
                   "the log rejected step %s of group %s in %s at ID %s"
                       .formatted(step.kind(), group.name(), step.subject(), step.id()));
