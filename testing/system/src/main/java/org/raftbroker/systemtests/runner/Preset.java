@@ -59,6 +59,7 @@ enum Preset {
       """
       archive:
         localRetention: 10s
+        backupWindow: 1m # after a backup, evicted jobs must still be forgotten within the run
       """);
 
   private final String options;
