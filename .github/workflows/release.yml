@@ -10,7 +10,7 @@ permissions:
 jobs:
   release:
     runs-on: ubuntu-24.04
-    timeout-minutes: 360
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
         with:
@@ -19,9 +19,8 @@ jobs:
       - name: Check that the tag matches the version
         run: test "v$(bin/version)" = "$GITHUB_REF_NAME"
       - uses: ./.github/actions/setup
-      # The Kubernetes check is omitted because it needs cgroup v1, which hosted runners lack.
-      - name: Build twice, compare the artifacts, and inject faults
-        run: sudo --preserve-env env "PATH=$PATH" HOME=/root bin/release --verify default slow long production power
+      - name: Check the fault report, build twice, and compare the artifacts
+        run: bin/release --verify
       - name: Create a draft release
         run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "See CHANGELOG.md." target/release/*
         env:

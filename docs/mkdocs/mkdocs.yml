@@ -97,6 +97,7 @@ nav:
       - reference/metrics.md
       - reference/limits.md
       - reference/compatibility.md
+      - reference/fault-report.md
       - repository/CHANGELOG.md
   - Design:
       - repository/ARCHITECTURE.md

@@ -24,7 +24,7 @@ PAUSE_SECONDS = 10
 # earliest.
 SILENT_STREAM_SECONDS = 20
 # Timeout for a command or a wait.
-PATIENCE_SECONDS = 420
+TIMEOUT_SECONDS = 420
 
 ARCHIVE_BACKLOG = r"(?m)^broker_archive_backlog_messages\S* [1-9]"
 
@@ -44,7 +44,7 @@ def require(condition, problem):
 def shell(script, stdin="", **variables):
     """Runs a script in the operator's directory, and returns its output."""
     done = subprocess.run(
-        ["timeout", str(PATIENCE_SECONDS), "bash", "-euo", "pipefail", "-c", script],
+        ["timeout", str(TIMEOUT_SECONDS), "bash", "-euo", "pipefail", "-c", script],
         input=stdin,
         cwd=WORK,
         env=os.environ | variables,
@@ -63,7 +63,7 @@ def page(name, **variables):
 
 def wait_until(what, condition):
     """Polls a condition and returns its first truthy result. Command failures are tolerated while polling."""
-    end, problem = time.monotonic() + PATIENCE_SECONDS, ""
+    end, problem = time.monotonic() + TIMEOUT_SECONDS, ""
     while time.monotonic() < end:
         try:
             if result := condition():
@@ -185,7 +185,7 @@ def start_application():
 def report():
     """Returns the application's observations since the last call."""
     address = shell("kubectl -n shop get pod application -o jsonpath='{.status.podIP}'")
-    with urllib.request.urlopen(f"http://{address}:8080", timeout=PATIENCE_SECONDS) as answer:
+    with urllib.request.urlopen(f"http://{address}:8080", timeout=TIMEOUT_SECONDS) as answer:
         noticed = json.load(answer)
     require(not noticed["problems"], "\n".join((noticed["problems"] or [])[:10]))
     return noticed
@@ -499,8 +499,9 @@ def main(tool, *names):
     WORK.mkdir(exist_ok=True)
     shell(f"cp -r {ROOT}/deploy .")
     installation = Installation(tool)
-    status = 0
-    for step in [by_name[name] for name in names] or STEPS:
+    steps = [by_name[name] for name in names] or STEPS
+    failures = 0
+    for step in steps:
         began = time.monotonic()
         try:
             step(installation)
@@ -513,9 +514,10 @@ def main(tool, *names):
             of_streams = SILENT_STREAM_SECONDS if step is lost_machine else PAUSE_SECONDS
             too_slow = noticed["publish"] > PAUSE_SECONDS or max(noticed["delivery"], noticed["work"]) > of_streams
             summary += ": {published} messages, longest publish {publish:.1f} s, delivery {delivery:.1f} s, work {work:.1f} s".format(**noticed)
-        status |= too_slow
+        failures += too_slow
         print(f"{'FAILED' if too_slow else 'passed'}: {summary}", flush=True)
-    return status
+    print(f"{len(steps) - failures} passed, {failures} failed")
+    return 1 if failures else 0
 
 
 if __name__ == "__main__":
