@@ -2,6 +2,7 @@ package org.raftbroker.systemtests.runner;
 
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.List;
@@ -64,6 +65,8 @@ final class Schedule {
     Random random = Objects.requireNonNull(randomByLane.get(lane));
     List<Step> steps = new ArrayList<>(stepsByLane.getOrDefault(lane, List.of()));
     Collections.shuffle(steps, random);
+    // Upgrade first, so that the other steps test this build instead of the previous release.
+    steps.sort(Comparator.comparing(step -> step != Operation.UPGRADE));
     for (Step step : steps) {
       TimeUnit.SECONDS.sleep(plan.intervalSeconds); // the load runs undisturbed between two steps
       if (lane != Step.Lane.BACKGROUND) {

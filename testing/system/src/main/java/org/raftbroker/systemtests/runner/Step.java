@@ -22,7 +22,7 @@ interface Step {
     /**
      * Performs the step, and returns when everything that it stopped is running again.
      *
-     * @return false if the step no longer applies, for example if the cluster is already upgraded
+     * @return false if the step does not apply, for example if the cluster is already upgraded
      * @throws Exception if the cluster does not recover; this ends the run
      */
     boolean run(Testbed testbed, Random random) throws Exception;
