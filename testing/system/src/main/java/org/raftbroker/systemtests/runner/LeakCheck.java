@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.raftbroker.systemtests.cluster.BrokerProcess;
@@ -17,6 +18,9 @@ import org.raftbroker.systemtests.soak.SoakChart;
 /** Samples the nodes' resource usage, and fails the run if usage grows. Not thread-safe. */
 final class LeakCheck {
   private static final double MIB = 1 << 20;
+
+  /** Shorter runs may have too few samples, and only draw the chart. */
+  private static final Duration CONCLUSIVE = Duration.ofMinutes(30);
 
   private final Path chart;
   private final Report report;
@@ -53,5 +57,8 @@ final class LeakCheck {
   void verify(String title) throws IOException {
     Files.writeString(chart, SoakChart.svg(samples, title, report.elapsed().toMinutes()));
     report.require(!samples.showGrowth(report.out()), "a resource grows; see " + chart);
+    report.require(
+        samples.areEnough() || report.elapsed().compareTo(CONCLUSIVE) < 0,
+        "too few samples to detect growth, because the steps were slow; lower --rate and --job-rate");
   }
 }

@@ -30,6 +30,14 @@ public final class Samples {
     return values.computeIfAbsent(resource, absent -> new TreeMap<>());
   }
 
+  /** Returns whether every node has enough samples to detect growth. */
+  public boolean areEnough() {
+    return !values.isEmpty()
+        && values.values().stream()
+            .flatMap(byNode -> byNode.values().stream())
+            .allMatch(all -> all.size() >= ENOUGH);
+  }
+
   /**
    * Prints the means of the second and the last quarter, and returns whether any resource's usage
    * has grown by more than a tenth. The first quarter of the run is warm-up. Returns false if there
