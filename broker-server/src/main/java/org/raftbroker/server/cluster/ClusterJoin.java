@@ -238,8 +238,8 @@ public final class ClusterJoin {
     CurrentMap current = editor.current();
     if (!current.isKnown()) {
       wait(
-          "no reachable node knows the cluster map yet; cluster.members must list at least one"
-              + " running member");
+          "no reachable node knows the cluster map yet; if this persists, check that"
+              + " cluster.members lists a running member");
       return;
     }
     if (!current.map().levels().isSupported()) {
