@@ -1,6 +1,7 @@
 package raftbroker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,9 +42,9 @@ var (
 // are sent together in the next frame, so batching adds no delay. If a node fails, all in-flight messages are resent to
 // the next node, in order, and are still published exactly once.
 //
-// Messages of one subject are assigned IDs in call order. The exception is a message that a node rejects temporarily
-// (TOO_MANY_PENDING, ARCHIVE_BACKLOG_FULL): it is resent after the accepted messages. A Publisher is safe for
-// concurrent use.
+// Messages of one subject are assigned IDs in call order, also if a node rejects messages temporarily (for example,
+// with TOO_MANY_PENDING). A message that times out does not affect later messages. A Publisher is safe for concurrent
+// use.
 type Publisher struct {
 	client   *Client
 	failures unreadFailures
@@ -57,6 +58,11 @@ type Publisher struct {
 	mutex sync.Mutex
 	// unanswered holds the in-flight messages in send order. Responses arrive in the same order.
 	unanswered []*Pending
+	// rejected holds the temporarily rejected messages. The node also rejects later messages on their subjects, and
+	// ends the stream after the retry delay.
+	rejected []*Pending
+	// sequence is the number of messages added so far.
+	sequence uint64
 	// sent is the number of in-flight messages sent on the current stream.
 	sent int
 	// moving is whether the current stream should close after its last response, so that the publisher can switch to
@@ -75,6 +81,7 @@ type Publisher struct {
 // Pending is a published message whose response may not have arrived yet.
 type Pending struct {
 	request  *contract.PublishRequest
+	sequence uint64
 	bytes    int64
 	giveUpAt time.Time
 
@@ -156,10 +163,26 @@ func (p *Publisher) admit(ctx context.Context, message *Pending) error {
 	return nil
 }
 
-func (p *Publisher) add(messages ...*Pending) {
+func (p *Publisher) add(message *Pending) {
 	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	message.sequence = p.sequence
+	p.sequence++
+	p.enqueue(message)
+}
+
+// resendRejected queues the rejected messages again. The current stream may still be open, because nodes before 1.2 do
+// not end it.
+func (p *Publisher) resendRejected() {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	p.enqueue(p.rejected...)
+	p.rejected = nil
+}
+
+// enqueue requires the mutex.
+func (p *Publisher) enqueue(messages ...*Pending) {
 	p.unanswered = append(p.unanswered, messages...)
-	p.mutex.Unlock()
 	select {
 	case p.added <- struct{}{}:
 	default:
@@ -196,6 +219,9 @@ func (p *Publisher) run() {
 func (p *Publisher) publishAt(node *node) error {
 	ctx, cancel := context.WithCancelCause(p.ctx)
 	p.mutex.Lock()
+	p.unanswered = append(p.unanswered, p.rejected...)
+	p.rejected = nil
+	slices.SortFunc(p.unanswered, func(a, b *Pending) int { return cmp.Compare(a.sequence, b.sequence) })
 	p.largest = 0
 	p.accepted = false
 	p.silence = time.AfterFunc(p.allowance(), func() { cancel(errSilent) })
@@ -320,8 +346,7 @@ func (p *Publisher) settle(results []*contract.PublishResult, node *node) error 
 	p.retries.timeouts = 0
 	p.accepted = true
 	var outage error
-	var elsewhere, later []*Pending
-	var pause time.Duration
+	var elsewhere []*Pending
 	for i, result := range results {
 		message := p.unanswered[i]
 		if result.GetError() == nil {
@@ -335,14 +360,13 @@ func (p *Publisher) settle(results []*contract.PublishResult, node *node) error 
 			outage = err
 			elsewhere = append(elsewhere, message)
 		case failure.isTransient() && !message.isOverdue():
-			pause = failure.RetryAfter
-			later = append(later, message)
+			if len(p.rejected) == 0 {
+				time.AfterFunc(failure.RetryAfter, p.resendRejected)
+			}
+			p.rejected = append(p.rejected, message)
 		default:
 			p.answer(message, 0, failure)
 		}
-	}
-	if len(later) > 0 {
-		time.AfterFunc(pause, func() { p.add(later...) })
 	}
 	p.unanswered = slices.Replace(p.unanswered, 0, len(results), elsewhere...)
 	p.sent -= len(results) - len(elsewhere)

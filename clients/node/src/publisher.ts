@@ -32,6 +32,7 @@ const LEAST_BYTES = 2 << 10;
 
 interface Pending {
   readonly request: PublishRequest;
+  readonly sequence: number;
   readonly bytes: number;
   readonly giveUpAt: number;
   readonly resolve: (id: number) => void;
@@ -50,12 +51,18 @@ function isOverdue(message: Pending): boolean {
  *     const { id } = await publisher.publish("orders", "hello");
  *     console.log(await id);
  *
- * Messages of one subject are assigned IDs in call order. The exception is a message that a node rejects temporarily
- * (TOO_MANY_PENDING, ARCHIVE_BACKLOG_FULL): it is resent after the accepted messages.
+ * Messages of one subject are assigned IDs in call order, also if a node rejects messages temporarily (for example,
+ * with TOO_MANY_PENDING). A message that times out does not affect later messages.
  */
 export class Publisher {
   /** The in-flight messages in send order; responses arrive in the same order. */
   private unanswered: Pending[] = [];
+  /**
+   * The temporarily rejected messages. The node also rejects later messages on their subjects, and
+   * ends the stream after the retry delay.
+   */
+  private readonly rejected: Pending[] = [];
+  private sequence = 0;
   /** The number of in-flight messages sent on the current stream. */
   private sent = 0;
   private attempt: Attempt | undefined;
@@ -133,7 +140,7 @@ export class Publisher {
     }
     const id = new Receipt((resolve, reject) => {
       const giveUpAt = performance.now() + this.nodes.timeoutMillis;
-      this.add([{ request, bytes, giveUpAt, resolve, reject }]);
+      this.add([{ request, sequence: this.sequence++, bytes, giveUpAt, resolve, reject }]);
     });
     this.failures.watch(id);
     return { id };
@@ -200,6 +207,8 @@ export class Publisher {
   private async publishAt(node: Node): Promise<BrokerError | undefined> {
     const attempt = (this.attempt = new Attempt(this.nodes, node, Broker.method.publishStream));
     try {
+      this.unanswered.push(...this.rejected.splice(0));
+      this.unanswered.sort((a, b) => a.sequence - b.sequence);
       this.largestBytes = 0;
       this.accepted = false;
       this.watch(true);
@@ -285,9 +294,7 @@ export class Publisher {
     this.accepted = true;
     const answered = this.unanswered.splice(0, results.length);
     const elsewhere: Pending[] = [];
-    const later: Pending[] = [];
     let outage: BrokerError | undefined;
-    let pauseMillis = 0;
     for (const [i, message] of answered.entries()) {
       const { id, error } = results[i]!;
       if (error === undefined) {
@@ -300,14 +307,13 @@ export class Publisher {
         outage = failure;
         elsewhere.push(message);
       } else if (failure.isTransient && !isOverdue(message)) {
-        pauseMillis = failure.retryAfterMillis;
-        later.push(message);
+        if (this.rejected.push(message) === 1) {
+          // Nodes before 1.2 do not end the stream, so do not wait for the next stream.
+          setTimeout(() => this.add(this.rejected.splice(0)), failure.retryAfterMillis);
+        }
       } else {
         this.fail(message, failure);
       }
-    }
-    if (later.length > 0) {
-      setTimeout(() => this.add(later), pauseMillis);
     }
     this.unanswered.unshift(...elsewhere);
     this.sent -= results.length - elsewhere.length;

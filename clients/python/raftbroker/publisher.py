@@ -7,7 +7,7 @@ import time
 from collections.abc import Awaitable, Callable, Sequence
 from concurrent.futures import Future
 from dataclasses import dataclass
-from itertools import islice
+from itertools import count, islice
 from typing import Self, Unpack
 
 import grpc
@@ -44,8 +44,8 @@ class Publisher:
             answer = await publisher.publish("orders", b"hello")
             id = await answer
 
-    Messages of one subject are assigned IDs in call order. The exception is a message that a node rejects temporarily
-    (TOO_MANY_PENDING, ARCHIVE_BACKLOG_FULL): it is resent after the accepted messages.
+    Messages of one subject are assigned IDs in call order, also if a node rejects messages temporarily (for example,
+    with TOO_MANY_PENDING). A message that times out does not affect later messages.
     """
 
     def __init__(self, nodes: Nodes, requests: Requests) -> None:
@@ -53,6 +53,10 @@ class Publisher:
         self._requests = requests
         # The in-flight messages in send order; responses arrive in the same order.
         self._unanswered: list[_Pending] = []
+        # The temporarily rejected messages. The node also rejects later messages on their subjects, and ends the stream
+        # after the retry delay.
+        self._rejected: list[_Pending] = []
+        self._sequence = count()
         # The number of in-flight messages sent on the current stream.
         self._sent = 0
         # Whether the stream should close after its last response, so that the publisher can switch to the leader.
@@ -118,7 +122,8 @@ class Publisher:
         if self._task.done() or self._task.cancelling():
             self._free(size)
             raise RuntimeError("the publisher is closed")
-        self._add([_Pending(request, size, time.monotonic() + self._nodes.timeout, answer, receipt)])
+        give_up_at = time.monotonic() + self._nodes.timeout
+        self._add([_Pending(request, next(self._sequence), size, give_up_at, answer, receipt)])
 
     async def _take(self, size: int) -> None:
         async with self._turn:
@@ -136,6 +141,12 @@ class Publisher:
         self._added.set()
         if self._task.done():
             self._abandon()
+
+    def _resend_rejected(self) -> None:
+        """Queues the rejected messages again. The current stream may still be open, because nodes before 1.2 do not
+        end it."""
+        rejected, self._rejected = self._rejected, []
+        self._add(rejected)
 
     def _abandon(self) -> None:
         """Fails the messages that are left after the task was cancelled, for example by `asyncio.run` on exit."""
@@ -166,6 +177,8 @@ class Publisher:
     async def _publish_at(self, node: Node) -> None:
         """Sends all unacknowledged and new messages to a node. Returns when the publisher should switch to the
         leader."""
+        self._resend_rejected()
+        self._unanswered.sort(key=lambda message: message.sequence)
         self._accepted = False
         stream = node.broker.PublishStream(metadata=node.metadata())
         self._largest = 0
@@ -231,8 +244,6 @@ class Publisher:
         self._accepted = True
         outage: BrokerError | None = None
         elsewhere: list[_Pending] = []
-        later: list[_Pending] = []
-        pause = 0.0
         for message, result in zip(self._unanswered, results, strict=False):
             if not result.HasField("error"):
                 self._answer(message, result.id)
@@ -242,12 +253,11 @@ class Publisher:
                 outage = failure
                 elsewhere.append(message)
             elif failure.is_transient and not message.is_overdue:
-                pause = failure.retry_after
-                later.append(message)
+                if not self._rejected:
+                    asyncio.get_running_loop().call_later(failure.retry_after, self._resend_rejected)
+                self._rejected.append(message)
             else:
                 self._answer(message, failure)
-        if later:
-            asyncio.get_running_loop().call_later(pause, self._add, later)
         self._unanswered[: len(results)] = elsewhere
         self._sent -= len(results) - len(elsewhere)
         self._watch()
@@ -283,6 +293,7 @@ class Publisher:
 @dataclass(frozen=True, slots=True, eq=False)
 class _Pending:
     request: PublishRequest
+    sequence: int
     size: int
     give_up_at: float
     answer: asyncio.Future[int] | Future[int]

@@ -6,9 +6,13 @@ import static org.assertj.core.api.Assertions.entry;
 
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
+import com.google.protobuf.Any;
 import com.google.protobuf.ByteString;
+import com.google.protobuf.util.Durations;
 import com.google.protobuf.util.JsonFormat;
+import com.google.rpc.RetryInfo;
 import io.grpc.Status;
+import io.grpc.protobuf.StatusProto;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -261,12 +265,27 @@ class BrokerctlTest {
   @ParameterizedTest
   @ValueSource(strings = {"UNAUTHENTICATED", "PERMISSION_DENIED"})
   void reportsDeniedLinesOnce(Status.Code code) {
-    broker.rejectPublishStreams(code);
+    broker.rejectPublishStreams(code.toStatus().asRuntimeException());
 
     Ctl run = withInput(lines(10), "publish", "orders", "-");
 
     assertThat(run.exitCode()).isEqualTo(ExitCode.REJECTED);
     assertThat(run.err()).hasLineCount(1).contains(code.name(), "in line 1; publishing stopped");
+  }
+
+  /** Regression test: publishing continued, so later lines overtook the retry of a failed line. */
+  @Test
+  void stopsAtALineThatIsRejectedUntilItTimesOut() {
+    RetryInfo.Builder retry = RetryInfo.newBuilder().setRetryDelay(Durations.fromMinutes(1));
+    broker.rejectPublishStreams(
+        StatusProto.toStatusRuntimeException(
+            new Rejection(Status.Code.RESOURCE_EXHAUSTED, "DISK_FULL", "the disk is full")
+                .status().toBuilder().addDetails(Any.pack(retry.build())).build()));
+
+    Ctl run = withInput(lines(10), "publish", "orders", "-");
+
+    assertThat(run.exitCode()).isEqualTo(ExitCode.REJECTED);
+    assertThat(run.err()).hasLineCount(1).contains("DISK_FULL", "in line 1; publishing stopped");
   }
 
   @Test

@@ -74,7 +74,7 @@ public final class MemoryBroker implements AutoCloseable {
   private final String address;
   private final List<StreamObserver<?>> openStreams = new CopyOnWriteArrayList<>();
   private final AtomicInteger rejections = new AtomicInteger();
-  private volatile Status publishStreamStatus = Status.OK;
+  private volatile @Nullable RuntimeException publishStreamError;
   private final AtomicInteger calls = new AtomicInteger();
   private final AtomicInteger responsesUntilBreak = new AtomicInteger(Integer.MAX_VALUE);
   private volatile NodeDescription description = NodeDescription.getDefaultInstance();
@@ -127,8 +127,8 @@ public final class MemoryBroker implements AutoCloseable {
     responsesUntilBreak.set(responses);
   }
 
-  void rejectPublishStreams(Status.Code code) {
-    publishStreamStatus = code.toStatus();
+  void rejectPublishStreams(RuntimeException error) {
+    publishStreamError = error;
   }
 
   public void describedAs(NodeDescription node) {
@@ -323,9 +323,10 @@ public final class MemoryBroker implements AutoCloseable {
 
     PublishStream(StreamObserver<PublishStreamResponse> response) {
       this.response = response;
-      ended = !publishStreamStatus.isOk();
-      if (ended) {
-        response.onError(publishStreamStatus.asRuntimeException());
+      RuntimeException error = publishStreamError;
+      ended = error != null;
+      if (error != null) {
+        response.onError(error);
       } else {
         openStreams.add(response);
       }

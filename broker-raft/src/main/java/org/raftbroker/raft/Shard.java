@@ -39,7 +39,8 @@ public interface Shard extends ShardQueries {
    * Publishes messages. Each message must belong to this shard, or have belonged to it before a
    * split. Within a subject, IDs are assigned in list order, and are higher than the IDs assigned
    * to earlier calls on this node. Completes when a majority has fsynced the messages and the
-   * leader has applied them.
+   * leader has applied them. If a queue, the disks or the archive backlog is full, the returned
+   * future has already failed.
    *
    * @param messages must not be empty
    * @param fence shared by calls whose order must survive retries, or null

@@ -31,7 +31,7 @@ final class LinePublisher {
   private long lastSent;
   private long published;
   private boolean rejected;
-  private boolean denied;
+  private boolean stopped;
   private @Nullable Failure outage;
   private long firstUnknown;
 
@@ -74,7 +74,7 @@ final class LinePublisher {
   }
 
   private synchronized boolean isOver() {
-    return outage != null || denied;
+    return outage != null || stopped;
   }
 
   private synchronized void printCompleted() {
@@ -108,14 +108,16 @@ final class LinePublisher {
     }
     rejected = true;
     // All lines have the same credential and subject, so the remaining lines would be denied too.
-    boolean isDenial =
+    // After a retryable error has timed out, they would overtake the line's retry.
+    boolean stops =
         cause.code() == Status.Code.UNAUTHENTICATED
-            || cause.code() == Status.Code.PERMISSION_DENIED;
-    if (!(isDenial && denied)) {
+            || cause.code() == Status.Code.PERMISSION_DENIED
+            || cause.retryAfter().isPresent();
+    if (!(stops && stopped)) {
       brokerctl.terminal.note(
-          failure.line() + " in line " + number + (isDenial ? "; publishing stopped" : ""));
+          failure.line() + " in line " + number + (stops ? "; publishing stopped" : ""));
     }
-    denied |= isDenial;
+    stopped |= stops;
   }
 
   private synchronized @Nullable Failure lost() {

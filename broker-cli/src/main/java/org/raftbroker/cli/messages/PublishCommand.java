@@ -98,7 +98,7 @@ public final class PublishCommand implements Callable<Integer> {
         throw Failure.usage(
             "--expected-last-id applies to a single message; specify BODY or --file, not -");
       }
-      try (Publisher publisher = parent.servers().publishing().publisher()) {
+      try (Publisher publisher = parent.servers().publishing().publisher().stopOnTimeout()) {
         return new LinePublisher(parent, template(), key).run(publisher);
       }
     }

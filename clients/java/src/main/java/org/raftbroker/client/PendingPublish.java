@@ -6,14 +6,20 @@ import org.raftbroker.proto.PublishRequest;
 /**
  * A message that is awaiting its response.
  *
+ * @param sequence the position in the order of the publish calls
  * @param retryUntilNanos the deadline for retries once all nodes have failed
  * @param deadlineNanos the deadline for a response
  */
 record PendingPublish(
-    PublishRequest request, long retryUntilNanos, long deadlineNanos, CompletableFuture<Long> id) {
-  PendingPublish(PublishRequest request, long nowNanos, Timeouts times) {
+    PublishRequest request,
+    long sequence,
+    long retryUntilNanos,
+    long deadlineNanos,
+    CompletableFuture<Long> id) {
+  PendingPublish(PublishRequest request, long sequence, long nowNanos, Timeouts times) {
     this(
         request,
+        sequence,
         nowNanos + times.retryFor().toNanos(),
         nowNanos + times.timeout().toNanos(),
         new CompletableFuture<>());

@@ -6,6 +6,7 @@ import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.Deque;
 import java.util.List;
 import java.util.Queue;
@@ -15,6 +16,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.PublishResult;
@@ -26,8 +28,11 @@ import org.raftbroker.proto.PublishStreamResponse;
  * fails, the next call resends all in-flight messages in order; their idempotency keys prevent
  * duplicates. {@link Publisher} limits the number of in-flight messages.
  *
- * <p>All methods except {@link #send} and {@link #close} run on the client thread, to which all
- * state is confined. gRPC callbacks hand off to that thread.
+ * <p>After a temporary rejection, the node rejects the subject's later messages too, and ends the
+ * call when the retry delay has passed. The next call sends them in their original order.
+ *
+ * <p>All methods that are not marked as thread-safe run on the client thread, to which all state is
+ * confined. gRPC callbacks hand off to that thread.
  */
 final class PublishStream {
   private static final String METHOD = "PublishStream";
@@ -46,7 +51,11 @@ final class PublishStream {
 
   // In-flight messages, in the order sent on the current call. Responses arrive in the same order.
   private final Deque<PendingPublish> inFlight = new ArrayDeque<>();
+  // Temporarily rejected messages that are waiting for their retry.
+  private final List<PendingPublish> rejected = new ArrayList<>();
   private final RetryRounds rounds;
+  private volatile boolean stopsOnTimeout;
+  private @Nullable BrokerClientException stopReason;
   private @Nullable Attempt attempt;
   private boolean pausing;
   private long lastProgressNanos;
@@ -67,6 +76,11 @@ final class PublishStream {
     if (drainDue.compareAndSet(false, true)) {
       run(this::drain);
     }
+  }
+
+  /** Implements {@link Publisher#stopOnTimeout}. Thread-safe. */
+  void stopOnTimeout() {
+    stopsOnTimeout = true;
   }
 
   /** Closes the call and fails all in-flight messages. Thread-safe. */
@@ -106,9 +120,22 @@ final class PublishStream {
   }
 
   private void open() {
-    // Drop messages that have timed out in the meantime.
-    inFlight.removeIf(message -> message.id().isDone());
-    if (pausing || inFlight.isEmpty()) {
+    if (stopReason != null) {
+      failAll(
+          stopReason); // only a new call can overtake; the node keeps a call's messages in order
+    }
+    if (pausing) {
+      return;
+    }
+    List<PendingPublish> unfinished =
+        Stream.concat(rejected.stream(), inFlight.stream())
+            .filter(message -> !message.id().isDone()) // it may have timed out in the meantime
+            .sorted(Comparator.comparingLong(PendingPublish::sequence))
+            .toList();
+    rejected.clear();
+    inFlight.clear();
+    inFlight.addAll(unfinished);
+    if (inFlight.isEmpty()) {
       return;
     }
     lastProgressNanos = System.nanoTime();
@@ -161,11 +188,27 @@ final class PublishStream {
   }
 
   private void retryIfTimeRemains(PendingPublish message, BrokerClientException rejection) {
-    Duration wait = rounds.next(rejection);
+    Duration wait = rejection.retryAfter().orElse(Duration.ZERO);
     if (message.isPastDeadline(System.nanoTime() + wait.toNanos())) {
-      message.id().completeExceptionally(rejection);
-    } else {
-      later(() -> send(message), wait);
+      timeOut(message, rejection);
+      return;
+    }
+    rejected.add(message);
+    if (rejected.size() == 1) {
+      later(this::resendRejected, wait);
+    }
+  }
+
+  /** Retries without waiting for the next call, because nodes before 1.2 do not end the call. */
+  private void resendRejected() {
+    taken.addAll(rejected);
+    rejected.clear();
+    drain();
+  }
+
+  private void timeOut(PendingPublish message, BrokerClientException why) {
+    if (message.id().completeExceptionally(why) && stopsOnTimeout && stopReason == null) {
+      stopReason = why;
     }
   }
 
@@ -212,13 +255,15 @@ final class PublishStream {
   private void failTimedOut(BrokerClientException why, long nextNanos) {
     for (PendingPublish message : inFlight) {
       if (message.isPastDeadline(nextNanos) || rounds.shouldFailFast()) {
-        message.id().completeExceptionally(why);
+        timeOut(message, why);
       }
     }
   }
 
   private void failAll(RuntimeException why) {
-    inFlight.forEach(message -> message.id().completeExceptionally(why));
+    Stream.concat(rejected.stream(), inFlight.stream())
+        .forEach(message -> message.id().completeExceptionally(why));
+    rejected.clear();
     inFlight.clear();
   }
 
@@ -229,15 +274,14 @@ final class PublishStream {
       if (message.late(now)) {
         // Fail the future but leave the message in the queue, because its response may still
         // arrive.
-        message
-            .id()
-            .completeExceptionally(
-                BrokerClientException.timeout(
-                    node
-                        + ": publish to "
-                        + message.request().getSubject()
-                        + " timed out; the message may have been published",
-                    node));
+        timeOut(
+            message,
+            BrokerClientException.timeout(
+                node
+                    + ": publish to "
+                    + message.request().getSubject()
+                    + " timed out; the message may have been published",
+                node));
       }
     }
     Attempt silent = attempt;

@@ -18,8 +18,9 @@ import org.raftbroker.proto.PublishRequest;
  *
  * <p>An idempotency key is generated for each message that has none. If a node fails, all in-flight
  * messages are resent to the next node in order, and are still published exactly once. Within a
- * subject, IDs are assigned in call order. The exception is a message that is temporarily rejected
- * with {@code RESOURCE_EXHAUSTED}, which is resent after the accepted messages.
+ * subject, IDs are assigned in call order, also if messages are temporarily rejected with {@code
+ * RESOURCE_EXHAUSTED}. A message that times out does not affect later messages, unless {@link
+ * #stopOnTimeout} is set.
  *
  * <p>Thread-safe.
  */
@@ -38,6 +39,7 @@ public final class Publisher implements AutoCloseable {
   // The futures returned to callers, starting with the oldest future that may still be incomplete.
   // Guarded by this.
   private final Deque<CompletableFuture<Long>> ids = new ArrayDeque<>();
+  private long sequence;
   private int inFlight;
   private long inFlightBytes;
   private boolean closed;
@@ -54,6 +56,18 @@ public final class Publisher implements AutoCloseable {
     this.callbacks = callbacks;
     this.inject = inject;
     this.onClose = onClose;
+  }
+
+  /**
+   * Makes the publisher stop permanently once a message has run out of time for retries. Later
+   * messages then fail with the same error instead of overtaking that message, so the application
+   * can publish all failed messages again in their original order.
+   *
+   * @return this publisher
+   */
+  public Publisher stopOnTimeout() {
+    stream.stopOnTimeout();
+    return this;
   }
 
   /** Publishes a message with the given body; see {@link #publish(PublishRequest)}. */
@@ -82,7 +96,8 @@ public final class Publisher implements AutoCloseable {
       if (closed) {
         throw new IllegalStateException("the publisher is closed");
       }
-      PendingPublish pending = new PendingPublish(keys.keyed(request), System.nanoTime(), times);
+      PendingPublish pending =
+          new PendingPublish(keys.keyed(request), sequence++, System.nanoTime(), times);
       inFlight++;
       inFlightBytes += bytes;
       var unused = pending.id().whenComplete((id, failure) -> responded(pending));

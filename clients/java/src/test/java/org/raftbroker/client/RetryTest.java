@@ -136,6 +136,30 @@ class RetryTest {
     }
   }
 
+  /** Regression test: in brokerctl, later lines overtook the lines that had timed out. */
+  @Test
+  void stoppedPublisherDoesNotOvertakeAMessageThatTimedOut() throws Exception {
+    try (FailingNode node = FailingNode.failing(1, NO_QUORUM);
+        BrokerClient client = withoutRetries(node.address());
+        Publisher publisher = client.publisher().stopOnTimeout()) {
+      assertThat(failure(publisher.publish("orders", BODY)).reason()).isEqualTo("NO_QUORUM");
+
+      assertThat(failure(publisher.publish("orders", BODY)).reason()).isEqualTo("NO_QUORUM");
+      assertThat(node.calls()).isOne();
+    }
+  }
+
+  @Test
+  void publisherRetriesRejectedMessagesEvenIfTheNodeDoesNotEndTheStream() throws Exception {
+    try (FailingNode node = FailingNode.failing(2, TOO_MANY_PENDING);
+        BrokerClient client = withoutRetries(node.address()).withRetryFor(TIMEOUT);
+        Publisher publisher = client.publisher()) {
+      assertThat(get(publisher.publish("orders", BODY))).isOne();
+
+      assertThat(node.keys()).hasSize(3).containsOnly(node.keys().get(0));
+    }
+  }
+
   @Test
   void prefersAServerErrorToAConnectionError() throws Exception {
     try (FailingNode node = FailingNode.failing(Integer.MAX_VALUE, NO_QUORUM);

@@ -21,11 +21,13 @@ public final class BatchErrors {
   private static final long ERROR_BYTES = 1024;
 
   private final Map<Reason, ErrorStatus> brief = new HashMap<>();
+  // One cause can reject many elements; see RejectedSubjects.
+  private final Map<BrokerException, ErrorStatus> detailed = new HashMap<>();
   private int count;
 
   ErrorStatus add(BrokerException cause) {
     return ++count <= MAX_DETAILED
-        ? ErrorStatus.of(cause)
+        ? detailed.computeIfAbsent(cause, ErrorStatus::of)
         : brief.computeIfAbsent(
             cause.reason(),
             reason ->

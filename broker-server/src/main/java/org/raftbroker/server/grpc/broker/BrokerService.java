@@ -169,10 +169,11 @@ public final class BrokerService {
     return message;
   }
 
-  private PublishFrame frame(Caller caller, List<PublishRequest> requests) {
+  private PublishFrame frame(
+      Caller caller, List<PublishRequest> requests, RejectedSubjects rejected) {
     PublishFrame frame =
         PublishFrame.of(
-            requests, request -> checked(caller, request), quotas, shards, limits, tracer);
+            requests, rejected, each -> checked(caller, each), quotas, shards, limits, tracer);
     if (frame.hasManyErrors()) {
       loops.scheduler().markWasted();
     }
@@ -180,7 +181,8 @@ public final class BrokerService {
   }
 
   private CompletableFuture<Encoded> publishBatch(Caller caller, PublishBatchRequest request) {
-    PublishFrame frame = frame(caller, request.getMessagesList());
+    PublishFrame frame =
+        frame(caller, request.getMessagesList(), new RejectedSubjects(cause -> {}));
     CompletableFuture<List<PublishFrame>> responded = new CompletableFuture<>();
     frame.publish(new PublishFence(), () -> responded.complete(List.of(frame)));
     // Encode the results asynchronously, to avoid delaying the apply thread that all clients share.

@@ -36,12 +36,14 @@ final class PublishFrame {
   private final List<Part> parts = new ArrayList<>(1);
   private final AtomicInteger inFlightParts = new AtomicInteger();
   private final MessageTracer tracer;
+  private final RejectedSubjects rejectedSubjects;
   private final long arrivedNanos = System.nanoTime();
   private final BatchErrors rejected = new BatchErrors();
   private int estimatedBytes;
   private int bodyBytes;
 
-  private PublishFrame(int messages, MessageTracer tracer) {
+  private PublishFrame(int messages, RejectedSubjects rejectedSubjects, MessageTracer tracer) {
+    this.rejectedSubjects = rejectedSubjects;
     this.tracer = tracer;
     this.ids = new long[messages];
     this.errors = new @Nullable ErrorStatus[messages];
@@ -56,6 +58,7 @@ final class PublishFrame {
    */
   static PublishFrame of(
       List<PublishRequest> requests,
+      RejectedSubjects rejectedSubjects,
       Function<PublishRequest, NewMessage> check,
       Quotas quotas,
       Shards shards,
@@ -68,7 +71,7 @@ final class PublishFrame {
               "the frame contains %d messages; send 1 to %d (limits.maxBatchMessages)",
               requests.size(), limits.maxBatchMessages()));
     }
-    PublishFrame frame = new PublishFrame(requests.size(), tracer);
+    PublishFrame frame = new PublishFrame(requests.size(), rejectedSubjects, tracer);
     @Nullable NewMessage[] valid = new @Nullable NewMessage[requests.size()];
     Shard[] shardOfValid = new Shard[requests.size()];
     // Use the same shard layout for the whole frame, so that a subject's messages are all submitted
@@ -133,10 +136,8 @@ final class PublishFrame {
       if (message == null) {
         continue;
       }
-
-      try {
-        quotas.store(message.subject(), requests.get(i));
-      } catch (BrokerException rejection) {
+      BrokerException rejection = admit(message, requests.get(i), quotas);
+      if (rejection != null) {
         errors[i] = rejected.add(rejection);
         bodyBytes -= message.body().size();
         continue;
@@ -151,6 +152,22 @@ final class PublishFrame {
       part.add(i, message);
       part.isFollowed |= tracer.follows(message);
       estimatedBytes += message.estimatedBytes();
+    }
+  }
+
+  /** Charges a message to its storage quota. Returns its error, or null if it is admitted. */
+  private @Nullable BrokerException admit(
+      NewMessage message, PublishRequest request, Quotas quotas) {
+    BrokerException earlier = rejectedSubjects.causeOf(message.subject());
+    if (earlier != null) {
+      return earlier;
+    }
+    try {
+      quotas.store(message.subject(), request);
+      return null;
+    } catch (BrokerException rejection) {
+      rejectedSubjects.add(message.subject(), rejection);
+      return rejection;
     }
   }
 
@@ -171,6 +188,9 @@ final class PublishFrame {
     remaining.set(parts.size());
     for (Part part : parts) {
       CompletableFuture<Outcome> future = part.shard.publish(part.messages, fence);
+      if (future.isCompletedExceptionally()) {
+        noteBackpressure(part, future.handle((outcome, failure) -> failure).join());
+      }
       MessageTracer.@Nullable Publish publish =
           part.isFollowed
               ? new MessageTracer.Publish(
@@ -193,6 +213,13 @@ final class PublishFrame {
                   onResponse.run();
                 }
               });
+    }
+  }
+
+  private void noteBackpressure(Part part, Throwable failure) {
+    BrokerException cause = BrokerException.of(failure, Reason.REPLICA_UNAVAILABLE);
+    if (ErrorStatus.of(cause).code() == Status.Code.RESOURCE_EXHAUSTED) {
+      part.messages.forEach(message -> rejectedSubjects.add(message.subject(), cause));
     }
   }
 

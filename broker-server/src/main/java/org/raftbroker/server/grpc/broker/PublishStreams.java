@@ -8,12 +8,14 @@ import io.netty.util.concurrent.EventExecutor;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.proto.BrokerGrpc;
@@ -35,7 +37,8 @@ import org.raftbroker.server.transport.MeteredCall;
  * acknowledged in the same order; one response covers all completed frames. When the limit on
  * in-flight messages is reached, the node stops reading the stream, so flow control applies
  * backpressure. Messages whose responses the client has not read still count as in flight. An
- * outage ends the stream; see {@link PublishFence}.
+ * outage ends the stream; see {@link PublishFence}. So does a temporary rejection, once its retry
+ * delay has passed; see {@link RejectedSubjects}.
  */
 final class PublishStreams implements ServerCallHandler<Request<PublishStreamRequest>, Encoded> {
   /**
@@ -50,7 +53,17 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
   /** The memory that a frame retains per message until its response is sent. */
   private static final long SLOT_BYTES = 24;
 
-  private final BiFunction<Caller, List<PublishRequest>, PublishFrame> frames;
+  /**
+   * The memory for rejected subjects at which a stream ends without waiting for the retry delay.
+   */
+  private static final long MAX_REJECTED_BYTES = 1 << 20;
+
+  /** Validates the messages of a frame; see {@link PublishFrame#of}. */
+  interface FrameFactory {
+    PublishFrame create(Caller caller, List<PublishRequest> requests, RejectedSubjects rejected);
+  }
+
+  private final FrameFactory frames;
   private final LeaderHint leader;
   private final LimitsConfig limits;
   private final EventLoops loops;
@@ -59,7 +72,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
   private volatile @Nullable BrokerException ended;
 
   PublishStreams(
-      BiFunction<Caller, List<PublishRequest>, PublishFrame> frames,
+      FrameFactory frames,
       LeaderHint leader,
       LimitsConfig limits,
       EventLoops loops,
@@ -110,6 +123,9 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
 
     private final Queue<PublishFrame> inFlight = new ArrayDeque<>();
     private final PublishFence fence = new PublishFence();
+    private final RejectedSubjects rejected = new RejectedSubjects(this::endAfterRetryDelay);
+    private @Nullable BrokerException firstRejection;
+    private @Nullable Future<?> scheduledEnd;
     private long inFlightBytes;
     private int inFlightMessages;
     private long errorBytes;
@@ -146,7 +162,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
       }
       PublishFrame frame;
       try {
-        frame = frames.apply(caller, request.message().getMessagesList());
+        frame = frames.create(caller, request.message().getMessagesList(), rejected);
       } catch (BrokerException rejection) {
         // Close the stream, because an error for a whole frame cannot be reported as a per-message
         // result.
@@ -158,7 +174,23 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
       errorBytes += frame.errorBytes();
       inFlightMessages += frame.messages();
       frame.publish(fence, this::onResponse);
+      if (firstRejection != null && rejected.heapBytes() >= MAX_REJECTED_BYTES) {
+        endOnLoop(firstRejection);
+      }
       continueReading();
+    }
+
+    /** Lets the other subjects continue until the client retries, which needs a new stream. */
+    private void endAfterRetryDelay(BrokerException cause) {
+      firstRejection = cause;
+      BrokerException retryNow =
+          new BrokerException(
+              cause.reason(),
+              cause.getMessage() + "; resend the rejected messages in order on a new stream",
+              Map.of(BrokerException.RETRY_MILLIS, "1"));
+      scheduledEnd =
+          loop.schedule(
+              () -> endOnLoop(retryNow), ErrorStatus.retryMillis(cause), TimeUnit.MILLISECONDS);
     }
 
     @Override
@@ -185,6 +217,9 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
     public void onComplete() {
       open.remove(this);
       unwatch.run();
+      if (scheduledEnd != null) {
+        scheduledEnd.cancel(false);
+      }
     }
 
     /** Handles the completion of a frame. May be called on any thread. */
@@ -242,7 +277,9 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
       // Charge pending results to this call, because the shards' queue limits do not cover results
       // that the client has not read yet.
       meter.setRetained(
-          errorBytes + inFlightMessages * (call.isReady() ? SLOT_BYTES : RESULT_BYTES));
+          errorBytes
+              + rejected.heapBytes()
+              + inFlightMessages * (call.isReady() ? SLOT_BYTES : RESULT_BYTES));
       if (!reading
           && !closed
           && !halfClosed

@@ -77,9 +77,7 @@ public record ErrorStatus(Code code, String reason, com.google.rpc.Status proto)
                           .setDescription(rejection.getMessage()))
                   .build()));
     }
-    String ownRetry = rejection.metadata().get(BrokerException.RETRY_MILLIS);
-    long retryMillis =
-        ownRetry == null ? retryMillis(rejection.reason()) : Long.parseLong(ownRetry);
+    long retryMillis = retryMillis(rejection);
     if (retryMillis > 0) {
       proto.addDetails(
           Any.pack(
@@ -210,8 +208,12 @@ public record ErrorStatus(Code code, String reason, com.google.rpc.Status proto)
   }
 
   /** Returns how long a client should wait before it retries; 0 if the error is not retryable. */
-  private static int retryMillis(Reason reason) {
-    return switch (reason) {
+  public static long retryMillis(BrokerException rejection) {
+    String own = rejection.metadata().get(BrokerException.RETRY_MILLIS);
+    if (own != null) {
+      return Long.parseLong(own);
+    }
+    return switch (rejection.reason()) {
       case TOO_MANY_PENDING, CONFLICT -> 100; // a few group commits
       case NO_QUORUM, TIMED_OUT -> 500; // about the duration of an election
       case SHUTTING_DOWN, REPLICA_UNAVAILABLE -> 1000; // another node may be available sooner

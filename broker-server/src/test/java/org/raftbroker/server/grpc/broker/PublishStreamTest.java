@@ -10,6 +10,7 @@ import io.grpc.stub.ClientCallStreamObserver;
 import io.grpc.stub.ClientCalls;
 import io.grpc.stub.StreamObserver;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -151,6 +152,55 @@ final class PublishStreamTest {
     assertThat(rejection.reason()).isEqualTo("NO_QUORUM");
     assertThat(rejection.retryMillis()).isEqualTo(500);
     assertThat(Rejection.of(responses.end()).reason()).isEqualTo("NO_QUORUM");
+  }
+
+  /** Regression test: once the disk had space again, later messages overtook the client's retry. */
+  @Test
+  void temporaryRejectionAlsoRejectsLaterMessagesOfTheSubject() throws Exception {
+    started = TestNode.alone(directory);
+    Received<PublishStreamRequest, PublishStreamResponse> responses = Received.all();
+    ClientCallStreamObserver<PublishStreamRequest> requests = open(responses);
+    rejectPublishes(diskFull(Duration.ofHours(1)));
+    requests.onNext(frame("orders"));
+    assertThat(take(responses, 1)).allMatch(PublishResult::hasError);
+    rejectPublishes(null);
+
+    requests.onNext(frame("orders"));
+    requests.onNext(frame("invoices"));
+
+    List<PublishResult> results = take(responses, 2);
+    assertThat(Rejection.of(results.get(0).getError()).reason()).isEqualTo("DISK_FULL");
+    assertThat(results.get(1).getId()).isOne();
+  }
+
+  @Test
+  void temporaryRejectionEndsTheStreamWhenTheClientMayRetry() throws Exception {
+    started = TestNode.alone(directory);
+    Received<PublishStreamRequest, PublishStreamResponse> responses = Received.all();
+    rejectPublishes(diskFull(Duration.ofMillis(50)));
+
+    open(responses).onNext(frame("orders"));
+
+    assertThat(Rejection.of(take(responses, 1).get(0).getError()).retryMillis()).isEqualTo(50);
+    Rejection end = Rejection.of(responses.end());
+    assertThat(end.reason()).isEqualTo("DISK_FULL");
+    assertThat(end.retryMillis()).isOne();
+  }
+
+  @Test
+  void manyRejectedSubjectsEndTheStreamImmediately() throws Exception {
+    started = TestNode.alone(directory);
+    Received<PublishStreamRequest, PublishStreamResponse> responses = Received.all();
+    rejectPublishes(diskFull(Duration.ofHours(1)));
+    PublishStreamRequest.Builder frame = PublishStreamRequest.newBuilder();
+    for (int i = 0; i < 2_000; i++) {
+      frame.addMessages(message("jobs." + i));
+    }
+
+    open(responses).onNext(frame.build());
+
+    assertThat(take(responses, 2_000)).allMatch(PublishResult::hasError);
+    assertThat(Rejection.of(responses.end()).reason()).isEqualTo("DISK_FULL");
   }
 
   @Test
@@ -367,6 +417,17 @@ final class PublishStreamTest {
       throw new IllegalStateException("the test starts its node first");
     }
     return started;
+  }
+
+  private void rejectPublishes(@Nullable BrokerException error) {
+    node().replicas.forEach(replica -> replica.shard.fence(error));
+  }
+
+  private static BrokerException diskFull(Duration retryDelay) {
+    return new BrokerException(
+        Reason.DISK_FULL,
+        "the disk is full",
+        Map.of(BrokerException.RETRY_MILLIS, Long.toString(retryDelay.toMillis())));
   }
 
   /** Returns subjects that belong to different shards, found by trying successive names. */

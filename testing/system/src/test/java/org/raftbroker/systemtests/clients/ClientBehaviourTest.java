@@ -48,7 +48,7 @@ import org.raftbroker.systemtests.support.TestLogs;
  * package.
  */
 @Tag("system")
-@SharedCluster.Shape(nodes = 3, shards = 1)
+@SharedCluster.Shape(nodes = 3, shards = 1, settings = "groupCommit: {maxPendingBytes: 1MiB}")
 @Isolated // timing-sensitive
 @ParameterizedClass
 @ValueSource(strings = {"java", "go", "python", "python-blocking", "node"})
@@ -154,6 +154,22 @@ class ClientBehaviourTest {
       awaitBacklog(0);
       assertThat(worker.printed("event Consume")).contains(address(leader) + " 0 false false");
       assertThat(handled(worker, "a")).containsExactly("1 1", "2 1");
+    }
+  }
+
+  /** Regression test: later messages overtook those that were rejected with TOO_MANY_PENDING. */
+  @Test
+  void streamKeepsItsOrderUnderBackpressure() {
+    int count = 6_000;
+    String padding = "x".repeat(180); // makes the in-flight messages exceed the pending limit
+    client.connect(address(cluster.leaderOf(0)));
+    List<String> before = rejectionCounters();
+
+    // Whether the limit is reached depends on timing, so publish until it is.
+    for (int round = 1; rejectionCounters().equals(before); round++) {
+      assertThat(round).as("rounds without backpressure").isLessThan(10);
+      assertThat(client.ask("stream", subject + "." + padding + round, count))
+          .isEqualTo(String.join(",", numbered("%d", count)));
     }
   }
 
@@ -698,6 +714,14 @@ class ClientBehaviourTest {
 
   private String receive(int max) {
     return client.ask("receive", group, max, TIMEOUT.dividedBy(2).toMillis(), 0);
+  }
+
+  private List<String> rejectionCounters() {
+    return IntStream.rangeClosed(1, cluster.size())
+        .mapToObj(n -> cluster.node(n).httpBody("/metrics"))
+        .flatMap(String::lines)
+        .filter(line -> line.contains("TOO_MANY_PENDING"))
+        .toList();
   }
 
   private void endHolding() {

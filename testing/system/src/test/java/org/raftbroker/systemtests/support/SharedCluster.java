@@ -49,6 +49,9 @@ public final class SharedCluster
     int nodes();
 
     int shards();
+
+    /** Node settings in YAML. */
+    String settings() default "";
   }
 
   @Override
@@ -86,7 +89,7 @@ public final class SharedCluster
     }
     return holder(
         ofClass,
-        new ClusterSpec(shape.nodes(), shape.shards(), ""),
+        new ClusterSpec(shape.nodes(), shape.shards(), shape.settings()),
         context.getRequiredTestClass().getSimpleName());
   }
 
