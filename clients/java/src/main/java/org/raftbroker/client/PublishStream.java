@@ -120,9 +120,9 @@ final class PublishStream {
   }
 
   private void open() {
+    // The node keeps one call's messages in order, so only a new call could overtake a timeout.
     if (stopReason != null) {
-      failAll(
-          stopReason); // only a new call can overtake; the node keeps a call's messages in order
+      failAll(stopReason);
     }
     if (pausing) {
       return;
