@@ -95,9 +95,17 @@ resources:
                         bytes_sent: "%BYTES_SENT%"
                         node: "%UPSTREAM_HOST%"
                         attempts: "%UPSTREAM_REQUEST_ATTEMPT_COUNT%"
-              # Additions to the response for rate-limited calls, which is 429 in HTTP and RESOURCE_EXHAUSTED in gRPC.
               local_reply_config:
                 mappers:
+                  # If a call overflows its buffer while it waits for a retry, Envoy responds with 507. gRPC clients would
+                  # receive UNKNOWN, which they do not retry. 503 becomes UNAVAILABLE.
+                  - filter:
+                      status_code_filter:
+                        comparison:
+                          op: EQ
+                          value: {default_value: 507, runtime_key: raftbroker.overflowed}
+                    status_code: 503
+                  # The other mappers extend the response to rate-limited calls: 429 in HTTP, RESOURCE_EXHAUSTED in gRPC.
                   # JSON clients: the retry delay, in seconds.
                   - filter:
                       and_filter:
