@@ -62,7 +62,7 @@ spec:
               keys: https://kubernetes.default.svc/openid/v1/jwks
               name: kubernetes
               tokenFile: /var/run/secrets/kubernetes.io/serviceaccount/token
-        checksum/envoy: 7b5b9838148a49b2dbefe704c24f2e19946ff460704a1fbadf4c71e84999477a
+        checksum/envoy: 73e14723a25af298fb78a6f41897fdb7f9cccafde1b44dc0dfcf914f68bbffdf
     spec:
       serviceAccountName: broker
       automountServiceAccountToken: true
