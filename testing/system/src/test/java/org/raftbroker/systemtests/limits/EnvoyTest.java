@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.common.util.concurrent.ListenableFuture;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
+import io.grpc.CallOptions;
+import io.grpc.ClientCall;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
@@ -29,6 +31,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
@@ -50,6 +53,7 @@ import org.raftbroker.proto.FetchRequest;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.PublishResponse;
+import org.raftbroker.proto.PublishStreamRequest;
 import org.raftbroker.proto.SubscribeRequest;
 import org.raftbroker.proto.admin.DescribeNodeRequest;
 import org.raftbroker.systemtests.cluster.BrokerProcess;
@@ -88,6 +92,9 @@ class EnvoyTest {
 
   private static final String HEALTHY =
       "envoy_cluster_membership_healthy{envoy_cluster_name=\"nodes\"}";
+
+  private static final String NOT_CONNECTED =
+      "envoy_cluster_upstream_rq_pending_failure_eject{envoy_cluster_name=\"nodes\"}";
 
   private @TempDir Path directory;
   private Path program = Path.of("");
@@ -297,6 +304,52 @@ class EnvoyTest {
       }
       assertThat(lost).as("publishes by way of node 2").isPositive();
       assertThat(cluster.client(3).publish("envoy.lost", "the next")).isEqualTo(count + 1);
+    }
+  }
+
+  /** Regression test: the stream ended with UNKNOWN, which clients do not retry. */
+  @Test
+  void streamThatOverflowsTheRetryBufferEndsWithUnavailable(LocalCluster cluster) {
+    try (LossyProxy wire = new LossyProxy(cluster.node(1).place().grpcPort());
+        Envoy envoy =
+            start(
+                Envoy.Place.BESIDE_NODE_1,
+                cluster,
+                Map.of(
+                    "address: 127.0.0.1, port_value: 9091",
+                    "address: 127.0.0.1, port_value: " + wire.port(),
+                    "address: broker-peers, port_value: 9091",
+                    "address: 127.0.0.1, port_value: " + wire.port(),
+                    "base_interval: 0.025s, max_interval: 0.25s",
+                    "base_interval: 864000s, max_interval: 864000s"));
+        NodeClient client = envoy.clientAt("127.0.0.1")) {
+      wire.cut();
+      Awaitility.await("no node is healthy")
+          .atMost(TIMEOUT)
+          .until(() -> envoy.metric(HEALTHY) == 0);
+      CompletableFuture<Status> ended = new CompletableFuture<>();
+      var stream =
+          client.channel().newCall(BrokerGrpc.getPublishStreamMethod(), CallOptions.DEFAULT);
+      stream.start(
+          new ClientCall.Listener<>() {
+            @Override
+            public void onClose(Status status, Metadata trailers) {
+              ended.complete(status);
+            }
+          },
+          new Metadata());
+      Awaitility.await("the stream waits for a retry")
+          .atMost(TIMEOUT)
+          .until(() -> envoy.metric(NOT_CONNECTED) == 1);
+
+      stream.sendMessage(
+          PublishStreamRequest.newBuilder()
+              .addMessages(message("envoy.overflow", "x".repeat(2 << 20)))
+              .build());
+
+      Status status = assertThat(ended).succeedsWithin(TIMEOUT).actual();
+      assertThat(status.getDescription()).contains("buffer limit");
+      assertThat(status.getCode()).isEqualTo(Status.Code.UNAVAILABLE);
     }
   }
 
