@@ -97,13 +97,15 @@ resources:
                         attempts: "%UPSTREAM_REQUEST_ATTEMPT_COUNT%"
               local_reply_config:
                 mappers:
-                  # If a call overflows its buffer while it waits for a retry, Envoy responds with 507. gRPC clients would
-                  # receive UNKNOWN, which they do not retry. 503 becomes UNAVAILABLE.
+                  # Envoy responds with 408 if a request stalls, and with 507 if it overflows its buffer while it waits for
+                  # a retry. gRPC clients would receive UNKNOWN, which they do not retry. 503 becomes UNAVAILABLE.
                   - filter:
-                      status_code_filter:
-                        comparison:
-                          op: EQ
-                          value: {default_value: 507, runtime_key: raftbroker.overflowed}
+                      or_filter:
+                        filters:
+                          - status_code_filter:
+                              comparison: {op: EQ, value: {default_value: 408, runtime_key: raftbroker.stalled}}
+                          - status_code_filter:
+                              comparison: {op: EQ, value: {default_value: 507, runtime_key: raftbroker.overflowed}}
                     status_code: 503
                   # The other mappers extend the response to rate-limited calls: 429 in HTTP, RESOURCE_EXHAUSTED in gRPC.
                   # JSON clients: the retry delay, in seconds.

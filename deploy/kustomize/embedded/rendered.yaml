@@ -62,7 +62,7 @@ spec:
               keys: https://kubernetes.default.svc/openid/v1/jwks
               name: kubernetes
               tokenFile: /var/run/secrets/kubernetes.io/serviceaccount/token
-        checksum/envoy: 73e14723a25af298fb78a6f41897fdb7f9cccafde1b44dc0dfcf914f68bbffdf
+        checksum/envoy: 01940952626c449242911baaab2e8b8e86821af91fb9582acf80bb6bae045549
     spec:
       serviceAccountName: broker
       automountServiceAccountToken: true

@@ -8,6 +8,8 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import io.grpc.CallOptions;
 import io.grpc.ClientCall;
 import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
+import io.grpc.MethodDescriptor.MethodType;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.MetadataUtils;
@@ -328,16 +330,7 @@ class EnvoyTest {
           .atMost(TIMEOUT)
           .until(() -> envoy.metric(HEALTHY) == 0);
       CompletableFuture<Status> ended = new CompletableFuture<>();
-      var stream =
-          client.channel().newCall(BrokerGrpc.getPublishStreamMethod(), CallOptions.DEFAULT);
-      stream.start(
-          new ClientCall.Listener<>() {
-            @Override
-            public void onClose(Status status, Metadata trailers) {
-              ended.complete(status);
-            }
-          },
-          new Metadata());
+      var stream = open(client, BrokerGrpc.getPublishStreamMethod(), ended);
       Awaitility.await("the stream waits for a retry")
           .atMost(TIMEOUT)
           .until(() -> envoy.metric(NOT_CONNECTED) == 1);
@@ -351,6 +344,37 @@ class EnvoyTest {
       assertThat(status.getDescription()).contains("buffer limit");
       assertThat(status.getCode()).isEqualTo(Status.Code.UNAVAILABLE);
     }
+  }
+
+  @Test
+  void stalledRequestEndsWithUnavailable(LocalCluster cluster) {
+    var shortTimeout = Map.of("idle_timeout: 60s", "idle_timeout: 1s");
+    try (Envoy envoy = start(Envoy.Place.BESIDE_NODE_1, cluster, shortTimeout);
+        NodeClient client = envoy.clientAt("127.0.0.1")) {
+      // A streaming call sends its headers without waiting for a message.
+      var publish = BrokerGrpc.getPublishMethod().toBuilder().setType(MethodType.CLIENT_STREAMING);
+      CompletableFuture<Status> ended = new CompletableFuture<>();
+
+      open(client, publish.build(), ended);
+
+      Status status = assertThat(ended).succeedsWithin(TIMEOUT).actual();
+      assertThat(status.getDescription()).contains("stream timeout");
+      assertThat(status.getCode()).isEqualTo(Status.Code.UNAVAILABLE);
+    }
+  }
+
+  private static <Q, R> ClientCall<Q, R> open(
+      NodeClient client, MethodDescriptor<Q, R> method, CompletableFuture<Status> ended) {
+    ClientCall<Q, R> call = client.channel().newCall(method, CallOptions.DEFAULT);
+    call.start(
+        new ClientCall.Listener<>() {
+          @Override
+          public void onClose(Status status, Metadata trailers) {
+            ended.complete(status);
+          }
+        },
+        new Metadata());
+    return call;
   }
 
   private static double publishedAt(BrokerProcess node) {
