@@ -39,7 +39,7 @@
 
   <properties>
     <!-- The version of the server, the clients and the chart. After changing it, run deploy/kustomize/render. -->
-    <revision>1.2.0-SNAPSHOT</revision>
+    <revision>1.2.0</revision>
     <!-- Which tests run, as a JUnit tag expression. ./test sets it for each tier (CONTRIBUTING.md). -->
     <tests.tags>any() | none()</tests.tags>
     <!-- The number of test classes that run in parallel, each in its own JVM. Most wait for timers and servers rather
