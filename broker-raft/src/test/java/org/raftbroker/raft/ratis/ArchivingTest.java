@@ -95,16 +95,12 @@ import org.raftbroker.storage.cassandra.CassandraConfig;
 import org.raftbroker.storage.cassandra.KeyspaceOwner;
 import org.raftbroker.storage.postgres.PostgresCatalog;
 import org.raftbroker.storage.postgres.PostgresConfig;
-import org.raftbroker.testservers.NeedsCassandra;
-import org.raftbroker.testservers.NeedsPostgres;
 import org.raftbroker.testservers.TestServer;
 import org.raftbroker.testservers.TestServers;
 import org.raftbroker.time.BackgroundTasks;
 import org.raftbroker.time.SystemScheduler;
 
 /** Tests replicas on three nodes that archive to a real Cassandra and a real PostgreSQL. */
-@NeedsCassandra
-@NeedsPostgres
 @Timeout(240)
 @Execution(ExecutionMode.CONCURRENT)
 @Tag("slow")

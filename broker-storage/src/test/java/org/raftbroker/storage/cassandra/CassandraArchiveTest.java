@@ -31,11 +31,9 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.storage.DamagedMessageException;
 import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.StorageCheck;
-import org.raftbroker.testservers.NeedsCassandra;
 import org.raftbroker.time.SystemScheduler;
 
 /** Tests with a real Cassandra. Each test uses its own subjects. */
-@NeedsCassandra
 @ExtendWith(WithCassandra.class)
 final class CassandraArchiveTest {
   private static final int ALL = Integer.MAX_VALUE;

@@ -19,10 +19,8 @@ import org.raftbroker.localservers.LocalCassandra;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.ArchiveException;
-import org.raftbroker.testservers.NeedsCassandra;
 
 /** Tests a Cassandra outage and recovery while the archive stays open. */
-@NeedsCassandra
 @ExtendWith(WithCassandra.class)
 @Tag("slow")
 final class CassandraOutageTest {

@@ -24,13 +24,11 @@ import org.raftbroker.localservers.PortBlock;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.Password;
-import org.raftbroker.testservers.NeedsCassandra;
 import org.raftbroker.time.Scheduler;
 import org.raftbroker.time.SystemScheduler;
 import org.raftbroker.tls.SelfSigned;
 
 /** Tests that an unusable archive reports actionable errors. */
-@NeedsCassandra
 @ExtendWith(WithCassandra.class)
 @Tag("slow")
 final class CassandraRejectionTest {

@@ -24,7 +24,6 @@ import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.Catalog.ArchiveStep;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.Password;
-import org.raftbroker.testservers.NeedsPostgres;
 import org.raftbroker.tls.SelfSigned;
 import org.slf4j.LoggerFactory;
 
@@ -32,7 +31,6 @@ import org.slf4j.LoggerFactory;
  * Tests that the catalog reports clear errors and recovers automatically when the database is down,
  * is misconfigured or denies access.
  */
-@NeedsPostgres
 @Tag("slow")
 final class OutageTest {
   private static final Incarnation LIFE = new Incarnation(1, 7);

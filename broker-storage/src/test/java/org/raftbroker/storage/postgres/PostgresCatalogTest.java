@@ -32,9 +32,7 @@ import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.Password;
 import org.raftbroker.storage.StorageCheck;
-import org.raftbroker.testservers.NeedsPostgres;
 
-@NeedsPostgres
 final class PostgresCatalogTest {
   private static final long NOW = 1_795_880_809_123L;
   private static final Subject ORDERS = new Subject("orders");

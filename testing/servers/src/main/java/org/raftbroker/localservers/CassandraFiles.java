@@ -18,7 +18,7 @@ final class CassandraFiles {
   private static final String MAIN = "org.apache.cassandra.service.CassandraDaemon";
 
   /**
-   * The JDK internals that Cassandra 5.0 needs on Java 17, copied from its jvm17-server.options.
+   * The JDK internals that Cassandra 5.0 needs, as listed in its jvm17-server.options.
    */
   private static final List<String> EXPORTS =
       List.of(
@@ -72,18 +72,18 @@ final class CassandraFiles {
   }
 
   /** Writes all files, and returns the JVM argument file. */
-  Path write(Path libraries) throws IOException {
+  Path write(String classPath) throws IOException {
     Files.createDirectories(settings.directory());
     Path yaml = settings.directory().resolve("cassandra.yaml");
     Path logback = settings.directory().resolve("logback.xml");
     Path arguments = settings.directory().resolve("java.args");
     Files.writeString(yaml, yaml());
     Files.writeString(logback, LOGBACK);
-    Files.write(arguments, arguments(libraries, yaml, logback), StandardCharsets.UTF_8);
+    Files.write(arguments, arguments(classPath, yaml, logback), StandardCharsets.UTF_8);
     return arguments;
   }
 
-  private List<String> arguments(Path libraries, Path yaml, Path logback) {
+  private List<String> arguments(String classPath, Path yaml, Path logback) {
     List<String> all = new ArrayList<>();
     all.add("-Xms" + HEAP_MEBIBYTES + "m");
     all.add("-Xmx" + HEAP_MEBIBYTES + "m");
@@ -91,7 +91,6 @@ final class CassandraFiles {
     all.add("-XX:+ExitOnOutOfMemoryError");
     all.add("-XX:+PerfDisableSharedMem");
     all.add("-Xss512k");
-    all.add("-Djava.security.manager=allow");
     all.add("-Djdk.attach.allowAttachSelf=true");
     all.add("-Dio.netty.tryReflectionSetAccessible=true");
     all.add("-Dcassandra-foreground=yes");
@@ -111,7 +110,7 @@ final class CassandraFiles {
     EXPORTS.forEach(name -> all.add("--add-exports=" + name + "=ALL-UNNAMED"));
     OPENS.forEach(name -> all.add("--add-opens=" + name + "=ALL-UNNAMED"));
     all.add("-cp");
-    all.add(libraries + "/*");
+    all.add(classPath);
     all.add(MAIN);
     return all.stream().map(CassandraFiles::quoted).toList();
   }
@@ -168,6 +167,8 @@ final class CassandraFiles {
         "concurrent_writes: 16",
         "concurrent_compactors: 1",
         "auto_snapshot: false",
+        // They would run without a sandbox; see ThreadAwareSecurityManager.
+        "user_defined_functions_enabled: false",
         tls());
   }
 

@@ -1,5 +1,6 @@
 package org.raftbroker.localservers;
 
+import java.io.File;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -19,7 +20,8 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * One node of Apache Cassandra 5.0 in its own process, reachable from this machine only. It runs on
- * the caller's Java, which must be Java 17: Cassandra 5.0 does not support newer versions.
+ * the caller's Java; {@link org.apache.cassandra.security.ThreadAwareSecurityManager} makes that
+ * possible with versions that Cassandra does not support.
  *
  * <p>Thread-safe. If the caller does not close the server, it is killed when the caller's JVM
  * exits.
@@ -69,13 +71,13 @@ public final class LocalCassandra implements AutoCloseable {
    * @param ring the storage ports of all nodes, including this node
    */
   static LocalCassandra launch(CassandraSettings settings, List<Integer> ring) {
-    Path libraries = libraries();
+    String classPath = classPath();
     requireFree(settings.cqlPort());
     requireFree(settings.storagePort());
     CassandraFiles files = new CassandraFiles(settings, ring);
     LocalCassandra server;
     try {
-      Path arguments = files.write(libraries);
+      Path arguments = files.write(classPath);
       Process process =
           new ProcessBuilder(
                   Path.of(System.getProperty("java.home"), "bin", "java").toString(),
@@ -209,10 +211,9 @@ public final class LocalCassandra implements AutoCloseable {
   }
 
   /**
-   * Returns the directory in which the build puts Cassandra's libraries, next to this module's
-   * classes.
+   * Returns Cassandra's class path. This module comes first, because it replaces one class.
    */
-  private static Path libraries() {
+  private static String classPath() {
     Path classes;
     try {
       classes =
@@ -228,6 +229,6 @@ public final class LocalCassandra implements AutoCloseable {
               + libraries
               + "; run: mvn -pl testing/servers -am package");
     }
-    return libraries;
+    return classes + File.pathSeparator + libraries.resolve("*");
   }
 }

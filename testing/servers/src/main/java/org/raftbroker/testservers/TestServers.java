@@ -2,9 +2,7 @@ package org.raftbroker.testservers;
 
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
-import org.junit.jupiter.api.extension.ExtensionContext;
 import org.raftbroker.localservers.CassandraSettings;
-import org.testcontainers.DockerClientFactory;
 
 /**
  * Starts database servers for tests. By default they are processes on this machine. If the
@@ -13,9 +11,6 @@ import org.testcontainers.DockerClientFactory;
  */
 public final class TestServers {
   private static final String VARIABLE = "RAFTBROKER_TEST_SERVERS";
-
-  /** The newest Java that Cassandra 5.0 supports, and the oldest that RaftBroker supports. */
-  private static final int JAVA_OF_CASSANDRA = 17;
 
   private TestServers() {}
 
@@ -49,25 +44,6 @@ public final class TestServers {
     return inContainers()
         ? ServerContainer.cassandraWithPasswords()
         : CassandraProcess.start(CassandraSettings.onFreePorts(directory).withPasswords());
-  }
-
-  static boolean havePostgres(ExtensionContext test) {
-    return !inContainers() || haveDocker(test);
-  }
-
-  static boolean haveCassandra(ExtensionContext test) {
-    return inContainers() ? haveDocker(test) : Runtime.version().feature() == JAVA_OF_CASSANDRA;
-  }
-
-  private static boolean haveDocker(ExtensionContext test) {
-    boolean there = DockerClientFactory.instance().isDockerAvailable();
-    if (!there) {
-      // Print the reason, because few people read the test report of a successful build.
-      System.err.printf(
-          "!!! skipped: %s needs Docker, because %s is containers%n",
-          test.getDisplayName(), VARIABLE);
-    }
-    return there;
   }
 
   private static boolean inContainers() {

@@ -98,7 +98,6 @@ class QuickstartTest {
   @Test
   @Tag("long")
   void sharedStorageArchivesMessagesAndStopsWithTheNodes() throws Exception {
-    Program.skipUnless(Runtime.version().feature() == 17, "Java 17, as Cassandra 5.0 does");
     Shell.run("./quickstart --storage shared --detach");
 
     assertThat(ctl(1, "publish orders archived")).isEqualTo("1");

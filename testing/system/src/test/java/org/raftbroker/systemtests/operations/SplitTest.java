@@ -8,13 +8,11 @@ import org.junit.jupiter.api.Test;
 import org.raftbroker.systemtests.disk.ForgetfulDisk;
 import org.raftbroker.systemtests.support.Program;
 import org.raftbroker.systemtests.support.Shell;
-import org.raftbroker.testservers.NeedsPostgres;
 
 /** Runs {@code testing/run --preset split} on a single cluster. */
 @Tag("system")
 @Tag("slow")
 @Tag("long")
-@NeedsPostgres
 class SplitTest {
   @Test
   void powerFailuresDuringSplitsLoseNoData() throws Exception {

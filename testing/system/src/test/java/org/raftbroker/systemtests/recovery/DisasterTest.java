@@ -12,8 +12,6 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.raftbroker.systemtests.support.Shell;
-import org.raftbroker.testservers.NeedsCassandra;
-import org.raftbroker.testservers.NeedsPostgres;
 
 /**
  * Tests every disaster, with both kinds of storage and two cluster sizes. Only a few combinations
@@ -23,8 +21,6 @@ import org.raftbroker.testservers.NeedsPostgres;
 @Tag("slow")
 @Tag("long")
 @Isolated // up to nine servers
-@NeedsCassandra
-@NeedsPostgres
 class DisasterTest {
   private static final Set<List<?>> SAMPLE =
       Set.of(

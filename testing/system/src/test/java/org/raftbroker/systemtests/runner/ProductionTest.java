@@ -7,16 +7,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
 import org.raftbroker.systemtests.support.Envoy;
 import org.raftbroker.systemtests.support.Shell;
-import org.raftbroker.testservers.NeedsCassandra;
-import org.raftbroker.testservers.NeedsPostgres;
 
 /** Runs one shortened round of {@code testing/run --preset production}. */
 @Tag("system")
 @Tag("slow")
 @Tag("long")
 @Isolated // its 14 processes need both CPUs
-@NeedsCassandra
-@NeedsPostgres
 class ProductionTest {
   @Test
   void recommendedDeploymentSurvivesFaultsAndShardSplit() throws Exception {

@@ -56,14 +56,10 @@ import org.raftbroker.systemtests.support.Inbox;
 import org.raftbroker.systemtests.support.Receiver;
 import org.raftbroker.systemtests.support.Rejection;
 import org.raftbroker.systemtests.support.Shell;
-import org.raftbroker.testservers.NeedsCassandra;
-import org.raftbroker.testservers.NeedsPostgres;
 import org.raftbroker.testservers.TestServer;
 import org.raftbroker.testservers.TestServers;
 
 /** Tests three nodes that archive to real Cassandra and PostgreSQL servers under client load. */
-@NeedsCassandra
-@NeedsPostgres
 @Tag("system")
 @Tag("slow")
 @Order(1)
