@@ -131,12 +131,16 @@ record PostgresBinaries(Path directory, int majorVersion) {
 
   /** Returns the file name of the io.zonky.test.postgres archive for this platform. */
   private static String bundleName() {
-    String system = System.getProperty("os.name").toLowerCase(Locale.ROOT);
+    return bundleName(System.getProperty("os.name"), System.getProperty("os.arch"));
+  }
+
+  static String bundleName(String osName, String architecture) {
+    String system = osName.equals("Mac OS X") ? "darwin" : osName.toLowerCase(Locale.ROOT);
     String processor =
-        switch (System.getProperty("os.arch")) {
+        switch (architecture) {
           case "amd64", "x86_64" -> "x86_64";
           case "aarch64" -> "arm_64";
-          default -> System.getProperty("os.arch");
+          default -> architecture;
         };
     return "postgres-" + system + "-" + processor + ".txz";
   }
