@@ -65,6 +65,11 @@ public final class DevCommand {
                       + " key in DIR/admin.token.")
           boolean secure,
       @Option(
+              names = "--port-offset",
+              paramLabel = "N",
+              description = "Create the cluster with N added to every port, such as 1000.")
+          @Nullable Integer portOffset,
+      @Option(
               names = "--settings",
               paramLabel = "FILE",
               description = "Create the cluster with these additional YAML settings.")
@@ -89,7 +94,7 @@ public final class DevCommand {
       throws InterruptedException {
     try {
       Path launcher = launcher();
-      LocalCluster cluster = new LocalCluster(directory);
+      LocalCluster cluster = new LocalCluster(directory, portOffset);
       DevRestore restore = DevRestore.of(cluster, backups, until);
       configure(
           cluster,
@@ -112,8 +117,14 @@ public final class DevCommand {
       String login =
           " --tls-ca %s --token-file %s"
               .formatted(directory.resolve("certs/ca.crt"), directory.resolve("admin.token"));
+      LocalNode first = cluster.nodes().get(0);
+      Path program = launcher.resolveSibling("brokerctl");
+      Path here = Path.of("").toAbsolutePath();
       parent.terminal.note(
-          "try: brokerctl%s publish orders hello".formatted(cluster.isSecured() ? login : ""));
+          "try: %s%s%s publish orders hello".formatted(
+              program.startsWith(here) ? here.relativize(program) : program,
+              first.portOffset() == 0 ? "" : " --server " + first.grpc(),
+              cluster.isSecured() ? login : ""));
     } catch (IOException e) {
       throw failure(e);
     }
@@ -137,7 +148,7 @@ public final class DevCommand {
   }
 
   private void configure(LocalCluster cluster, boolean secure, int shards, String sections)
-      throws IOException {
+      throws IOException, InterruptedException {
     if (secure && cluster.exists() && !cluster.isSecured()) {
       throw Failure.usage(
           directory + " contains an unsecured cluster; delete it with 'dev down --delete'");

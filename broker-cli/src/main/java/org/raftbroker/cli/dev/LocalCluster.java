@@ -1,5 +1,6 @@
 package org.raftbroker.cli.dev;
 
+import org.jspecify.annotations.Nullable;
 import com.google.common.io.MoreFiles;
 import com.google.common.io.RecursiveDeleteOption;
 import java.io.IOException;
@@ -29,6 +30,9 @@ final class LocalCluster {
 
   private static final Duration POLL = Duration.ofMillis(100);
 
+  /** Keeps all ports below the ephemeral range, in which any outgoing connection may take them. */
+  private static final int MAX_PORT_OFFSET = 23_000;
+
   /** A marker file that distinguishes development certificates from those of a real cluster. */
   private static final String OWN_CERTIFICATES = "brokerctl-dev.txt";
 
@@ -36,9 +40,29 @@ final class LocalCluster {
   private final List<LocalNode> nodes;
 
   LocalCluster(Path directory) throws IOException {
+    this(directory, null);
+  }
+
+  /**
+   * Locates a new or existing cluster.
+   *
+   * @param portOffset the amount to add to all ports, or null to keep the cluster's ports
+   * @throws Failure if the offset is out of range, or the cluster exists with another offset
+   */
+  LocalCluster(Path directory, @Nullable Integer portOffset) throws IOException {
+    int requested = portOffset == null ? 0 : portOffset;
+    if (requested < 0 || requested > MAX_PORT_OFFSET) {
+      throw Failure.usage("--port-offset is %s; it must be 0 to %s".formatted(requested, MAX_PORT_OFFSET));
+    }
+    int offset = LocalNode.portOffsetIn(directory).orElse(requested);
+    if (portOffset != null && offset != requested) {
+      throw Failure.usage(
+          "%s contains a cluster with --port-offset %s, which cannot change; delete it with 'dev down --delete'"
+              .formatted(directory, offset));
+    }
     // The cluster's processes are identified by this path, so resolve symbolic links.
     this.directory = directory.toFile().getCanonicalFile().toPath();
-    this.nodes = LocalNode.allIn(this.directory);
+    this.nodes = LocalNode.allIn(this.directory, offset);
   }
 
   List<LocalNode> nodes() {
@@ -84,7 +108,13 @@ final class LocalCluster {
   }
 
   /** Writes the missing configuration files, appending the given YAML sections. */
-  void configure(int shards, String sections) throws IOException {
+  void configure(int shards, String sections) throws IOException, InterruptedException {
+    if (!exists()) {
+      // Fail while the user can still choose other ports.
+      for (LocalNode node : nodes) {
+        awaitPorts(node);
+      }
+    }
     for (LocalNode node : nodes) {
       String security =
           """
@@ -140,8 +170,9 @@ final class LocalCluster {
     for (Optional<Integer> port = node.takenPort(); port.isPresent(); port = node.takenPort()) {
       if (isOver(deadlineNanos)) {
         throw failure(
-            "%s needs port %s, which is in use; stop the program that 'lsof -i :%2$s' shows"
-                .formatted(node.id(), port.get()));
+            ("%s needs port %s, which is in use; stop the program that 'lsof -i :%2$s' shows,"
+                + " or create the cluster with --port-offset %s")
+                .formatted(node.id(), port.get(), (node.portOffset() + 1000) % MAX_PORT_OFFSET));
       }
       Thread.sleep(POLL.toMillis()); // poll interval
     }

@@ -1,11 +1,12 @@
 package org.raftbroker.cli.dev;
 
+import java.util.regex.Pattern;
+import java.util.regex.Matcher;
 import com.google.common.util.concurrent.Uninterruptibles;
 import java.io.File;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -24,10 +25,17 @@ import org.raftbroker.cli.framework.Failure;
  * One of the three nodes of a cluster on this machine: its files, its ports and its process.
  *
  * @param cluster the real path of the cluster's directory
- * @param number 1, 2 or 3; also the last digit of the node's port numbers
+ * @param number 1, 2 or 3; also the last digit of the node's default port numbers
+ * @param portOffset the amount added to each default port
  */
-record LocalNode(Path cluster, int number) {
+record LocalNode(Path cluster, int number, int portOffset) {
   static final String CLUSTER_NAME = "local";
+
+  private static final int GRPC = 9090;
+  private static final int RAFT = 9190;
+  private static final int GOSSIP = 9290;
+  private static final int HTTP = 9390;
+  private static final Pattern FIRST_GRPC_PORT = Pattern.compile("grpc: 127.0.0.1:(\\d{1,5})");
 
   private static final String HEADER = "# brokerctl dev wrote this file";
   private static final String CONFIG_DRAFT = "broker.yaml.new";
@@ -42,8 +50,19 @@ record LocalNode(Path cluster, int number) {
   private static final int EXEC_TRIES = 10;
   private static final int SHOWN_LOG_LINES = 25;
 
-  static List<LocalNode> allIn(Path cluster) {
-    return Stream.of(1, 2, 3).map(number -> new LocalNode(cluster, number)).toList();
+  static List<LocalNode> allIn(Path cluster, int portOffset) {
+    return Stream.of(1, 2, 3).map(number -> new LocalNode(cluster, number, portOffset)).toList();
+  }
+
+  /** Returns the port offset with which the cluster was created, or empty for a new cluster. */
+  static Optional<Integer> portOffsetIn(Path cluster) throws IOException {
+    for (LocalNode node : allIn(cluster, 0)) {
+      Matcher port = FIRST_GRPC_PORT.matcher(node.isConfigured() ? Files.readString(node.config()) : "");
+      if (port.find()) {
+        return Optional.of(Integer.parseInt(port.group(1)) - (GRPC + 1));
+      }
+    }
+    return Optional.empty();
   }
 
   String id() {
@@ -51,15 +70,19 @@ record LocalNode(Path cluster, int number) {
   }
 
   String grpc() {
-    return "127.0.0.1:" + (9090 + number);
+    return address(GRPC);
   }
 
   String http() {
-    return "127.0.0.1:" + httpPort();
+    return address(HTTP);
   }
 
-  private int httpPort() {
-    return 9390 + number;
+  private String address(int base) {
+    return "127.0.0.1:" + port(base);
+  }
+
+  private int port(int base) {
+    return base + number + portOffset;
   }
 
   Path directory() {
@@ -129,9 +152,6 @@ record LocalNode(Path cluster, int number) {
     if (Files.exists(config())) {
       return;
     }
-    String member =
-        "    - {id: n%1$s, grpc: 127.0.0.1:909%1$s, raft: 127.0.0.1:919%1$s, http: 127.0.0.1:939%1$s,"
-            + " gossip: 127.0.0.1:929%1$s}\n";
     String text =
         """
         %s and does not change it again. Keep this line, the ports and dataDir.
@@ -147,14 +167,19 @@ record LocalNode(Path cluster, int number) {
                 HEADER,
                 CLUSTER_NAME,
                 shards == 1 ? "" : "\n  shards: " + shards,
-                allIn(cluster).stream()
-                    .map(node -> member.formatted(node.number))
+                allIn(cluster, portOffset).stream()
+                    .map(LocalNode::asMember)
                     .collect(Collectors.joining()),
                 id(),
                 quoted(directory()),
                 sections);
     Path draft = Files.createDirectories(directory()).resolve(CONFIG_DRAFT);
     Files.move(Files.writeString(draft, text), config(), StandardCopyOption.ATOMIC_MOVE);
+  }
+
+  private String asMember() {
+    return "    - {id: %s, grpc: %s, raft: %s, http: %s, gossip: %s}\n"
+        .formatted(id(), grpc(), address(RAFT), http(), address(GOSSIP));
   }
 
   /** Returns a path as a YAML value. */
@@ -164,18 +189,26 @@ record LocalNode(Path cluster, int number) {
 
   /** Returns a port of this node that is already in use, if any. */
   Optional<Integer> takenPort() {
-    return Stream.of(9090, 9190, 9290, 9390)
-        .map(base -> base + number)
+    return Stream.of(GRPC, RAFT, GOSSIP, HTTP)
+        .map(this::port)
         .filter(LocalNode::isTaken)
         .findFirst();
   }
 
   private static boolean isTaken(int port) {
-    try (ServerSocket socket = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {
-      return !socket.isBound();
-    } catch (IOException e) {
+    // On macOS, binding would succeed even though another program listens on all addresses.
+    try (Socket socket = new Socket()) {
+      connect(socket, port);
       return true;
+    } catch (IOException e) {
+      return false;
     }
+  }
+
+  private static void connect(Socket socket, int port) throws IOException {
+    int millis = (int) PROBE_TIMEOUT.toMillis();
+    socket.connect(new InetSocketAddress(InetAddress.getLoopbackAddress(), port), millis);
+    socket.setSoTimeout(millis);
   }
 
   /** Starts a detached process that outlives this process and its terminal. */
@@ -234,9 +267,7 @@ record LocalNode(Path cluster, int number) {
   /** Queries {@code /readyz}, which is also served without TLS. */
   boolean isReady() {
     try (Socket socket = new Socket()) {
-      int millis = (int) PROBE_TIMEOUT.toMillis();
-      socket.connect(new InetSocketAddress(InetAddress.getLoopbackAddress(), httpPort()), millis);
-      socket.setSoTimeout(millis);
+      connect(socket, port(HTTP));
       socket
           .getOutputStream()
           .write("GET /readyz HTTP/1.0\r\n\r\n".getBytes(StandardCharsets.UTF_8));

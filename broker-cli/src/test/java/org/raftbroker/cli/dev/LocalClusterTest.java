@@ -1,5 +1,8 @@
 package org.raftbroker.cli.dev;
 
+import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.ParameterizedTest;
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.IOException;
@@ -8,13 +11,28 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+final class LocalClusterTest {
+  @TempDir Path directory;
+
+  @Test
+  void remembersItsPortOffset() throws Exception {
+    new LocalCluster(directory, 1000).nodes().get(2).configure(1, "");
+
+    assertThat(new LocalCluster(directory).nodes().get(1).grpc()).isEqualTo("127.0.0.1:10092");
+    assertThatThrownBy(() -> new LocalCluster(directory, 0))
+        .hasMessageContaining("--port-offset 1000, which cannot change");
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {-1, 23_001})
+  void rejectsAPortOffsetOutOfRange(int offset) {
+    assertThatThrownBy(() -> new LocalCluster(directory, offset)).hasMessageContaining("0 to 23000");
+  }
+
 /**
  * Regression test: a development cluster adopted unrelated files in its directory, and later
  * deleted them.
  */
-final class LocalClusterTest {
-  @TempDir Path directory;
-
   @Test
   void rejectsANodeDirectoryWithUnrelatedFiles() throws IOException {
     Files.createDirectories(directory.resolve("n1/photos"));

@@ -1,5 +1,6 @@
 package org.raftbroker.systemtests.docs;
 
+import java.net.ServerSocket;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.raftbroker.systemtests.support.FixedPorts.ctl;
@@ -108,6 +109,21 @@ class QuickstartTest {
     assertThat(processesIn("postgres")).isNotEmpty();
     Shell.run("./quickstart --stop");
     assertThat(processesIn("")).isEmpty();
+  }
+
+  @Test
+  void portOffsetAvoidsAPortInUseAndSurvivesARestart() throws Exception {
+    try (ServerSocket kafka = new ServerSocket(9092)) {
+      assertThat(Shell.run("bash -c '! ./quickstart --detach --storage shared'"))
+          .contains("port " + kafka.getLocalPort(), "--port-offset 1000");
+
+      Shell.run("./quickstart --detach --storage shared --port-offset 1000");
+      Shell.run("./quickstart --stop");
+
+      assertThat(Shell.run("./quickstart --detach"))
+          .contains("--server 127.0.0.1:10093 fetch quickstart.demo 2");
+      Shell.run("bin/brokerctl --server 127.0.0.1:10092 storage check");
+    }
   }
 
   private static void runUntilCtrlC() throws Exception {
