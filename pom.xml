@@ -511,27 +511,9 @@
         <artifactId>maven-compiler-plugin</artifactId>
         <version>3.16.0</version>
         <configuration>
-          <showWarnings>true</showWarnings>
+          <showWarnings>false</showWarnings>
+          <proc>none</proc>
           <parameters>true</parameters>
-          <compilerArgs>
-            <arg>-XDcompilePolicy=simple</arg>
-            <arg>--should-stop=ifError=FLOW</arg>
-            <arg>-Xlint:all,-processing,-classfile</arg>
-            <arg>-Werror</arg>
-            <arg>-Xplugin:ErrorProne -XepExcludedPaths:.*/target/generated-(test-)?sources/.* -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:ExcludedFieldAnnotations=picocli.CommandLine.Option,picocli.CommandLine.Parameters,picocli.CommandLine.Spec,picocli.CommandLine.ParentCommand,picocli.CommandLine.Mixin</arg>
-          </compilerArgs>
-          <annotationProcessorPaths>
-            <path>
-              <groupId>com.google.errorprone</groupId>
-              <artifactId>error_prone_core</artifactId>
-              <version>${errorprone.version}</version>
-            </path>
-            <path>
-              <groupId>com.uber.nullaway</groupId>
-              <artifactId>nullaway</artifactId>
-              <version>${nullaway.version}</version>
-            </path>
-          </annotationProcessorPaths>
         </configuration>
       </plugin>
       <plugin>
@@ -544,118 +526,6 @@
           <groups>${tests.tags}</groups>
           <trimStackTrace>false</trimStackTrace>
         </configuration>
-      </plugin>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-dependency-plugin</artifactId>
-        <executions>
-          <execution>
-            <id>declared</id>
-            <goals>
-              <goal>analyze-only</goal>
-            </goals>
-            <phase>verify</phase>
-            <configuration>
-              <failOnWarning>true</failOnWarning>
-              <ignoredUnusedDeclaredDependencies>
-                <!-- Aggregator artifacts: they pull in the modules that tests use and contain no classes. -->
-                <dependency>com.tngtech.archunit:archunit-junit5</dependency>
-                <dependency>org.junit.jupiter:junit-jupiter</dependency>
-                <!-- Loaded by name at run time. -->
-                <dependency>io.zonky.test.postgres:*</dependency>
-                <dependency>org.flywaydb:flyway-database-postgresql</dependency>
-                <dependency>org.postgresql:postgresql</dependency>
-                <dependency>software.amazon.awssdk:sts</dependency>
-                <dependency>ch.qos.logback:logback-classic</dependency>
-                <dependency>io.grpc:grpc-netty</dependency>
-                <dependency>io.opentelemetry:opentelemetry-exporter-sender-jdk</dependency>
-                <dependency>io.netty:netty-transport-native-epoll</dependency>
-                <!-- The analysis does not see type annotations, such as @Nullable. -->
-                <dependency>org.jspecify:jspecify</dependency>
-                <!-- Declared only to set the build order. -->
-                <dependency>org.raftbroker:test-servers-cassandra</dependency>
-              </ignoredUnusedDeclaredDependencies>
-              <ignoredNonTestScopedDependencies>
-                <!-- Only tests reference its classes, but logback-classic needs it at run time. -->
-                <dependency>ch.qos.logback:logback-core</dependency>
-                <!-- In brokerctl, only tests use these directly, but test scope would remove them from the client's
-                     runtime class path. -->
-                <dependency>io.grpc:grpc-protobuf</dependency>
-                <dependency>com.google.api.grpc:proto-google-common-protos</dependency>
-              </ignoredNonTestScopedDependencies>
-              <ignoredUsedUndeclaredDependencies>
-                <dependency>ch.qos.logback:logback-core</dependency>
-                <dependency>com.tngtech.archunit:*</dependency>
-                <dependency>org.junit.jupiter:*</dependency>
-              </ignoredUsedUndeclaredDependencies>
-            </configuration>
-          </execution>
-        </executions>
-      </plugin>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-enforcer-plugin</artifactId>
-        <version>3.7.0</version>
-        <dependencies>
-          <dependency>
-            <groupId>org.codehaus.mojo</groupId>
-            <artifactId>extra-enforcer-rules</artifactId>
-            <version>1.12.1</version>
-          </dependency>
-        </dependencies>
-        <executions>
-          <execution>
-            <id>convergence</id>
-            <goals>
-              <goal>enforce</goal>
-            </goals>
-            <configuration>
-              <rules>
-                <requireMavenVersion>
-                  <version>[3.8.7,)</version>
-                  <message>RaftBroker builds with Maven 3.8.7 or newer.</message>
-                </requireMavenVersion>
-                <requireJavaVersion>
-                  <version>[17,)</version>
-                  <message>RaftBroker builds with JDK 17 or newer.</message>
-                </requireJavaVersion>
-                <dependencyConvergence />
-                <requireUpperBoundDeps />
-                <banDuplicatePomDependencyVersions />
-              </rules>
-            </configuration>
-          </execution>
-          <execution>
-            <!-- These two rules scan every library, so they run with the checks rather than in every build. -->
-            <id>libraries</id>
-            <goals>
-              <goal>enforce</goal>
-            </goals>
-            <phase>${libraries.check.phase}</phase>
-            <configuration>
-              <rules>
-                <banDuplicateClasses>
-                  <dependencies>
-                    <dependency>
-                      <!-- The Ratis bundle includes unrelocated annotations from two other libraries. The files are
-                           identical and contain no code. -->
-                      <groupId>org.apache.ratis</groupId>
-                      <artifactId>ratis-thirdparty-misc</artifactId>
-                      <ignoreClasses>
-                        <ignoreClass>android.annotation.*</ignoreClass>
-                        <ignoreClass>org.jspecify.annotations.*</ignoreClass>
-                      </ignoreClasses>
-                    </dependency>
-                  </dependencies>
-                  <findAllDuplicates>true</findAllDuplicates>
-                </banDuplicateClasses>
-                <enforceBytecodeVersion>
-                  <maxJdkVersion>${maven.compiler.release}</maxJdkVersion>
-                </enforceBytecodeVersion>
-              </rules>
-            </configuration>
-          </execution>
-        </executions>
       </plugin>
       <plugin>
         <!-- Resolves the revision property in the POMs that are installed or deployed. -->
@@ -690,7 +560,6 @@
             <googleJavaFormat>
               <version>1.28.0</version>
             </googleJavaFormat>
-            <removeUnusedImports />
           </java>
           <pom>
             <includes>
@@ -704,40 +573,164 @@
             </sortPom>
           </pom>
         </configuration>
-        <executions>
-          <execution>
-            <goals>
-              <goal>check</goal>
-            </goals>
-            <phase>verify</phase>
-          </execution>
-        </executions>
       </plugin>
     </plugins>
   </build>
 
   <profiles>
     <profile>
-      <!-- For ./quickstart and the quick tier of ./test: compiles without Error Prone, which takes most of the time of a build. -->
-      <id>quick</id>
+      <!-- The static checks of testing/lint. They take several times as long as the build. -->
+      <id>lint</id>
       <properties>
-        <enforcer.skip>true</enforcer.skip>
-        <!-- These tests never wait, so additional JVMs only add startup time. -->
-        <tests.at.once>1</tests.at.once>
+        <skipTests>true</skipTests>
+        <assembly.skipAssembly>true</assembly.skipAssembly>
+        <exec.skip>true</exec.skip>
       </properties>
       <build>
-        <!-- A separate directory, so that other builds do not mistake these classes for checked classes. ArchUnit
-             recognises tests by "target/test-classes". -->
-        <directory>${project.basedir}/target/quick/target</directory>
+        <!-- A separate directory, so that the compiler does not skip classes that another build left unchecked. -->
+        <directory>${project.basedir}/target/lint/target</directory>
         <plugins>
           <plugin>
             <groupId>org.apache.maven.plugins</groupId>
             <artifactId>maven-compiler-plugin</artifactId>
             <configuration>
-              <proc>none</proc>
-              <compilerArgs combine.self="override" />
-              <annotationProcessorPaths combine.self="override" />
+              <showWarnings>true</showWarnings>
+              <compilerArgs>
+                <arg>-XDcompilePolicy=simple</arg>
+                <arg>--should-stop=ifError=FLOW</arg>
+                <arg>-Xlint:all,-processing,-classfile</arg>
+                <arg>-Werror</arg>
+                <arg>-Xplugin:ErrorProne -XepExcludedPaths:.*/target/generated-(test-)?sources/.* -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:ExcludedFieldAnnotations=picocli.CommandLine.Option,picocli.CommandLine.Parameters,picocli.CommandLine.Spec,picocli.CommandLine.ParentCommand,picocli.CommandLine.Mixin</arg>
+              </compilerArgs>
+              <annotationProcessorPaths>
+                <path>
+                  <groupId>com.google.errorprone</groupId>
+                  <artifactId>error_prone_core</artifactId>
+                  <version>${errorprone.version}</version>
+                </path>
+                <path>
+                  <groupId>com.uber.nullaway</groupId>
+                  <artifactId>nullaway</artifactId>
+                  <version>${nullaway.version}</version>
+                </path>
+              </annotationProcessorPaths>
             </configuration>
+          </plugin>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-dependency-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>declared</id>
+                <goals>
+                  <goal>analyze-only</goal>
+                </goals>
+                <phase>verify</phase>
+                <configuration>
+                  <failOnWarning>true</failOnWarning>
+                  <ignoredUnusedDeclaredDependencies>
+                    <!-- Aggregator artifacts: they pull in the modules that tests use and contain no classes. -->
+                    <dependency>com.tngtech.archunit:archunit-junit5</dependency>
+                    <dependency>org.junit.jupiter:junit-jupiter</dependency>
+                    <!-- Loaded by name at run time. -->
+                    <dependency>io.zonky.test.postgres:*</dependency>
+                    <dependency>org.flywaydb:flyway-database-postgresql</dependency>
+                    <dependency>org.postgresql:postgresql</dependency>
+                    <dependency>software.amazon.awssdk:sts</dependency>
+                    <dependency>ch.qos.logback:logback-classic</dependency>
+                    <dependency>io.grpc:grpc-netty</dependency>
+                    <dependency>io.opentelemetry:opentelemetry-exporter-sender-jdk</dependency>
+                    <dependency>io.netty:netty-transport-native-epoll</dependency>
+                    <!-- The analysis does not see type annotations, such as @Nullable. -->
+                    <dependency>org.jspecify:jspecify</dependency>
+                    <!-- Declared only to set the build order. -->
+                    <dependency>org.raftbroker:test-servers-cassandra</dependency>
+                  </ignoredUnusedDeclaredDependencies>
+                  <ignoredNonTestScopedDependencies>
+                    <!-- Only tests reference its classes, but logback-classic needs it at run time. -->
+                    <dependency>ch.qos.logback:logback-core</dependency>
+                    <!-- In brokerctl, only tests use these directly, but test scope would remove them from the client's
+                         runtime class path. -->
+                    <dependency>io.grpc:grpc-protobuf</dependency>
+                    <dependency>com.google.api.grpc:proto-google-common-protos</dependency>
+                  </ignoredNonTestScopedDependencies>
+                  <ignoredUsedUndeclaredDependencies>
+                    <dependency>ch.qos.logback:logback-core</dependency>
+                    <dependency>com.tngtech.archunit:*</dependency>
+                    <dependency>org.junit.jupiter:*</dependency>
+                  </ignoredUsedUndeclaredDependencies>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-enforcer-plugin</artifactId>
+            <version>3.7.0</version>
+            <dependencies>
+              <dependency>
+                <groupId>org.codehaus.mojo</groupId>
+                <artifactId>extra-enforcer-rules</artifactId>
+                <version>1.12.1</version>
+              </dependency>
+            </dependencies>
+            <executions>
+              <execution>
+                <id>convergence</id>
+                <goals>
+                  <goal>enforce</goal>
+                </goals>
+                <configuration>
+                  <rules>
+                    <dependencyConvergence />
+                    <requireUpperBoundDeps />
+                    <banDuplicatePomDependencyVersions />
+                  </rules>
+                </configuration>
+              </execution>
+              <execution>
+                <!-- These two rules scan every library, so only some modules run them. -->
+                <id>libraries</id>
+                <goals>
+                  <goal>enforce</goal>
+                </goals>
+                <phase>${libraries.check.phase}</phase>
+                <configuration>
+                  <rules>
+                    <banDuplicateClasses>
+                      <dependencies>
+                        <dependency>
+                          <!-- The Ratis bundle includes unrelocated annotations from two other libraries. The files are
+                               identical and contain no code. -->
+                          <groupId>org.apache.ratis</groupId>
+                          <artifactId>ratis-thirdparty-misc</artifactId>
+                          <ignoreClasses>
+                            <ignoreClass>android.annotation.*</ignoreClass>
+                            <ignoreClass>org.jspecify.annotations.*</ignoreClass>
+                          </ignoreClasses>
+                        </dependency>
+                      </dependencies>
+                      <findAllDuplicates>true</findAllDuplicates>
+                    </banDuplicateClasses>
+                    <enforceBytecodeVersion>
+                      <maxJdkVersion>${maven.compiler.release}</maxJdkVersion>
+                    </enforceBytecodeVersion>
+                  </rules>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
+            <groupId>com.diffplug.spotless</groupId>
+            <artifactId>spotless-maven-plugin</artifactId>
+            <executions>
+              <execution>
+                <goals>
+                  <goal>check</goal>
+                </goals>
+                <phase>verify</phase>
+              </execution>
+            </executions>
           </plugin>
         </plugins>
       </build>
@@ -752,16 +745,6 @@
       </activation>
       <build>
         <plugins>
-          <plugin>
-            <groupId>org.apache.maven.plugins</groupId>
-            <artifactId>maven-enforcer-plugin</artifactId>
-            <executions>
-              <execution>
-                <id>convergence</id>
-                <phase>none</phase>
-              </execution>
-            </executions>
-          </plugin>
           <plugin>
             <groupId>org.apache.maven.plugins</groupId>
             <artifactId>maven-surefire-plugin</artifactId>

@@ -270,17 +270,17 @@
             <phase>package</phase>
             <configuration>
               <includeScope>runtime</includeScope>
-              <outputDirectory>${project.basedir}/target/lib</outputDirectory>
+              <outputDirectory>${project.build.directory}/lib</outputDirectory>
             </configuration>
           </execution>
         </executions>
       </plugin>
       <plugin>
-        <!-- Put the jar next to its libraries, regardless of the build profile. -->
+        <!-- Put the jar next to its libraries. -->
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-jar-plugin</artifactId>
         <configuration>
-          <outputDirectory>${project.basedir}/target/lib</outputDirectory>
+          <outputDirectory>${project.build.directory}/lib</outputDirectory>
         </configuration>
       </plugin>
     </plugins>
