@@ -1,5 +1,7 @@
 package org.raftbroker.systemtests.storage;
 
+import static org.raftbroker.systemtests.storage.DatabaseTier.awaitEvicted;
+import java.util.Objects;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.datastax.oss.driver.api.core.CqlSession;
@@ -67,33 +69,16 @@ class SharedStorageTest {
   private static final Duration TIMEOUT = Duration.ofMinutes(2);
   private static final Duration OUTAGE = Duration.ofSeconds(Long.getLong("outageSeconds", 0));
 
-  private static @Nullable TestServer postgres;
-  private static @Nullable TestServer cassandra;
+  private static @Nullable DatabaseTier databases;
   private static @Nullable LocalCluster cluster;
 
   @BeforeAll
   static void start() throws IOException {
     Path home = Files.createTempDirectory(Files.createDirectories(Path.of("target")), "shared");
-    postgres = TestServers.postgres(home.resolve("postgres"));
-    cassandra = TestServers.cassandra(home.resolve("cassandra"));
-    String sections =
-        """
-        archive:
-          enabled: true
-          interval: 50ms
-          localRetention: 0s
-        cassandra:
-          contactPoints: 127.0.0.1:%d
-          replicationFactor: 1
-        postgres:
-          url: jdbc:postgresql://127.0.0.1:%d/raftbroker
-          username: raftbroker
-          password: raftbroker
-        """
-            .formatted(cassandra.port(), postgres.port());
+    databases = DatabaseTier.start(home);
     cluster =
         LocalCluster.start(
-            ClusterSpec.DEFAULT.withSettings(sections),
+            ClusterSpec.DEFAULT.withSettings(databases.settings()),
             home.resolve("nodes"),
             home.resolve("logs"));
   }
@@ -103,11 +88,8 @@ class SharedStorageTest {
     if (cluster != null) {
       cluster.close();
     }
-    if (cassandra != null) {
-      cassandra.close();
-    }
-    if (postgres != null) {
-      postgres.close();
+    if (databases != null) {
+      databases.close();
     }
   }
 
@@ -120,7 +102,7 @@ class SharedStorageTest {
     }
     awaitAllArchived(nodes);
 
-    assertThat(catalogRow(subject))
+    assertThat(databases().catalogRow(subject))
         .containsEntry("last_id", 10_000L)
         .containsEntry("archived_id", 10_000L)
         .containsEntry("archived_messages", 10_000L);
@@ -140,7 +122,7 @@ class SharedStorageTest {
         .atMost(TIMEOUT)
         .untilAsserted(
             () -> {
-              assertThat(catalogRow(subject))
+              assertThat(databases().catalogRow(subject))
                   .containsEntry("first_id", 8_001L)
                   .containsEntry("max_messages", 2_000L);
 
@@ -152,7 +134,7 @@ class SharedStorageTest {
         .atMost(TIMEOUT)
         .untilAsserted(
             () -> {
-              assertThat(catalogRow(subject))
+              assertThat(databases().catalogRow(subject))
                   .containsEntry("first_id", 10_001L)
                   .containsEntry("max_messages", 2_000L)
                   .containsEntry("max_age_seconds", 1);
@@ -203,7 +185,7 @@ class SharedStorageTest {
     NodeClient node = cluster().client(1);
     publishAll(node, "ledger", 1, 4);
     awaitEvicted(cluster(), "ledger");
-    try (CqlSession session = session()) {
+    try (CqlSession session = databases().session()) {
       session.execute(
           "DELETE FROM raftbroker.messages WHERE subject = 'ledger' AND bucket = 0 AND id IN (2, 3)");
     }
@@ -265,13 +247,13 @@ class SharedStorageTest {
         "BROKER_ARCHIVE_LOCALRETENTION",
         "0s",
         "BROKER_CASSANDRA_CONTACTPOINTS",
-        "127.0.0.1:" + cassandra().port(),
+        "127.0.0.1:" + databases().cassandra().port(),
         "BROKER_CASSANDRA_KEYSPACE",
         name,
         "BROKER_CASSANDRA_REPLICATIONFACTOR",
         "1",
         "BROKER_POSTGRES_URL",
-        "jdbc:postgresql://127.0.0.1:" + postgres().port() + "/raftbroker",
+        databases().jdbcUrl(),
         "BROKER_POSTGRES_PASSWORD",
         "raftbroker",
         "BROKER_POSTGRES_SCHEMA",
@@ -280,15 +262,6 @@ class SharedStorageTest {
 
   private static String brokerctl(LocalCluster nodes, String arguments) {
     return "bin/brokerctl --server 127.0.0.1:" + nodes.node(1).place().grpcPort() + " " + arguments;
-  }
-
-  private static void awaitEvicted(LocalCluster nodes, String subject) {
-    Awaitility.await("no node has a message of " + subject)
-        .atMost(TIMEOUT)
-        .until(
-            () ->
-                nodes.clients().stream()
-                    .allMatch(client -> describe(client, subject).getStoredMessages() == 0));
   }
 
   private static void update(NodeClient client, String subject, SubjectSettings.Builder settings) {
@@ -329,38 +302,8 @@ class SharedStorageTest {
         .describeSubject(DescribeSubjectRequest.newBuilder().setSubject(subject).build());
   }
 
-  /** Returns the subject's catalog row, keyed by column name. */
-  private static Map<String, Object> catalogRow(String subject) throws SQLException {
-    try (Connection connection =
-            DriverManager.getConnection(
-                "jdbc:postgresql://127.0.0.1:" + postgres().port() + "/raftbroker",
-                "raftbroker",
-                "raftbroker");
-        PreparedStatement query =
-            connection.prepareStatement("SELECT * FROM raftbroker.subjects WHERE name = ?")) {
-      query.setString(1, subject);
-      try (ResultSet row = query.executeQuery()) {
-        assertThat(row.next()).isTrue();
-        Map<String, Object> values = new HashMap<>();
-        ResultSetMetaData columns = row.getMetaData();
-        for (int i = 1; i <= columns.getColumnCount(); i++) {
-          values.put(columns.getColumnName(i), row.getObject(i));
-        }
-        return values;
-      }
-    }
-  }
-
-  private static CqlSession session() {
-    return CqlSession.builder()
-        .addContactPoint(
-            new InetSocketAddress(InetAddress.getLoopbackAddress(), cassandra().port()))
-        .withLocalDatacenter("datacenter1")
-        .build();
-  }
-
   private static long rowsInCassandra(String subject, long lastId) {
-    try (CqlSession session = session()) {
+    try (CqlSession session = databases().session()) {
       long rows = 0;
       for (long bucket = 0; bucket <= lastId / 1_024; bucket++) {
         Row count =
@@ -422,7 +365,7 @@ class SharedStorageTest {
       throws Exception {
     LocalCluster nodes = cluster();
     awaitAllArchived(nodes);
-    for (TestServer database : List.of(postgres(), cassandra())) {
+    for (TestServer database : List.of(databases().postgres(), databases().cassandra())) {
       LoadPlan plan = LoadPlan.mixed(outage + "-" + database.port());
       try (Load load = Load.start(plan, nodes.clients(), 2)) {
         long begun = System.nanoTime();
@@ -474,17 +417,7 @@ class SharedStorageTest {
     return cluster;
   }
 
-  private static TestServer postgres() {
-    if (postgres == null) {
-      throw new IllegalStateException("PostgreSQL was not started");
-    }
-    return postgres;
-  }
-
-  private static TestServer cassandra() {
-    if (cassandra == null) {
-      throw new IllegalStateException("Cassandra was not started");
-    }
-    return cassandra;
+  private static DatabaseTier databases() {
+    return Objects.requireNonNull(databases, "the databases were not started");
   }
 }
