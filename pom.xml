@@ -40,8 +40,8 @@
   <properties>
     <!-- The version of the server, the clients and the chart. After changing it, run deploy/kustomize/render. -->
     <revision>1.2.0</revision>
-    <!-- Which tests run, as a JUnit tag expression. ./test sets it for each tier (CONTRIBUTING.md). -->
-    <tests.tags>any() | none()</tests.tags>
+    <!-- Which tests run, as a JUnit tag expression. CONTRIBUTING.md explains the tags. -->
+    <tests.tags>!fuzz</tests.tags>
     <!-- The number of test classes that run in parallel, each in its own JVM. Most wait for timers and servers rather
          than for CPU. -->
     <tests.at.once>4</tests.at.once>
@@ -524,6 +524,7 @@
           <argLine>@{argLine} -Xmx1g ${tests.java.options} -XX:+EnableDynamicAgentLoading -Djava.util.logging.config.file=/dev/null</argLine>
           <forkCount>${tests.at.once}</forkCount>
           <groups>${tests.tags}</groups>
+          <reportsDirectory>${maven.multiModuleProjectDirectory}/.test/reports</reportsDirectory>
           <trimStackTrace>false</trimStackTrace>
         </configuration>
       </plugin>
@@ -762,7 +763,7 @@
       <!-- Writes a report of each module's own tests to its target/site/jacoco. -->
       <id>coverage</id>
       <properties>
-        <tests.tags>!(system | slow)</tests.tags>
+        <tests.tags>!(system | fuzz)</tests.tags>
       </properties>
       <build>
         <plugins>

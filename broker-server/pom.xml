@@ -249,15 +249,6 @@
   <build>
     <plugins>
       <plugin>
-        <!-- The membership tests wait the longest and come late in the alphabet. Start them early, so that the other
-             tests run alongside them. -->
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-surefire-plugin</artifactId>
-        <configuration>
-          <runOrder>reversealphabetical</runOrder>
-        </configuration>
-      </plugin>
-      <plugin>
         <!-- bin/broker-server runs from target/lib. Nothing is shaded, so every library is shipped unmodified. -->
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-dependency-plugin</artifactId>

@@ -282,6 +282,7 @@
             <BROKER_JAVA_OPTS>${tests.java.options}</BROKER_JAVA_OPTS>
             <BROKER_NODE_WARMUP>0s</BROKER_NODE_WARMUP>
           </environmentVariables>
+          <reportsDirectory>${maven.multiModuleProjectDirectory}/.test/reports</reportsDirectory>
           <trimStackTrace>false</trimStackTrace>
         </configuration>
         <executions>

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Checks that each rule of {@link ArchitectureTest} can fail: compiles a class that breaks the
  * rule, and expects the rule to reject it.
  */
-@Tag("integration")
+@Tag("slow")
 final class ArchitectureRulesTest {
   /** The bodies and packages of classes that violate each rule. */
   private static final Map<String, List<Wrong>> WRONG_BY_RULE = new TreeMap<>();

@@ -1,5 +1,6 @@
 package org.raftbroker;
 
+import com.tngtech.archunit.junit.ArchTag;
 import static com.tngtech.archunit.base.DescribedPredicate.describe;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAPackage;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
@@ -30,6 +31,7 @@ import org.jspecify.annotations.NullMarked;
  * the same list; {@link ArchitectureRulesTest} shows that each rule can fail.
  */
 @AnalyzeClasses(packages = "org.raftbroker", importOptions = ArchitectureTest.WithoutTests.class)
+@ArchTag("slow") // testing/lint also runs it
 final class ArchitectureTest {
   private static final String ROOT = "org.raftbroker.";
   private static final String PROTOBUF = "com.google.protobuf..";

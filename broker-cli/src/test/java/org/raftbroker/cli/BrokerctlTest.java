@@ -41,7 +41,6 @@ import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.PublishRequest;
 import picocli.CommandLine;
 
-@Tag("integration")
 class BrokerctlTest {
   private MemoryStore store;
   private MemoryBroker broker;

@@ -20,7 +20,7 @@ import org.raftbroker.cli.framework.ExitCode;
 import org.raftbroker.proto.PublishRequest;
 
 /** Uses a server that requires TLS and client certificates, like a proxy in front of nodes. */
-@Tag("integration")
+@Tag("slow")
 class TlsTest {
   private @TempDir Path dir;
   private MemoryStore store;

@@ -48,7 +48,6 @@ import org.raftbroker.retention.RetentionPolicy;
  * Tests the limits on one tenant's impact on a shard, with the real store, rules, dispatcher and
  * sweeper.
  */
-@Tag("integration")
 final class TenantIsolationTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
   private static final Share ACME = new Share(List.of(SubjectPattern.of("acme.>")));

@@ -21,7 +21,7 @@ import org.raftbroker.cli.MemoryStore;
 import org.raftbroker.cli.RunningCtl;
 import org.raftbroker.cli.framework.ExitCode;
 
-@Tag("integration")
+@Tag("slow")
 class BenchCommandTest {
   private MemoryStore store;
   private MemoryBroker broker;

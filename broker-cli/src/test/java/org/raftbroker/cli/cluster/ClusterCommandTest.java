@@ -21,7 +21,6 @@ import org.raftbroker.proto.admin.NodeDescription;
 import org.raftbroker.proto.admin.Replica;
 import org.raftbroker.proto.admin.Replica.Role;
 
-@Tag("integration")
 class ClusterCommandTest {
   private final List<MemoryBroker> nodes = new ArrayList<>();
 

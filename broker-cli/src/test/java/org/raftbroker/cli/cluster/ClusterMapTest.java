@@ -14,7 +14,6 @@ import org.raftbroker.cli.Ctl;
 import org.raftbroker.cli.MemoryCluster;
 
 /** Tests how {@code brokerctl cluster} shows desired placements and moving replicas. */
-@Tag("integration")
 class ClusterMapTest {
   private ClusterNodes nodes;
 

@@ -15,7 +15,6 @@ import org.raftbroker.cli.framework.ExitCode;
 import org.raftbroker.proto.admin.ClusterMember.State;
 
 /** Tests the commands that change replica placement. */
-@Tag("integration")
 class ClusterMoveTest {
   private ClusterNodes nodes;
 

@@ -17,7 +17,6 @@ import org.raftbroker.cli.framework.ExitCode;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.admin.PurgeSubjectRequest;
 
-@Tag("integration")
 class VerifyCommandTest {
   private MemoryStore store;
   private MemoryBroker broker;

@@ -17,7 +17,6 @@ import org.raftbroker.cli.framework.ExitCode;
 import org.raftbroker.proto.admin.RetentionPolicy;
 import org.raftbroker.proto.admin.SetRetentionResponse;
 
-@Tag("integration")
 class RetentionCommandTest {
   private MemoryBroker broker;
 

@@ -32,7 +32,6 @@ import org.raftbroker.proto.admin.PurgeSubjectRequest;
 import org.raftbroker.proto.admin.SubjectDescription;
 import org.raftbroker.proto.admin.SubjectSettings;
 
-@Tag("integration")
 class SubjectsCommandTest {
   private MemoryStore store;
   private MemoryBroker broker;

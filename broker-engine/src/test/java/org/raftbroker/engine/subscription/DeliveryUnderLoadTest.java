@@ -37,7 +37,7 @@ import org.raftbroker.time.SystemScheduler;
  * and in order.
  */
 @Timeout(180)
-@Tag("integration")
+@Tag("slow")
 final class DeliveryUnderLoadTest {
   private static final List<Subject> SUBJECTS =
       List.of(new Subject("orders"), new Subject("invoices"), new Subject("stock"));

@@ -38,7 +38,6 @@ import org.raftbroker.storage.rocksdb.StoreConfig;
  * any order of appends, reserves, expiries, snapshots, restarts and replays. Submissions may arrive
  * twice, early or late, and clocks may jump.
  */
-@Tag("integration")
 final class ApplyPropertyTest {
   private static final int SEEDS = 200;
 

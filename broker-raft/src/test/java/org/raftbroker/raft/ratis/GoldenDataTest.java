@@ -79,7 +79,6 @@ final class GoldenDataTest {
   }
 
   @Test
-  @Tag("integration")
   void goldenDirectoriesReturnRecordedResponses() throws IOException {
     for (int level : levels()) {
       GoldenLog log = embedded(level);

@@ -19,7 +19,7 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.raft.RaftConfig;
 import org.raftbroker.raft.ReplicatedShard;
 
-@Tag("integration")
+@Tag("slow")
 class LogSenderTest {
   private static final Subject ORDERS = new Subject("orders");
   private static final int PUBLISHES = 20;

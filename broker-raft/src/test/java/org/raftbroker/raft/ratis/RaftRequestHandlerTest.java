@@ -27,7 +27,6 @@ import org.raftbroker.raft.replica.SnapshotReservations;
 /**
  * Tests two leaders that send entries concurrently. The server only counts its in-flight requests.
  */
-@Tag("integration")
 final class RaftRequestHandlerTest {
   private static final byte[] REQUEST = requestFor(RaftGroupId.randomId());
 

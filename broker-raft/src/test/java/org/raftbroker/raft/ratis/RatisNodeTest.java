@@ -32,7 +32,6 @@ import org.raftbroker.storage.rocksdb.RocksStores;
 import org.raftbroker.storage.rocksdb.StoreConfig;
 
 @Execution(ExecutionMode.CONCURRENT)
-@Tag("integration")
 class RatisNodeTest {
   private static final Subject ORDERS = new Subject("orders");
   private static final RaftConfig QUICK =
@@ -55,6 +54,7 @@ class RatisNodeTest {
   }
 
   @Test
+  @Tag("slow")
   void retriesFailedReplicaStartup() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, QUICK)) {
       cluster.node("n1").publish(ORDERS, "a");
@@ -82,6 +82,7 @@ class RatisNodeTest {
    * missing and deleted its files, every ten seconds.
    */
   @Test
+  @Tag("slow")
   void replicasThatCannotStartKeepTheirFiles() throws Exception {
     int shards = 6;
     try (ThreeReplicas cluster = new ThreeReplicas(directory, shards, QUICK)) {

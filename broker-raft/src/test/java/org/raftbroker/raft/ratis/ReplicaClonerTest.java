@@ -25,7 +25,7 @@ import org.raftbroker.raft.replica.DurableFiles;
  * Tests splits with real Raft groups, to cover what the simulator lacks: files, votes and
  * snapshots.
  */
-@Tag("integration")
+@Tag("slow")
 class ReplicaClonerTest {
   private static final RaftConfig SHORT_LOG =
       new RaftConfig(Duration.ofMillis(400), 16 << 10, 96 << 20, 1 << 20, 20, 2, 64 << 20);

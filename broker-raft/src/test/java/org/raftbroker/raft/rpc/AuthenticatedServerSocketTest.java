@@ -14,7 +14,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.raftbroker.tls.NodeCredentials;
 
-@Tag("integration")
 class AuthenticatedServerSocketTest {
   private static final NodeCredentials N1 = new NodeCredentials("test", "n1", null);
 

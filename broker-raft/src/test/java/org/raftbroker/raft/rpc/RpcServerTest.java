@@ -23,7 +23,6 @@ import org.junit.jupiter.api.Test;
 import org.raftbroker.localservers.PortBlock;
 import org.raftbroker.tls.NodeCredentials;
 
-@Tag("integration")
 class RpcServerTest {
   private static final NodeCredentials N1 = new NodeCredentials("test", "n1", null);
   private static final int MAX_BYTES = 1_000;

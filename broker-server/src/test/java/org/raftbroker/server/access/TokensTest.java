@@ -39,7 +39,6 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 
 /** Tests tokens from an issuer whose keys are served by a real HTTP server. */
-@Tag("integration")
 final class TokensTest {
   private static final String ADDRESS = "127.0.0.1";
   private static final Instant NOW = Instant.parse("2030-01-01T00:00:00Z");

@@ -41,7 +41,6 @@ import tools.jackson.databind.json.JsonMapper;
 
 /** Tests the console on a real HTTP port, with a real node's gRPC port. */
 @Timeout(120)
-@Tag("integration")
 final class ConsoleTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(30);
   private static final int WATCHERS = 3;

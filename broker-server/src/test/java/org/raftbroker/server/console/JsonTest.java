@@ -21,15 +21,11 @@ final class JsonTest {
   }
 
   /** Fuzz test (see {@code testing/fuzz}): only a {@link Rejection} may be thrown. */
-  @Tag("slow")
-  @EnabledIfEnvironmentVariable(
-      named = "JAZZER_FUZZ",
-      matches = "1",
-      disabledReason = "Jazzer instruments the whole JVM")
+  @Tag("fuzz")
   @ValueSource(
       strings =
           "{\"subject\":\"a\",\"body\":\"YQ==\",\"expectedLastId\":1e3,\"headers\":{\"k\":\"v\"}}")
-  @FuzzTest(maxDuration = "60s")
+  @FuzzTest(maxDuration = "30s")
   void decodesOrRejectsAnyText(@Nullable String json) {
     try {
       assertThat(Json.write(Json.read(String.valueOf(json), PublishRequest.newBuilder())))

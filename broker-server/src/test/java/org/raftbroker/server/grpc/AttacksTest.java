@@ -25,7 +25,6 @@ import org.raftbroker.proto.SubscribeRequest;
 import org.raftbroker.server.grpc.call.LimitsConfig;
 
 /** Attacks each per-connection limit. The node must still serve other clients. */
-@Tag("integration")
 final class AttacksTest {
   private static final int MAX_CALLS = 50;
   private static final int MAX_STREAMS = 2;

@@ -38,7 +38,6 @@ import org.raftbroker.proto.peer.PeerGrpc;
 import org.raftbroker.server.peer.PeerCredentials;
 
 /** Tests the auxiliary services on the gRPC port, and server shutdown. */
-@Tag("integration")
 final class GrpcServerTest {
   @TempDir Path directory;
   private TestNode node;

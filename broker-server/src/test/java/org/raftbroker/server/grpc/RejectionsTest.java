@@ -39,7 +39,6 @@ import org.raftbroker.server.grpc.broker.BatchErrors;
 import org.raftbroker.server.grpc.call.LimitsConfig;
 
 /** Tests that each kind of invalid input gets the expected error. */
-@Tag("integration")
 final class RejectionsTest {
   @TempDir static Path directory;
   private static TestNode node;

@@ -26,7 +26,6 @@ import org.raftbroker.config.Address;
 import org.raftbroker.localservers.PortBlock;
 import org.raftbroker.server.metrics.BrokerMetrics;
 
-@Tag("integration")
 class HttpFrontTest {
   private static final HttpLimits LIMITS =
       new HttpLimits(4, Duration.ofSeconds(1), Duration.ofSeconds(30));

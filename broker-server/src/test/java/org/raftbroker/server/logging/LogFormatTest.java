@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
  * Runs the real {@code logback.xml} in a real process. Checks what an operator sees on standard
  * error.
  */
-@Tag("integration")
+@Tag("slow")
 class LogFormatTest {
   private static final String TIME = "\\d{4}-\\d\\d-\\d\\dT\\d\\d:\\d\\d:\\d\\d\\.\\d{3}Z ";
 

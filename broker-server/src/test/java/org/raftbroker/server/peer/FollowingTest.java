@@ -40,7 +40,6 @@ import org.raftbroker.storage.MessageRange;
 /** Tests reads and subscriptions on a node without replicas (n3), served by n1 and n2. */
 @Timeout(120)
 @Execution(ExecutionMode.CONCURRENT)
-@Tag("integration")
 final class FollowingTest {
   private static final Subject ORDERS = new Subject("orders");
   private static final int SHARDS = 3;
@@ -144,6 +143,7 @@ final class FollowingTest {
   }
 
   @Test
+  @Tag("slow")
   void streamsThousandsOfSubjectsFromRemoteReplica() {
     List<Subject> subjects =
         IntStream.range(0, 3_000).mapToObj(i -> new Subject("subject." + i)).toList();

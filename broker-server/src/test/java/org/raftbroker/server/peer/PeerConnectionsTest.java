@@ -36,7 +36,6 @@ import org.raftbroker.server.membership.StaticMembership;
 import org.raftbroker.storage.Outcome;
 
 /** Tests the connections between two nodes. */
-@Tag("integration")
 final class PeerConnectionsTest {
   private static final Subject ORDERS = new Subject("orders");
   private static final PeerConfig SHORT_TIMEOUTS =
@@ -155,6 +154,7 @@ final class PeerConnectionsTest {
   }
 
   @Test
+  @Tag("slow")
   void timesOutUnresponsivePeer() throws Exception {
     TestNode impatient = start("n2", SHORT_TIMEOUTS);
     // Connect first, because in a cold JVM connecting can exceed both calls' timeouts.

@@ -1,5 +1,6 @@
 package org.raftbroker.storage.cassandra;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.raftbroker.storage.cassandra.Messages.NEVER;
@@ -35,6 +36,7 @@ import org.raftbroker.time.SystemScheduler;
 
 /** Tests with a real Cassandra. Each test uses its own subjects. */
 @ExtendWith(WithCassandra.class)
+@Tag("slow")
 final class CassandraArchiveTest {
   private static final int ALL = Integer.MAX_VALUE;
   private static final int LARGE = 5 * 1024 * 1024;

@@ -1,5 +1,6 @@
 package org.raftbroker.storage.postgres;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -33,6 +34,7 @@ import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.Password;
 import org.raftbroker.storage.StorageCheck;
 
+@Tag("slow")
 final class PostgresCatalogTest {
   private static final long NOW = 1_795_880_809_123L;
   private static final Subject ORDERS = new Subject("orders");

@@ -1,5 +1,6 @@
 package org.raftbroker.storage.rocksdb;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.raftbroker.storage.rocksdb.EntryWriter.entry;
@@ -50,6 +51,7 @@ final class DamageTest {
   }
 
   @Test
+  @Tag("slow")
   void corruptSstByteNeverCausesIncorrectRead() throws IOException {
     List<StoredMessage> expected = readAll();
     Random random = new Random(2);

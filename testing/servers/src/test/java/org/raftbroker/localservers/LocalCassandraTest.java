@@ -12,7 +12,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests only failures. Successful startup is covered by the tests that use Cassandra. */
-@Tag("integration")
 final class LocalCassandraTest {
   @TempDir Path directory;
 
@@ -29,6 +28,7 @@ final class LocalCassandraTest {
   }
 
   @Test
+  @Tag("slow")
   void startupFailureIncludesTheLogTail() throws IOException {
     Files.writeString(directory.resolve("data"), "where its directory should be");
 

@@ -19,7 +19,6 @@ import org.junit.jupiter.params.provider.EnumSource;
  * seed to fail with the right message.
  */
 @Tag("slow")
-@Tag("long")
 final class PlantedBugsTest {
   private static final String DISPATCH =
       "broker-engine/src/main/java/org/raftbroker/engine/queue/dispatch/";

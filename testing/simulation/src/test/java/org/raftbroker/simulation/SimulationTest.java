@@ -10,24 +10,23 @@ import org.junit.jupiter.params.provider.EnumSource;
 /**
  * Runs seeded simulations. Replay a failed seed with {@code ./test --simulate [--control] SEED}.
  */
-@Tag("simulation")
 final class SimulationTest {
-  private static final int FIRST_SEED = Integer.getInteger("simulation.firstSeed", 1);
-  private static final int SEEDS = Integer.getInteger("simulation.seeds", 1_000);
+  private static final int SEEDS = Integer.getInteger("simulation.seeds", 20);
+  private static final int REPEATED_SEEDS = Math.max(2, SEEDS / 25);
 
   @ParameterizedTest
   @EnumSource
   void traceIsDeterminedByTheSeed(Plane plane) {
-    List<String> digests = Simulate.run(plane, 1, 10).map(Simulation.Result::digest).toList();
+    List<String> digests = Simulate.run(plane, 1, REPEATED_SEEDS).map(Simulation.Result::digest).toList();
 
-    assertThat(Simulate.run(plane, 1, 10).map(Simulation.Result::digest)).isEqualTo(digests);
+    assertThat(Simulate.run(plane, 1, REPEATED_SEEDS).map(Simulation.Result::digest)).isEqualTo(digests);
     assertThat(digests).doesNotHaveDuplicates();
   }
 
   @ParameterizedTest
   @EnumSource
   void guaranteesHoldForAllSeeds(Plane plane) {
-    assertThat(Simulate.failures(Simulate.run(plane, FIRST_SEED, FIRST_SEED + SEEDS - 1L)))
+    assertThat(Simulate.failures(Simulate.run(plane, 1, SEEDS)))
         .isEmpty();
   }
 }

@@ -109,7 +109,7 @@ final class StorageTierTest {
 
   /** Regression test: each removal pass picked the same busy subjects, as they were the oldest. */
   @Test
-  @Tag("integration")
+  @Tag("slow")
   void busySubjectsDoNotStarveRemovalInOtherSubjects() {
     List<Subject> busy = IntStream.range(0, 4_096).mapToObj(i -> new Subject("busy." + i)).toList();
     var lastOnly = new SettingsChange(null, null, 1L, null, null);

@@ -74,7 +74,6 @@ import org.raftbroker.time.SystemScheduler;
  * Tests one dispatcher with a real store and workers that use its frame protocol. Its memory budget
  * fits about a hundred subjects.
  */
-@Tag("integration")
 final class DispatcherTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(30);
   private static final long GROUP_ID = 7;

@@ -22,7 +22,6 @@ import org.raftbroker.raft.GroupCommitConfig;
 import org.raftbroker.raft.command.Command.AppendBatch;
 
 /** During a leadership transfer, the log rejects new entries while earlier entries still commit. */
-@Tag("integration")
 final class LeaderTermTest {
   private final TestShard leader;
   private final LeaderTerm term;

@@ -44,7 +44,6 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  * Reproduces the Ratis defects that the broker works around. Each test passes while its defect
  * exists, and its failure message names the workaround to remove. See {@code docs/design/ratis.md}.
  */
-@Tag("integration")
 @Execution(ExecutionMode.CONCURRENT) // Ratis idles for a second whenever it closes a log
 class RatisDefectsTest {
   private static final String OPEN_SEGMENT = "current/log_inprogress_0";

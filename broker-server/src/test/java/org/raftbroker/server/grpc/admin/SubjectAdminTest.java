@@ -38,7 +38,6 @@ import org.raftbroker.server.grpc.Rejection;
 import org.raftbroker.server.grpc.TestNode;
 
 /** Tests subject operations and their effects on clients. */
-@Tag("integration")
 final class SubjectAdminTest {
   private static final SubjectSettings NONE = SubjectSettings.getDefaultInstance();
 

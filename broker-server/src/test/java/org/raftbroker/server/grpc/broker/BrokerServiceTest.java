@@ -43,7 +43,6 @@ import org.raftbroker.server.grpc.TestNode;
 import org.raftbroker.server.grpc.call.LimitsConfig;
 
 /** Tests every method of the public service with a real client. */
-@Tag("integration")
 final class BrokerServiceTest {
   @TempDir Path directory;
   private TestNode node;

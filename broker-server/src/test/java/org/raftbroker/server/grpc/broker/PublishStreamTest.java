@@ -40,7 +40,6 @@ import org.raftbroker.server.grpc.TestNode;
 import org.raftbroker.server.grpc.call.LimitsConfig;
 
 /** Tests publish streams with a real client. */
-@Tag("integration")
 final class PublishStreamTest {
   private static final ByteString BODY = ByteString.copyFromUtf8("body");
   private static final ByteString KIB = ByteString.copyFrom(new byte[1024]);
@@ -298,6 +297,7 @@ final class PublishStreamTest {
   }
 
   @Test
+  @Tag("slow")
   void appliesBackpressureWhenTheClientDoesNotReadResponses() throws Exception {
     started = TestNode.alone(directory, TestLimits.with(Map.of("maxUnansweredMessages", 1000)));
     Received<PublishStreamRequest, PublishStreamResponse> responses = Received.manual();

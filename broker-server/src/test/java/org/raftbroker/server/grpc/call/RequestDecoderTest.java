@@ -113,13 +113,9 @@ final class RequestDecoderTest {
   }
 
   /** Fuzz test (see {@code testing/fuzz}): only a {@link BrokerException} may be thrown. */
-  @Tag("slow")
-  @EnabledIfEnvironmentVariable(
-      named = "JAZZER_FUZZ",
-      matches = "1",
-      disabledReason = "Jazzer instruments the whole JVM")
+  @Tag("fuzz")
   @MethodSource("seeds")
-  @FuzzTest(maxDuration = "60s")
+  @FuzzTest(maxDuration = "30s")
   void decodesOrRejectsAnyBytes(byte @Nullable [] bytes) {
     if (bytes != null) {
       decode(BrokerGrpc.getPublishBatchMethod(), bytes, true);

@@ -28,7 +28,7 @@ import org.raftbroker.time.BackgroundTasks;
 import org.raftbroker.time.SystemScheduler;
 
 /** Tests the Kubernetes membership source against a fake API server. */
-@Tag("integration")
+@Tag("slow")
 class KubernetesSourceTest {
   private static final Duration GONE_AFTER = Duration.ofMinutes(1);
 

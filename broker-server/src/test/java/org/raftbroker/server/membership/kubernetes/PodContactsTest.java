@@ -21,7 +21,7 @@ import org.raftbroker.time.SystemScheduler;
 import org.raftbroker.tls.NodeCredentials;
 
 /** Tests real gossip with the pods as the only contacts. */
-@Tag("integration")
+@Tag("slow")
 class PodContactsTest {
   private static final Duration MINUTE = Duration.ofMinutes(1);
 

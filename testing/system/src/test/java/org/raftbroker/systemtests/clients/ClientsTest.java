@@ -26,6 +26,7 @@ import org.raftbroker.systemtests.support.Shell;
 /** Runs the example programs from the client READMEs in empty projects, and tests grpcurl. */
 @Tag("system")
 @SharedCluster.Usual
+@Tag("slow")
 class ClientsTest {
   private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
@@ -80,7 +81,6 @@ class ClientsTest {
   }
 
   @Test
-  @Tag("slow")
   void nodeWorkerThreadKeepsItsLeaseWhileItBlocks(LocalCluster cluster)
       throws InterruptedException {
     ClientProgram.build("node");
@@ -112,7 +112,6 @@ class ClientsTest {
 
   /** Tests newer protobuf runtimes. All other tests use the oldest supported runtime. */
   @ParameterizedTest
-  @Tag("slow")
   @ValueSource(strings = {"4.28.3", "4.37.1"})
   void theJavaClientRunsOnNewerProtobuf(String version, LocalCluster cluster, @TempDir Path jars)
       throws Exception {
@@ -138,7 +137,6 @@ class ClientsTest {
   }
 
   @Test
-  @Tag("slow")
   void grpcurlWorksThroughReflection(LocalCluster cluster) throws InterruptedException {
     ClientProgram.build("grpcurl");
     String node = address(cluster, 1);
@@ -164,7 +162,6 @@ class ClientsTest {
   }
 
   @Test
-  @Tag("slow")
   void shellWorkerFinishesItsJobsWhileTheLeaderIsKilled(LocalCluster cluster)
       throws InterruptedException {
     ClientProgram.build("grpcurl");

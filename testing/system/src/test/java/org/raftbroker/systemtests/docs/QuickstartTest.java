@@ -84,7 +84,6 @@ class QuickstartTest {
 
   /** The script fails unless its nodes reject an unauthenticated client and a forbidden subject. */
   @Test
-  @Tag("long")
   void secureClusterStartsAndRestoresItsOwnBackup(@TempDir Path backups) throws Exception {
     String admin = "bin/brokerctl --tls-ca data/certs/ca.crt --token-file data/admin.token ";
     Shell.run("./quickstart --secure --detach");
@@ -97,7 +96,6 @@ class QuickstartTest {
   }
 
   @Test
-  @Tag("long")
   void sharedStorageArchivesMessagesAndStopsWithTheNodes() throws Exception {
     Shell.run("./quickstart --storage shared --detach");
 

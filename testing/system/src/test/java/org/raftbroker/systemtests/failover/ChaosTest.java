@@ -7,7 +7,6 @@ import org.raftbroker.systemtests.support.Shell;
 /** Short runs of the presets {@code chaos} and {@code workers} of {@code testing/run}. */
 @Tag("system")
 @Tag("slow")
-@Tag("long")
 class ChaosTest {
   @Test
   void nodeKillsCauseNoLossDuplicationOrReordering() throws Exception {

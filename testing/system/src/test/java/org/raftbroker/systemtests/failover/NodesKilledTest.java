@@ -16,6 +16,7 @@ import org.raftbroker.systemtests.support.SharedCluster;
 
 @Tag("system")
 @SharedCluster.Usual
+@Tag("slow")
 class NodesKilledTest {
   private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
@@ -38,7 +39,6 @@ class NodesKilledTest {
   }
 
   @Test
-  @Tag("slow")
   void killingAllNodesUnderLoadLosesNoMessages(LocalCluster cluster, TestReporter reporter)
       throws InterruptedException {
     try (Load load = Load.start(LoadPlan.mixed("all-killed"), cluster.clients(), 2)) {
@@ -57,7 +57,6 @@ class NodesKilledTest {
    * reads at startup, did not fit in memory.
    */
   @Test
-  @Tag("slow")
   void nodesRestartWithALogLargerThanMemory(LocalCluster cluster) {
     ByteString body = ByteString.copyFrom(new byte[4 << 20]);
     for (int id = 1; id <= 5; id++) {

@@ -9,7 +9,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-@Tag("integration")
 class RandomHistoryTest {
   private static final int STEPS = 60;
   private static final int SEEDS = 200;

@@ -48,7 +48,6 @@ import org.raftbroker.systemtests.support.OwnCluster;
  */
 @Tag("system")
 @Tag("slow")
-@Tag("long")
 class UnfinishedCallsTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
   private static final ByteString LARGEST_BODY = ByteString.copyFrom(new byte[4 << 20]);

@@ -203,6 +203,7 @@ class GroupsTest {
   }
 
   @Test
+  @Tag("slow")
   void leasesAttemptsAndDelaysSurviveLeaderFailover(LocalCluster cluster)
       throws InterruptedException {
     NodeClient any = cluster.client(1);

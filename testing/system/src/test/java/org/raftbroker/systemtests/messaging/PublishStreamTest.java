@@ -7,6 +7,7 @@ import org.raftbroker.systemtests.support.SharedCluster;
 
 @Tag("system")
 @SharedCluster.Usual
+@Tag("slow")
 class PublishStreamTest {
   /** Configurable with a system property; the long version of the test uses a million. */
   private static final int MESSAGES =

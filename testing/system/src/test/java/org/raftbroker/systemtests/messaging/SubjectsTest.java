@@ -33,6 +33,7 @@ class SubjectsTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
   @Test
+  @Tag("slow")
   void settingsApplyOnEveryNodeAndSurviveACrash(LocalCluster cluster) {
     String subject = "subjects.settings";
     admin(cluster, 1)
@@ -103,6 +104,7 @@ class SubjectsTest {
    * did not extend the life of existing messages.
    */
   @Test
+  @Tag("slow")
   void maximumAgeRemovesMessagesWithoutSettingAnExpiration(LocalCluster cluster) {
     setMaxAge(cluster, "subjects.swept.>", 3_600);
     List<String> subjects = IntStream.range(0, 50).mapToObj(i -> "subjects.swept." + i).toList();

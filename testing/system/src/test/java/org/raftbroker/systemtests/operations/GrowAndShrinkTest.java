@@ -26,7 +26,6 @@ import org.raftbroker.systemtests.support.OwnCluster;
 
 @Tag("system")
 @Tag("slow")
-@Tag("long")
 class GrowAndShrinkTest {
   private static final Duration TIMEOUT = Duration.ofMinutes(1);
 

@@ -15,7 +15,6 @@ import org.raftbroker.systemtests.support.SharedCluster;
 @Tag("system")
 @SharedCluster.Usual
 @Tag("slow")
-@Tag("long")
 class RollingRestartTest {
   private static final Duration TIMEOUT = Duration.ofMinutes(1);
 

@@ -50,7 +50,6 @@ import org.raftbroker.systemtests.workers.WorkerProcess;
  */
 @Tag("system")
 @Tag("slow")
-@Tag("long")
 class RollingUpgradeTest {
   private static final Duration TIMEOUT = Duration.ofMinutes(1);
   private static final ByteString FILLER = ByteString.copyFrom(new byte[512 << 10]);

@@ -12,7 +12,6 @@ import org.raftbroker.systemtests.support.Shell;
 /** Runs {@code testing/run --preset split} on a single cluster. */
 @Tag("system")
 @Tag("slow")
-@Tag("long")
 class SplitTest {
   @Test
   void powerFailuresDuringSplitsLoseNoData() throws Exception {

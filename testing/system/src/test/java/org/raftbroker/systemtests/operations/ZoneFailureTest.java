@@ -24,7 +24,6 @@ import org.raftbroker.systemtests.support.Shell;
 /** Tests six nodes in three zones: n1 and n2 in the first, n3 and n4 in the second, and so on. */
 @Tag("system")
 @Tag("slow")
-@Tag("long")
 class ZoneFailureTest {
   private static final Duration TIMEOUT = Duration.ofMinutes(1);
   private static final Duration MAX_STALL = Duration.ofSeconds(10);

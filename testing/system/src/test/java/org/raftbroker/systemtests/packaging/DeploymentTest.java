@@ -16,7 +16,6 @@ import org.raftbroker.systemtests.support.Shell;
 @Tag("slow")
 class DeploymentTest {
   @TestFactory
-  @Tag("long")
   Stream<DynamicTest> theImageRunsAClusterOfContainers() throws Exception {
     return Shell.checksOf("docker/check");
   }

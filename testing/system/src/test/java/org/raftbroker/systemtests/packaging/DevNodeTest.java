@@ -20,6 +20,7 @@ import org.raftbroker.systemtests.support.Shell;
 
 /** Tests {@code bin/broker-server --dev}, and the launcher's memory settings. */
 @Tag("system")
+@Tag("slow")
 class DevNodeTest {
   private static final Pattern READY = Pattern.compile("RaftBroker is ready at (\\S+)");
   private static final String DEV = "bin/broker-server --dev --port 0 --http-port 0";

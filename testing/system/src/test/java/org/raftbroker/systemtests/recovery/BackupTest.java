@@ -107,7 +107,6 @@ class BackupTest {
   }
 
   @Test
-  @Tag("long")
   void pointInTimeRestoreFromS3UndoesAPurge() throws IOException {
     Program.requireOrSkip("testing/install-tools", "weed");
     try (SeaweedFs s3 = new SeaweedFs(directory.resolve("s3"))) {
@@ -149,7 +148,6 @@ class BackupTest {
   }
 
   @Test
-  @Tag("long")
   void continuousBackupSpansSplitsAndRestoresEveryLayout() throws IOException {
     LocalCluster old = clusters.start(new ClusterSpec(1, 1, ""), directory.resolve("old"));
     String followed = directory.resolve("followed").toString();
@@ -190,7 +188,6 @@ class BackupTest {
   }
 
   @Test
-  @Tag("long")
   void restoresPreviousReleaseBackupWithInt32Ids() throws IOException, InterruptedException {
     Path bin = Path.of(Shell.run("testing/previous-release"), "bin");
     Path backups = directory.resolve("backups");
@@ -213,7 +210,6 @@ class BackupTest {
   }
 
   @Test
-  @Tag("long")
   void restoreSkipsTheIdsOfAnEarlierForcedRecovery() throws IOException {
     LocalCluster cluster = clusters.start(new ClusterSpec(1, 1, ""), directory.resolve("old"));
     Path backups = directory.resolve("backups");
@@ -269,7 +265,6 @@ class BackupTest {
   }
 
   @Test
-  @Tag("long")
   void rejectsCorruptBackupUntilRepaired() throws IOException {
     LocalCluster cluster = clusters.start(new ClusterSpec(1, 1, ""), directory.resolve("one"));
     Path backups = directory.resolve("backups");

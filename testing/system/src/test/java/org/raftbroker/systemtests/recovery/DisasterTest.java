@@ -19,7 +19,6 @@ import org.raftbroker.systemtests.support.Shell;
  */
 @Tag("system")
 @Tag("slow")
-@Tag("long")
 @Isolated // up to nine servers
 class DisasterTest {
   private static final Set<List<?>> SAMPLE =

@@ -11,7 +11,6 @@ import org.raftbroker.systemtests.support.Shell;
 /** Runs one shortened round of {@code testing/run --preset production}. */
 @Tag("system")
 @Tag("slow")
-@Tag("long")
 @Isolated // its 14 processes need both CPUs
 class ProductionTest {
   @Test

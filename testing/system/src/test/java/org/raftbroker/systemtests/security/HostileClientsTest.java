@@ -60,7 +60,6 @@ import org.raftbroker.systemtests.support.Envoy;
  */
 @Tag("system")
 @Tag("slow")
-@Tag("long")
 @Isolated
 @EnabledOnOs(OS.LINUX)
 class HostileClientsTest {

@@ -14,7 +14,6 @@ import org.raftbroker.systemtests.support.Shell;
  */
 @Tag("system")
 @Tag("slow")
-@Tag("long")
 class SoakTest {
   @Test
   void everyJobIsProcessedAndRemovedDespiteHandlerWorkerAndNodeFailures() throws Exception {

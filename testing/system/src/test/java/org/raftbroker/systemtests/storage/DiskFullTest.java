@@ -90,7 +90,6 @@ class DiskFullTest {
   }
 
   @Test
-  @Tag("long")
   void clusterToleratesOneFullDiskAndTheNodeRecoversAutomatically(TestReporter reporter)
       throws InterruptedException, IOException {
     LocalCluster cluster = start();
@@ -129,7 +128,6 @@ class DiskFullTest {
 
   /** Regression test: the snapshot was resent forever, and no problem was reported. */
   @Test
-  @Tag("long")
   void replacementDiskThatIsTooSmallWaitsForSpace() throws IOException {
     LocalCluster cluster = start();
     publishLarge(cluster.client(1), 160);

@@ -214,7 +214,6 @@ class SharedStorageTest {
   }
 
   @Test
-  @Tag("long")
   void aRunningClusterEnablesTheDatabasesOneNodeAtATime(
       @TempDir Path directory, TestReporter reporter) throws Exception {
     try (LocalCluster nodes =
@@ -360,7 +359,6 @@ class SharedStorageTest {
   /** The system property {@code outageSeconds} sets the length of the outage. */
   @ParameterizedTest
   @EnumSource
-  @Tag("long")
   void publishingContinuesDuringADatabaseOutage(Outage outage, TestReporter reporter)
       throws Exception {
     LocalCluster nodes = cluster();
