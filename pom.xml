@@ -39,7 +39,7 @@
 
   <properties>
     <!-- The version of the server, the clients and the chart. After changing it, run deploy/kustomize/render. -->
-    <revision>1.2.0</revision>
+    <revision>1.3.0-SNAPSHOT</revision>
     <!-- Which tests run, as a JUnit tag expression. CONTRIBUTING.md explains the tags. -->
     <tests.tags>!fuzz</tests.tags>
     <!-- The number of test classes that run in parallel, each in its own JVM. Most wait for timers and servers rather

@@ -457,8 +457,6 @@ def upgrade_and_rollback(installation):
 
     def use_manifests(sources):
         shell(f"rm -r deploy && cp -r {sources}/deploy .")
-        # In release 1.1.0, deploy itself is the chart.
-        shell(f"[ -d deploy/helm ] || cp -r {sources}/deploy deploy/helm")
 
     def old_nodes():
         return await_nodes(3).split().count(old_version)
@@ -467,7 +465,8 @@ def upgrade_and_rollback(installation):
         use_manifests(ROOT)
         page(f"{installation.tool} apply")
         require(old_nodes() == 0, "a node has the old version")
-        wait_until("the cluster offers a rollback", lambda: "rollback possible until" in brokerctl("cluster"))
+        if next_level > level:
+            wait_until("the cluster offers a rollback", lambda: "rollback possible until" in brokerctl("cluster"))
 
     shell("kubectl delete namespace raftbroker shop --ignore-not-found")
     page("namespace")
@@ -477,6 +476,8 @@ def upgrade_and_rollback(installation):
     installation.apply(PAGE[f"{installation.tool} file"])
     start_application()
     level = json.loads(brokerctl("--output json cluster"))["upgrade"]["targetLevel"]
+    guide = (ROOT / "docs/operations/upgrade.md").read_text()
+    next_level = int(re.findall(r"(?m)^\| [\d.]+ \| (\d+) \|", guide)[-1])  # the last row of the feature level table
 
     upgrade()
     use_manifests(previous)
@@ -484,7 +485,7 @@ def upgrade_and_rollback(installation):
     require(old_nodes() == 3, "a node has the new version")
     upgrade()
     page("finalize")
-    require(f"feature level {level + 1}" in await_nodes(3), "the level has not risen")
+    require(f"feature level {next_level}" in await_nodes(3), "the cluster lacks the documented feature level")
 
 
 STEPS = [install, restart, drain, crash_loop, lost_volume, grow_and_shrink, renewal, full_load, lost_machine]

@@ -252,6 +252,31 @@ public final class LocalCluster implements AutoCloseable {
   }
 
   /**
+   * Waits until the cluster map lists the versions that the nodes are running, and returns the
+   * highest feature level that a member supports.
+   */
+  public int awaitSupportedLevel() {
+    return Awaitility.await("the cluster map lists the running versions")
+        .atMost(START_TIMEOUT)
+        .pollInterval(POLL)
+        .ignoreExceptionsInstanceOf(StatusRuntimeException.class)
+        .until(() -> describeCluster(leaderOf(0)).getMembersList(), this::hasRunningVersions)
+        .stream()
+        .mapToInt(ClusterMember::getSupportedLevel)
+        .max()
+        .orElseThrow();
+  }
+
+  private boolean hasRunningVersions(List<ClusterMember> members) {
+    return IntStream.rangeClosed(1, size())
+        .mapToObj(this::describe)
+        .collect(Collectors.toMap(NodeDescription::getNodeId, NodeDescription::getVersion))
+        .equals(
+            members.stream()
+                .collect(Collectors.toMap(ClusterMember::getId, ClusterMember::getVersion)));
+  }
+
+  /**
    * Waits until the cluster map has the given number of active members, each shard has exactly its
    * assigned replicas, and the preferred leaders are elected.
    */

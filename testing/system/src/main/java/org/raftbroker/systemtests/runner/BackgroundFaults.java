@@ -66,9 +66,6 @@ final class BackgroundFaults {
   }
 
   static boolean postgresFailover(Testbed testbed, Random unused) throws IOException, SQLException {
-    if (testbed.brokers().runsPreviousRelease()) {
-      return false; // version 1.1 does not handle a failover
-    }
     testbed.report.print("failing over PostgreSQL");
     testbed.databases().failOver();
     return true;

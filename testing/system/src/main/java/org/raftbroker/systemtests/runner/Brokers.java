@@ -34,7 +34,7 @@ final class Brokers {
   private final LocalCluster cluster;
   private final @Nullable PoweredCluster power;
   private NodeSettings settings;
-  private volatile boolean runsPreviousRelease; // also read by background faults
+  private boolean runsPreviousRelease;
 
   /** Starts the nodes and registers them with the testbed for cleanup. */
   Brokers(Testbed testbed, NodeSettings settings, Random random) {

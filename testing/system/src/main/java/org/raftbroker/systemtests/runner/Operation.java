@@ -87,10 +87,11 @@ enum Operation implements Step {
     }
     testbed.report.print("upgrading from the previous release");
     testbed.brokers().upgrade();
-    Wait.until(
-        "all members support the new feature level",
-        () -> testbed.cluster().describeCluster(1).getFinalizeAtMillis() > 0);
-    testbed.report.print(testbed.brokerctl().run("cluster", "finalize", "--yes"));
+    int level = testbed.cluster().awaitSupportedLevel();
+    String finalized = testbed.brokerctl().run("cluster", "finalize", "--yes");
+    testbed.report.print(finalized);
+    testbed.report.require(
+        finalized.contains("feature level " + level), "the feature level should be " + level);
     return true;
   }
 

@@ -46,7 +46,8 @@ import org.raftbroker.systemtests.workers.WorkerProcess;
 
 /**
  * Tests an upgrade from the previous release (built from Git history) to this build, followed by a
- * rollback, a second upgrade and finalization.
+ * rollback, a second upgrade and finalization. If both versions have the same feature level, a
+ * rollback must remain possible after finalization.
  */
 @Tag("system")
 @Tag("slow")
@@ -76,7 +77,6 @@ class RollingUpgradeTest {
     cluster = own.startBuild(old, new ClusterSpec(3, 1, SMALL_LOG), directory);
     await().atMost(TIMEOUT).until(() -> hasReachedLevel(cluster.describeCluster(1)));
     oldLevel = cluster.describeCluster(1).getLevel();
-    nextLevel = oldLevel + 1;
   }
 
   /**
@@ -90,8 +90,7 @@ class RollingUpgradeTest {
   @Test
   void upgradesAndRollsBackUnderLoadUntilFinalized(TestReporter reporter) throws Exception {
     Path next = ServerProgram.launcher();
-    // With these settings, the new version would write log entries that the old version cannot
-    // read.
+    // These settings add more entry types to the log that both versions must read.
     brokerctl("tenants set shop --subjects 'orders.>' --max-stored 1GiB");
     brokerctl("retention set 'orders.>' --remove-settled --yes");
     List<String> nodes = Stream.of(1, 2, 3).map(this::address).toList();
@@ -102,12 +101,17 @@ class RollingUpgradeTest {
             Load.start(
                 LoadPlan.mixed("upgrade").withMessagesPerSecond(10), cluster.clients(), 36)) {
       replaceAfterTheLogIsGone(1, next, client);
-      assertThatThrownBy(() -> brokerctl("cluster finalize --yes"))
-          .hasMessageContaining("not supported by n2, n3");
+      nextLevel = cluster.awaitSupportedLevel();
+      if (nextLevel > oldLevel) {
+        assertThatThrownBy(() -> brokerctl("cluster finalize --yes"))
+            .hasMessageContaining("not supported by n2, n3");
+      }
       replace(next, 2, 3);
-      await().atMost(TIMEOUT).until(() -> cluster.describeCluster(1).getFinalizeAtMillis() > 0);
-      assertThat(brokerctl("cluster"))
-          .contains("all members support level " + nextLevel + "; rollback possible until 2");
+      if (nextLevel > oldLevel) {
+        await().atMost(TIMEOUT).until(() -> cluster.describeCluster(1).getFinalizeAtMillis() > 0);
+        assertThat(brokerctl("cluster"))
+            .contains("all members support level " + nextLevel + "; rollback possible until 2");
+      }
 
       replaceAfterTheLogIsGone(1, old, client);
       replace(old, 2, 3);
@@ -119,15 +123,21 @@ class RollingUpgradeTest {
       stop(cluster.node(3));
       assertThat(brokerctl("cluster finalize --yes"))
           .isEqualTo("the cluster has feature level " + nextLevel);
-      assertEnds(cluster.node(3), "cannot continue"); // the new level is not on its disk yet
-      start(3, next);
+      if (nextLevel > oldLevel) {
+        assertEnds(cluster.node(3), "cannot continue"); // the new level is not on its disk yet
+        start(3, next);
+      } else {
+        start(3, old);
+      }
       await().atMost(TIMEOUT).until(() -> cluster.describeCluster(3).getLevel() == nextLevel);
 
       load.awaitAcknowledged(100, TIMEOUT);
       FinalChecks.verify(load, reporter);
       orders.assertAllHandledInOrder();
     }
-    assertRejected(cluster.node(3));
+    if (nextLevel > oldLevel) {
+      assertRejected(cluster.node(3));
+    }
   }
 
   private void replace(Path version, int... nodes) {
