@@ -121,10 +121,11 @@ public final class DevCommand {
       Path program = launcher.resolveSibling("brokerctl");
       Path here = Path.of("").toAbsolutePath();
       parent.terminal.note(
-          "try: %s%s%s publish orders hello".formatted(
-              program.startsWith(here) ? here.relativize(program) : program,
-              first.portOffset() == 0 ? "" : " --server " + first.grpc(),
-              cluster.isSecured() ? login : ""));
+          "try: %s%s%s publish orders hello"
+              .formatted(
+                  program.startsWith(here) ? here.relativize(program) : program,
+                  first.portOffset() == 0 ? "" : " --server " + first.grpc(),
+                  cluster.isSecured() ? login : ""));
     } catch (IOException e) {
       throw failure(e);
     }

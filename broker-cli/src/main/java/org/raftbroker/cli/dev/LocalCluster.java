@@ -1,6 +1,5 @@
 package org.raftbroker.cli.dev;
 
-import org.jspecify.annotations.Nullable;
 import com.google.common.io.MoreFiles;
 import com.google.common.io.RecursiveDeleteOption;
 import java.io.IOException;
@@ -16,6 +15,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.cli.framework.ExitCode;
 import org.raftbroker.cli.framework.Failure;
 
@@ -52,7 +52,8 @@ final class LocalCluster {
   LocalCluster(Path directory, @Nullable Integer portOffset) throws IOException {
     int requested = portOffset == null ? 0 : portOffset;
     if (requested < 0 || requested > MAX_PORT_OFFSET) {
-      throw Failure.usage("--port-offset is %s; it must be 0 to %s".formatted(requested, MAX_PORT_OFFSET));
+      throw Failure.usage(
+          "--port-offset is %s; it must be 0 to %s".formatted(requested, MAX_PORT_OFFSET));
     }
     int offset = LocalNode.portOffsetIn(directory).orElse(requested);
     if (portOffset != null && offset != requested) {
@@ -171,7 +172,7 @@ final class LocalCluster {
       if (isOver(deadlineNanos)) {
         throw failure(
             ("%s needs port %s, which is in use; stop the program that 'lsof -i :%2$s' shows,"
-                + " or create the cluster with --port-offset %s")
+                    + " or create the cluster with --port-offset %s")
                 .formatted(node.id(), port.get(), (node.portOffset() + 1000) % MAX_PORT_OFFSET));
       }
       Thread.sleep(POLL.toMillis()); // poll interval

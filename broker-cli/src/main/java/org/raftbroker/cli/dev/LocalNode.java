@@ -1,7 +1,5 @@
 package org.raftbroker.cli.dev;
 
-import java.util.regex.Pattern;
-import java.util.regex.Matcher;
 import com.google.common.util.concurrent.Uninterruptibles;
 import java.io.File;
 import java.io.IOException;
@@ -17,6 +15,8 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.raftbroker.cli.framework.Failure;
@@ -57,7 +57,8 @@ record LocalNode(Path cluster, int number, int portOffset) {
   /** Returns the port offset with which the cluster was created, or empty for a new cluster. */
   static Optional<Integer> portOffsetIn(Path cluster) throws IOException {
     for (LocalNode node : allIn(cluster, 0)) {
-      Matcher port = FIRST_GRPC_PORT.matcher(node.isConfigured() ? Files.readString(node.config()) : "");
+      Matcher port =
+          FIRST_GRPC_PORT.matcher(node.isConfigured() ? Files.readString(node.config()) : "");
       if (port.find()) {
         return Optional.of(Integer.parseInt(port.group(1)) - (GRPC + 1));
       }

@@ -1,7 +1,5 @@
 package org.raftbroker.cli.dev;
 
-import org.junit.jupiter.params.provider.ValueSource;
-import org.junit.jupiter.params.ParameterizedTest;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -10,6 +8,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 final class LocalClusterTest {
   @TempDir Path directory;
@@ -26,13 +26,14 @@ final class LocalClusterTest {
   @ParameterizedTest
   @ValueSource(ints = {-1, 23_001})
   void rejectsAPortOffsetOutOfRange(int offset) {
-    assertThatThrownBy(() -> new LocalCluster(directory, offset)).hasMessageContaining("0 to 23000");
+    assertThatThrownBy(() -> new LocalCluster(directory, offset))
+        .hasMessageContaining("0 to 23000");
   }
 
-/**
- * Regression test: a development cluster adopted unrelated files in its directory, and later
- * deleted them.
- */
+  /**
+   * Regression test: a development cluster adopted unrelated files in its directory, and later
+   * deleted them.
+   */
   @Test
   void rejectsANodeDirectoryWithUnrelatedFiles() throws IOException {
     Files.createDirectories(directory.resolve("n1/photos"));

@@ -17,9 +17,7 @@ final class CassandraFiles {
 
   private static final String MAIN = "org.apache.cassandra.service.CassandraDaemon";
 
-  /**
-   * The JDK internals that Cassandra 5.0 needs, as listed in its jvm17-server.options.
-   */
+  /** The JDK internals that Cassandra 5.0 needs, as listed in its jvm17-server.options. */
   private static final List<String> EXPORTS =
       List.of(
           "java.base/jdk.internal.misc",

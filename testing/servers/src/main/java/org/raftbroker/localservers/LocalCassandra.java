@@ -1,7 +1,7 @@
 package org.raftbroker.localservers;
 
-import java.io.File;
 import java.io.DataInputStream;
+import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
@@ -210,9 +210,7 @@ public final class LocalCassandra implements AutoCloseable {
     }
   }
 
-  /**
-   * Returns Cassandra's class path. This module comes first, because it replaces one class.
-   */
+  /** Returns Cassandra's class path. This module comes first, because it replaces one class. */
   private static String classPath() {
     Path classes;
     try {

@@ -3,7 +3,6 @@ package org.raftbroker.simulation;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
@@ -17,16 +16,17 @@ final class SimulationTest {
   @ParameterizedTest
   @EnumSource
   void traceIsDeterminedByTheSeed(Plane plane) {
-    List<String> digests = Simulate.run(plane, 1, REPEATED_SEEDS).map(Simulation.Result::digest).toList();
+    List<String> digests =
+        Simulate.run(plane, 1, REPEATED_SEEDS).map(Simulation.Result::digest).toList();
 
-    assertThat(Simulate.run(plane, 1, REPEATED_SEEDS).map(Simulation.Result::digest)).isEqualTo(digests);
+    assertThat(Simulate.run(plane, 1, REPEATED_SEEDS).map(Simulation.Result::digest))
+        .isEqualTo(digests);
     assertThat(digests).doesNotHaveDuplicates();
   }
 
   @ParameterizedTest
   @EnumSource
   void guaranteesHoldForAllSeeds(Plane plane) {
-    assertThat(Simulate.failures(Simulate.run(plane, 1, SEEDS)))
-        .isEmpty();
+    assertThat(Simulate.failures(Simulate.run(plane, 1, SEEDS))).isEmpty();
   }
 }

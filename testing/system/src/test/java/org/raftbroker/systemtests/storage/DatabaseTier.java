@@ -1,6 +1,7 @@
 package org.raftbroker.systemtests.storage;
 
 import static org.assertj.core.api.Assertions.assertThat;
+
 import com.datastax.oss.driver.api.core.CqlSession;
 import com.datastax.oss.driver.api.core.config.DefaultDriverOption;
 import com.datastax.oss.driver.api.core.config.DriverConfigLoader;
@@ -27,7 +28,9 @@ record DatabaseTier(TestServer postgres, TestServer cassandra) implements AutoCl
   private static final Duration TIMEOUT = Duration.ofMinutes(2);
 
   static DatabaseTier start(Path directory) {
-    return new DatabaseTier(TestServers.postgres(directory.resolve("postgres")), TestServers.cassandra(directory.resolve("cassandra")));
+    return new DatabaseTier(
+        TestServers.postgres(directory.resolve("postgres")),
+        TestServers.cassandra(directory.resolve("cassandra")));
   }
 
   /** Returns node settings that archive and evict every message immediately. */
@@ -44,7 +47,8 @@ record DatabaseTier(TestServer postgres, TestServer cassandra) implements AutoCl
           url: %s
           username: raftbroker
           password: raftbroker
-        """.formatted(cassandra.port(), jdbcUrl());
+        """
+        .formatted(cassandra.port(), jdbcUrl());
   }
 
   String jdbcUrl() {
@@ -54,10 +58,7 @@ record DatabaseTier(TestServer postgres, TestServer cassandra) implements AutoCl
   /** Returns the subject's catalog row, keyed by column name. */
   Map<String, Object> catalogRow(String subject) throws SQLException {
     try (Connection connection =
-            DriverManager.getConnection(
-                jdbcUrl(),
-                "raftbroker",
-                "raftbroker");
+            DriverManager.getConnection(jdbcUrl(), "raftbroker", "raftbroker");
         PreparedStatement query =
             connection.prepareStatement("SELECT * FROM raftbroker.subjects WHERE name = ?")) {
       query.setString(1, subject);
@@ -75,15 +76,15 @@ record DatabaseTier(TestServer postgres, TestServer cassandra) implements AutoCl
 
   CqlSession session() {
     return CqlSession.builder()
-        .withConfigLoader(DriverConfigLoader.programmaticBuilder()
-            .withDuration(DefaultDriverOption.REQUEST_TIMEOUT, TIMEOUT)
-            .withDuration(DefaultDriverOption.CONNECTION_INIT_QUERY_TIMEOUT, TIMEOUT)
-            .withBoolean(DefaultDriverOption.METADATA_SCHEMA_ENABLED, false)
-            .withInt(DefaultDriverOption.NETTY_IO_SHUTDOWN_QUIET_PERIOD, 0)
-            .withInt(DefaultDriverOption.NETTY_ADMIN_SHUTDOWN_QUIET_PERIOD, 0)
-            .build())
-        .addContactPoint(
-            new InetSocketAddress(InetAddress.getLoopbackAddress(), cassandra.port()))
+        .withConfigLoader(
+            DriverConfigLoader.programmaticBuilder()
+                .withDuration(DefaultDriverOption.REQUEST_TIMEOUT, TIMEOUT)
+                .withDuration(DefaultDriverOption.CONNECTION_INIT_QUERY_TIMEOUT, TIMEOUT)
+                .withBoolean(DefaultDriverOption.METADATA_SCHEMA_ENABLED, false)
+                .withInt(DefaultDriverOption.NETTY_IO_SHUTDOWN_QUIET_PERIOD, 0)
+                .withInt(DefaultDriverOption.NETTY_ADMIN_SHUTDOWN_QUIET_PERIOD, 0)
+                .build())
+        .addContactPoint(new InetSocketAddress(InetAddress.getLoopbackAddress(), cassandra.port()))
         .withLocalDatacenter("datacenter1")
         .build();
   }
@@ -91,8 +92,14 @@ record DatabaseTier(TestServer postgres, TestServer cassandra) implements AutoCl
   /** Waits until only Cassandra has the subject's messages. */
   static void awaitEvicted(LocalCluster nodes, String subject) {
     var request = DescribeSubjectRequest.newBuilder().setSubject(subject).build();
-    Awaitility.await("no node has a message of " + subject).atMost(TIMEOUT)
-        .until(() -> nodes.clients().stream().allMatch(node -> node.admin(TIMEOUT).describeSubject(request).getStoredMessages() == 0));
+    Awaitility.await("no node has a message of " + subject)
+        .atMost(TIMEOUT)
+        .until(
+            () ->
+                nodes.clients().stream()
+                    .allMatch(
+                        node ->
+                            node.admin(TIMEOUT).describeSubject(request).getStoredMessages() == 0));
   }
 
   @Override

@@ -1,13 +1,13 @@
 package org.raftbroker.systemtests.storage;
 
-import static org.assertj.core.api.Assertions.assertThat;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static org.assertj.core.api.Assertions.assertThat;
+
 import com.datastax.oss.driver.api.core.CqlSession;
 import com.google.protobuf.ByteString;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -23,7 +23,10 @@ import org.raftbroker.systemtests.original.SubscribeRequest;
 import org.raftbroker.systemtests.support.Inbox;
 import org.raftbroker.systemtests.support.OwnCluster;
 
-/** Follows the messages of a client with the original int32 API through three nodes into both databases. */
+/**
+ * Follows the messages of a client with the original int32 API through three nodes into both
+ * databases.
+ */
 @Tag("system")
 @Order(1)
 class EndToEndTest {
@@ -33,15 +36,18 @@ class EndToEndTest {
   @RegisterExtension final OwnCluster clusters = new OwnCluster();
 
   @Test
-  void messagesSurviveALeaderKillAndAreReadBackFromTheDatabases(@TempDir Path directory) throws Exception {
+  void messagesSurviveALeaderKillAndAreReadBackFromTheDatabases(@TempDir Path directory)
+      throws Exception {
     try (DatabaseTier databases = DatabaseTier.start(directory)) {
-      LocalCluster cluster = clusters.start(new ClusterSpec(3, 1, databases.settings()), directory.resolve("nodes"));
+      LocalCluster cluster =
+          clusters.start(new ClusterSpec(3, 1, databases.settings()), directory.resolve("nodes"));
       int leader = cluster.leaderOf(0);
       int follower = leader % 3 + 1;
       var subscribe = SubscribeRequest.newBuilder().setSubject(SUBJECT).build();
       var reserve = IncIdxRequest.newBuilder().setSubject(SUBJECT).build();
 
-      try (var inbox = Inbox.open(cluster.client(follower), BrokerGrpc.getSubscribeMethod(), subscribe)) {
+      try (var inbox =
+          Inbox.open(cluster.client(follower), BrokerGrpc.getSubscribeMethod(), subscribe)) {
         assertThat(broker(cluster, leader).broadcast(message("transient")).getAck()).isTrue();
         assertThat(inbox.take().getBody().toStringUtf8()).isEqualTo("transient");
         assertThat(broker(cluster, leader).publish(message("before")).getId()).isEqualTo(1);
@@ -49,7 +55,8 @@ class EndToEndTest {
 
         cluster.node(leader).kill();
 
-        assertThat(broker(cluster, cluster.leaderOf(0)).publish(message("after")).getId()).isEqualTo(3);
+        assertThat(broker(cluster, cluster.leaderOf(0)).publish(message("after")).getId())
+            .isEqualTo(3);
         assertThat(inbox.take().getBody().toStringUtf8()).isEqualTo("before");
         assertThat(inbox.take().getBody().toStringUtf8()).isEqualTo("after");
       }
@@ -57,17 +64,23 @@ class EndToEndTest {
       DatabaseTier.awaitEvicted(cluster, SUBJECT);
 
       var fetch = FetchRequest.newBuilder().setSubject(SUBJECT).setId(1).build();
-      assertThat(broker(cluster, follower).fetch(fetch).getBody().toStringUtf8()).isEqualTo("before");
-      assertThat(framesInCassandra(databases)).satisfiesExactly(
-          frame -> assertThat(frame).contains("before"), frame -> assertThat(frame).contains("after"));
+      assertThat(broker(cluster, follower).fetch(fetch).getBody().toStringUtf8())
+          .isEqualTo("before");
+      assertThat(framesInCassandra(databases))
+          .satisfiesExactly(
+              frame -> assertThat(frame).contains("before"),
+              frame -> assertThat(frame).contains("after"));
       assertThat(databases.catalogRow(SUBJECT)).containsEntry("last_id", 3L);
     }
   }
 
   private static List<String> framesInCassandra(DatabaseTier databases) {
     try (CqlSession session = databases.session()) {
-      return session.execute("SELECT frame FROM raftbroker.messages WHERE subject = ? AND bucket = 0", SUBJECT)
-          .map(row -> ISO_8859_1.decode(row.getByteBuffer(0)).toString()).all();
+      return session
+          .execute(
+              "SELECT frame FROM raftbroker.messages WHERE subject = ? AND bucket = 0", SUBJECT)
+          .map(row -> ISO_8859_1.decode(row.getByteBuffer(0)).toString())
+          .all();
     }
   }
 
@@ -76,6 +89,9 @@ class EndToEndTest {
   }
 
   private static PublishRequest message(String body) {
-    return PublishRequest.newBuilder().setSubject(SUBJECT).setBody(ByteString.copyFromUtf8(body)).build();
+    return PublishRequest.newBuilder()
+        .setSubject(SUBJECT)
+        .setBody(ByteString.copyFromUtf8(body))
+        .build();
   }
 }

@@ -1,27 +1,18 @@
 package org.raftbroker.systemtests.storage;
 
-import static org.raftbroker.systemtests.storage.DatabaseTier.awaitEvicted;
-import java.util.Objects;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.raftbroker.systemtests.storage.DatabaseTier.awaitEvicted;
 
 import com.datastax.oss.driver.api.core.CqlSession;
 import com.datastax.oss.driver.api.core.cql.Row;
 import com.google.protobuf.ByteString;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.sql.Connection;
-import java.sql.DriverManager;
-import java.sql.PreparedStatement;
-import java.sql.ResultSet;
-import java.sql.ResultSetMetaData;
-import java.sql.SQLException;
 import java.time.Duration;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
@@ -59,7 +50,6 @@ import org.raftbroker.systemtests.support.Receiver;
 import org.raftbroker.systemtests.support.Rejection;
 import org.raftbroker.systemtests.support.Shell;
 import org.raftbroker.testservers.TestServer;
-import org.raftbroker.testservers.TestServers;
 
 /** Tests three nodes that archive to real Cassandra and PostgreSQL servers under client load. */
 @Tag("system")
