@@ -32,6 +32,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.message.BrokerException;
@@ -42,15 +43,17 @@ final class TokensTest {
   private static final String ADDRESS = "127.0.0.1";
   private static final Instant NOW = Instant.parse("2030-01-01T00:00:00Z");
 
+  // Shared, because generating a key takes seconds without the optimizing JIT compiler.
+  private static RSAKey key;
+
   private volatile Instant now = NOW;
-  private final RSAKey key = new RSAKeyGenerator(2048).keyID("k").generate();
   private final AtomicInteger loads = new AtomicInteger();
   private final HttpServer issuer =
       HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
   private final Tokens tokens =
       withKeysAt(URI.create("http://127.0.0.1:" + issuer.getAddress().getPort()));
 
-  TokensTest() throws IOException, JOSEException {
+  TokensTest() throws IOException {
     issuer.createContext(
         "/",
         request -> {
@@ -62,6 +65,11 @@ final class TokensTest {
           request.close();
         });
     issuer.start();
+  }
+
+  @BeforeAll
+  static void generateKey() throws JOSEException {
+    key = new RSAKeyGenerator(2048).keyID("k").generate();
   }
 
   @AfterEach
