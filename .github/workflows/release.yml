@@ -8,7 +8,11 @@ permissions:
   contents: write
 
 jobs:
+  vulnerabilities:
+    uses: ./.github/workflows/vulnerabilities.yml
+
   release:
+    needs: vulnerabilities
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:

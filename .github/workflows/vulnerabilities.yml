@@ -1,0 +1,35 @@
+name: Vulnerabilities
+
+on:
+  pull_request:
+  schedule:
+    - cron: "43 4 * * *" # advisories also appear when nothing has changed
+  workflow_call:
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  scan:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: "17"
+          cache: maven
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          environment-name: scan
+          create-args: osv-scanner=2.2.2
+      - name: Create the SBOM of the server, the CLI and the Java clients
+        run: >-
+          mvn -B -ntp -q -Dmaven.test.skip=true -pl deploy/distribution,clients/junit,clients/spring -am
+          package cyclonedx:makeAggregateBom
+      - name: Look up all dependencies in the OSV database
+        run: >-
+          micromamba run -n scan osv-scanner scan source -L target/bom.json
+          -L clients/go/go.mod -L clients/python/requirements.txt -L clients/node/package-lock.json
