@@ -11,13 +11,12 @@ permissions:
 jobs:
   faults:
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 180
     strategy:
       fail-fast: false
       matrix:
         command:
-          - ./test --slow
-          - ./test --long
+          - ./test --all
           - testing/run --preset production
           - testing/run --preset disaster --storage databases
           - testing/run --preset power

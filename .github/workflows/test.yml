@@ -13,29 +13,41 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  test:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 45
+  readme:
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 30
     strategy:
       fail-fast: false
       matrix:
-        java: ["17", "25"]
+        include:
+          - { os: ubuntu-24.04, java: "17" }
+          - { os: ubuntu-24.04-arm, java: "21" }
+          - { os: ubuntu-24.04, java: "25" }
+          - { os: macos-15, java: "25" }
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: ${{ matrix.java }}
+          cache: maven
+      - run: ./quickstart --detach --storage shared && ./quickstart --clean
+      - run: ./test
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs-${{ matrix.os }}-jdk-${{ matrix.java }}
+          path: .test
+          include-hidden-files: true
+
+  ci:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # the compatibility checks use the previous release
       - uses: ./.github/actions/setup
-        with:
-          java: ${{ matrix.java }}
-      - run: ./test
-      - name: Check the Java client's API compatibility and Javadoc
-        if: matrix.java == '17'
-        run: |
-          previous=$(testing/previous-release --client)
-          mvn -B -ntp -DskipTests "-Dprevious.client.jar=$previous" -pl clients/junit,clients/spring -am package javadoc:jar
-      - if: failure()
-        uses: actions/upload-artifact@v4
-        with:
-          name: logs-jdk-${{ matrix.java }}
-          path: .test/*.log
-          include-hidden-files: true
+      - run: sudo --preserve-env env "PATH=$PATH" HOME=/root .ci/run
+        env:
+          CI_BASE: ${{ github.event.pull_request.base.sha }}

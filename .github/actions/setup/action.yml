@@ -1,16 +1,12 @@
 name: Set up the toolchains
 description: Installs the JDK, Go, Python, Node.js and the test tools.
-inputs:
-  java:
-    description: The JDK version. Tests that need Cassandra run only on JDK 17.
-    default: "17"
 runs:
   using: composite
   steps:
     - uses: actions/setup-java@v5
       with:
         distribution: temurin
-        java-version: ${{ inputs.java }}
+        java-version: "17"
         cache: maven
     - uses: actions/setup-go@v6
       with:
@@ -24,4 +20,4 @@ runs:
         node-version: "22"
     - uses: mamba-org/setup-micromamba@v2
     - shell: bash
-      run: sudo --preserve-env env "PATH=$PATH" HOME=/root testing/install-tools || echo "::warning::Tests that need a missing tool will be skipped"
+      run: sudo --preserve-env env "PATH=$PATH" HOME=/root testing/install-tools
