@@ -30,7 +30,10 @@ public interface GroupReader extends GroupView, SubjectReader {
 
   /**
    * Returns entries of one bucket of the pending-work index, in order, starting at the given
-   * position. Entries that change during the call may be missing or out of date.
+   * position. A subject whose entry moves within the listed range during the call is listed exactly
+   * once, at its old or new position. Separate calls may miss or repeat such a subject.
+   *
+   * @param limit the maximum number of entries, at least 1
    */
   List<Pending> pending(Pending from, int limit);
 

@@ -1,13 +1,15 @@
 package org.raftbroker.storage.rocksdb;
 
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableSet;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeSet;
-import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Pending;
@@ -24,7 +26,8 @@ import org.rocksdb.WriteBatch;
  */
 final class PendingRows {
   private final Database db;
-  private final NavigableSet<Pending> recent = new ConcurrentSkipListSet<>();
+  // Guarded by itself, so that a reader cannot miss an entry that moves.
+  private final NavigableSet<Pending> recent = new TreeSet<>();
   private final DeltaRows bySubject;
 
   /**
@@ -43,12 +46,16 @@ final class PendingRows {
   List<Pending> list(Pending from, int limit, HashRange range) {
     // Read the in-memory entries before the rows. An entry is dropped from memory only after its
     // row is written, so this order misses no entry.
-    NavigableSet<Pending> found = new TreeSet<>();
-    for (Pending each : recent.subSet(from, Pending.start(from.epoch(), from.bucket() + 1))) {
-      if (range.contains(each.subject()) && found.add(each) && found.size() == limit) {
-        break;
+    Pending bucketEnd = Pending.start(from.epoch(), from.bucket() + 1);
+    List<Pending> found = new ArrayList<>();
+    synchronized (recent) {
+      for (Pending each : recent.subSet(from, bucketEnd)) {
+        if (range.contains(each.subject()) && found.add(each) && found.size() == limit) {
+          break;
+        }
       }
     }
+    Pending end = found.size() == limit ? found.get(limit - 1) : bucketEnd;
     int[] rows = {0};
     db.scan(
         db.rows,
@@ -56,14 +63,24 @@ final class PendingRows {
         Rows.after(Rows.DUE, from.epoch(), from.bucket()),
         row -> {
           Subject subject = Subject.accepted(Rows.text(row.key(), 3));
-          if (range.contains(subject)
-              && !bySubject.isRecent(new CursorKey(from.epoch(), subject))) {
+          if (!range.contains(subject)) {
+            return true;
+          }
+          CursorKey key = new CursorKey(from.epoch(), subject);
+          if (bySubject.isRecent(key)) {
+            // The row may have been overridden after the in-memory entries were read.
+            Pending moved = get(key);
+            if (moved != null && moved.compareTo(from) >= 0 && moved.compareTo(end) < 0) {
+              found.add(moved);
+            }
+          } else {
             found.add(new Pending(from.epoch(), from.bucket(), Rows.number(row.key(), 2), subject));
             rows[0]++;
           }
           return rows[0] < limit;
         });
-    return found.stream().limit(limit).toList();
+    Set<Subject> listed = new HashSet<>();
+    return found.stream().sorted().filter(each -> listed.add(each.subject())).limit(limit).toList();
   }
 
   /**
@@ -88,8 +105,10 @@ final class PendingRows {
     @Override
     public void replaced(CursorKey key, byte @Nullable [] before, byte @Nullable [] after) {
       if (!Arrays.equals(before, after)) {
-        Optional.ofNullable(decode(key, before)).ifPresent(recent::remove);
-        Optional.ofNullable(decode(key, after)).ifPresent(recent::add);
+        synchronized (recent) {
+          Optional.ofNullable(decode(key, before)).ifPresent(recent::remove);
+          Optional.ofNullable(decode(key, after)).ifPresent(recent::add);
+        }
       }
     }
 

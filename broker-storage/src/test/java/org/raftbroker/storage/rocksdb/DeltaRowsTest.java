@@ -3,11 +3,14 @@ package org.raftbroker.storage.rocksdb;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -126,6 +129,52 @@ final class DeltaRowsTest {
                   .sorted()
                   .limit(5)
                   .toList());
+    }
+  }
+
+  /**
+   * Regression test: a listing missed or repeated a subject that moved within memory, or between
+   * memory and the rows.
+   */
+  @ParameterizedTest
+  @ValueSource(longs = {0, 3_000, 1 << 20})
+  void listsEachSubjectOnceWhileDueTimesChange(long maxBytes) throws RocksDBException {
+    Random random = new Random(maxBytes);
+    PendingRows rows = new PendingRows(store.db, () -> maxBytes);
+    for (int subject = 0; subject < SUBJECTS; subject++) {
+      schedule(rows, key(1, subject), 0);
+    }
+    AtomicBoolean isDone = new AtomicBoolean();
+
+    CompletableFuture<Void> reads =
+        CompletableFuture.runAsync(
+            () -> {
+              while (!isDone.get()) {
+                assertThat(rows.list(Pending.start(1, 0), 2 * SUBJECTS, HashRange.ALL))
+                    .isSorted()
+                    .map(Pending::subject)
+                    .doesNotHaveDuplicates()
+                    .hasSize(SUBJECTS);
+              }
+            });
+    try {
+      for (int entry = 0; entry < 10_000; entry++) {
+        schedule(rows, key(1, random.nextInt(SUBJECTS)), random.nextInt(9));
+      }
+    } finally {
+      isDone.set(true);
+    }
+
+    assertThat(reads).succeedsWithin(Duration.ofSeconds(30));
+  }
+
+  private void schedule(PendingRows rows, CursorKey key, long dueMillis) throws RocksDBException {
+    Pending pending = new Pending(key.epoch(), 0, dueMillis, key.subject());
+    try (WriteBatch batch = new WriteBatch()) {
+      Runnable written =
+          rows.write(batch, ++logIndex, Map.of(key, Optional.of(pending)), List.of());
+      store.db.write(batch);
+      written.run();
     }
   }
 
