@@ -26,7 +26,6 @@ import org.raftbroker.engine.retention.RetentionPolicies;
 import org.raftbroker.engine.retention.Sweepers;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Step;
-import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Share;
 import org.raftbroker.message.Subject;
@@ -69,7 +68,6 @@ final class TenantIsolationTest {
     leader.listen(
         changes ->
             maxUpdatesPerEntry.accumulateAndGet(changes.groups().pending().size(), Math::max));
-    leader.shard.submit(Command.raiseLevel(FeatureLevel.ISOLATION)).join();
   }
 
   @AfterEach

@@ -30,6 +30,7 @@ import org.raftbroker.engine.queue.dispatch.Link;
 import org.raftbroker.engine.queue.dispatch.RemoteDispatchers;
 import org.raftbroker.engine.subscription.Feeds;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Layout;
 import org.raftbroker.message.NewMessage;
@@ -69,8 +70,8 @@ import org.raftbroker.time.SystemScheduler;
 
 /**
  * A {@link ReplicatedShard} that this node leads alone: the real store, rules and group commit,
- * with one thread instead of the Raft log. A test can move its clock, trigger elections and inject
- * faults.
+ * with one thread instead of the Raft log. It runs at the current feature level. A test can move
+ * its clock, trigger elections and inject faults.
  */
 @NullMarked
 public final class TestShard
@@ -160,7 +161,7 @@ public final class TestShard
     knowsLeader = isLeader;
     cluster = remote == null ? new Cluster("n1", this, List.of("n1"), 200) : remote;
     stores = new RocksStores(StoreConfig.DEFAULT, 1, journalBytes, Long.MAX_VALUE);
-    store = stores.open(directory);
+    store = open(directory, FeatureLevel.supported());
     var shared =
         new ReplicatedShard.Context(
             cluster.selfId,
@@ -283,8 +284,21 @@ public final class TestShard
 
   /** Replaces the store with an empty store, as after corruption. No write may be in flight. */
   public void startEmpty(Path directory) {
+    startEmpty(directory, FeatureLevel.supported());
+  }
+
+  /** Replaces the store with an empty store at the given feature level. */
+  public void startEmpty(Path directory, int level) {
     store.close();
-    store = stores.open(directory);
+    store = open(directory, level);
+  }
+
+  private RocksShardStore open(Path directory, int level) {
+    RocksShardStore opened = stores.open(directory);
+    var raise = new Submission(Submission.NO_ORIGIN, 0, Command.raiseLevel(level));
+    var entry = new Entry(term.get(), opened.appliedIndex() + 1, 0, List.of(raise));
+    opened.write(Applier.apply(opened.view(), entry).changes());
+    return opened;
   }
 
   /** Reports applied messages and installed snapshots to {@code delivery}. */

@@ -28,6 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.StoredMessage;
@@ -413,6 +414,10 @@ class GroupCommitTest {
 
     UnreliableLog(RocksShardStore store, long seed) {
       this.store = store;
+      var raise =
+          new Submission(Submission.NO_ORIGIN, 0, Command.raiseLevel(FeatureLevel.supported()));
+      store.write(
+          Applier.apply(store.view(), new Entry(1, ++lastIndex, 0, List.of(raise))).changes());
       this.random = new Random(seed);
     }
 

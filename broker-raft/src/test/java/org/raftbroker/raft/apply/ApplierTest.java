@@ -73,6 +73,7 @@ final class ApplierTest {
   void open() {
     stores = new RocksStores(StoreConfig.DEFAULT, 1);
     store = stores.open(directory.resolve("store"));
+    apply(0, Command.raiseLevel(FeatureLevel.supported()));
   }
 
   @AfterEach
@@ -149,6 +150,7 @@ final class ApplierTest {
 
   @Test
   void featureLevelNeverDecreases() {
+    startAtFirstLevel();
     assertThat(apply(1, Command.raiseLevel(2))).isEqualTo(ids(2));
     assertThat(apply(2, Command.raiseLevel(1))).isEqualTo(ids(2));
   }
@@ -406,7 +408,6 @@ final class ApplierTest {
    */
   @Test
   void retiredSessionNeverAppliesSubmissionTwice() {
-    apply(1, Command.raiseLevel(FeatureLevel.ISOLATION));
     Command large = new CommandBatch(Collections.nCopies(100_000, Command.reserveIds(ORDERS, 1)));
     for (long origin = 1; origin <= 8; origin++) {
       submit(origin, origin, 1, large);
@@ -426,7 +427,6 @@ final class ApplierTest {
    */
   @Test
   void deletingSubjectWithHighIdsDoesNotRaiseOtherIdFloors() {
-    apply(1, Command.raiseLevel(FeatureLevel.ISOLATION));
     apply(
         2,
         Command.replaceRetention(
@@ -496,7 +496,8 @@ final class ApplierTest {
   }
 
   @Test
-  void removesArchivedMessagesFromBacklogAndStore() {
+  void removesArchivedMessagesFromBacklogAndStoreAtLevel1() {
+    startAtFirstLevel();
     apply(1, Command.openArchive(1));
     apply(2, append(message(ORDERS, "a"), message(INVOICES, "x"), message(ORDERS, "b", 60)));
     apply(3, Command.reserveIds(ORDERS, 2));
@@ -527,7 +528,8 @@ final class ApplierTest {
   }
 
   @Test
-  void doesNotExpireUnarchivedMessagesLocally() {
+  void doesNotExpireUnarchivedMessagesLocallyAtLevel1() {
+    startAtFirstLevel();
     apply(1, Command.openArchive(1));
     apply(2, append(message(ORDERS, "a", 1)));
 
@@ -538,6 +540,7 @@ final class ApplierTest {
 
   @Test
   void importedSubjectsContinueTheirIdSequence() {
+    startAtFirstLevel();
     ArchivedSubject known =
         new ArchivedSubject(ORDERS, 120, 120, 17, 99, 15, 1_500, 1, 1, SubjectSettings.DEFAULT);
     ReservedRange skipped = new ReservedRange(ORDERS, 21, 120);
@@ -547,7 +550,7 @@ final class ApplierTest {
 
     apply(1, adopt);
     apply(2, adopt); // another leader repeats the command
-    apply(3, Command.openArchive(2));
+    openArchiveAndRaiseLevel(3, 2);
     assertThat(apply(4, Command.reserveIds(ORDERS, 1))).isEqualTo(ids(121));
     Applied applied = applyEntry(5, unremembered(append(message(ORDERS, "a"))));
 
@@ -567,6 +570,7 @@ final class ApplierTest {
    */
   @Test
   void importsSubjectWithManyReservedRangesAcrossEntries() {
+    startAtFirstLevel();
     ArchivedSubject known =
         new ArchivedSubject(ORDERS, 9, 9, 8, 99, 5, 1_500, 1, 1, SubjectSettings.DEFAULT);
     List<ReservedRange> runs =
@@ -593,13 +597,26 @@ final class ApplierTest {
   }
 
   @Test
-  void cannotOpenArchiveAfterIdsWereAssigned() {
+  void cannotOpenArchiveAfterIdsWereAssignedAtLevel1() {
+    startAtFirstLevel();
     apply(1, append(message(ORDERS, "a")));
 
     apply(2, Command.openArchive(1));
     apply(3, Command.adoptSubjects(new Incarnation(1, 7), List.of()));
 
     assertThat(store.reader().archive()).isEqualTo(ArchiveState.NONE);
+  }
+
+  /** Starts again with an empty log, which is at feature level 1. */
+  private void startAtFirstLevel() {
+    store.close();
+    store = stores.open(directory.resolve("first-level"));
+  }
+
+  /** Follows the order in which a new cluster with an archive starts. */
+  private void openArchiveAndRaiseLevel(long timeMillis, long incarnation) {
+    apply(timeMillis, Command.openArchive(incarnation));
+    apply(timeMillis, Command.raiseLevel(FeatureLevel.supported()));
   }
 
   private Outcome apply(long timeMillis, Command command) {
@@ -703,6 +720,7 @@ final class ApplierTest {
 
   @Test
   void idsSkippedByRecoveryDoNotCountTowardsRetentionLimit() {
+    startAtFirstLevel();
     SubjectSettings tenMessages = new SubjectSettings(0, 0, 10, 0, 0);
     ArchivedSubject archived =
         new ArchivedSubject(ORDERS, 1_020, 1_020, 20, 99, 20, 2_000, 11, 1, tenMessages);
@@ -711,7 +729,7 @@ final class ApplierTest {
         1,
         Command.adoptSubjects(
             new Incarnation(2, 7), List.of(new AdoptedSubject(archived, List.of(skipped), false))));
-    apply(2, Command.openArchive(2));
+    openArchiveAndRaiseLevel(2, 2);
 
     assertThat(apply(3, append(message(ORDERS, "a")))).isEqualTo(ids(1_021));
 
@@ -728,9 +746,10 @@ final class ApplierTest {
   /** Regression test: IDs restarted at 1 in a subject that had not been archived yet. */
   @Test
   void newSubjectDoesNotReuseIdsAfterRecoveries() {
+    startAtFirstLevel();
     long floor = 2 * ArchiveState.SKIPPED_IDS;
     apply(1, Command.adoptSubjects(new Incarnation(3, 7), List.of()));
-    apply(2, Command.openArchive(3));
+    openArchiveAndRaiseLevel(2, 3);
 
     assertThat(apply(3, append(message(ORDERS, "a")))).isEqualTo(ids(floor + 1));
     assertThat(apply(4, Command.reserveIds(INVOICES, 2))).isEqualTo(ids(floor + 2));
@@ -744,8 +763,9 @@ final class ApplierTest {
 
   @Test
   void acceptsExpectedLastIdZeroForNewSubjectDespiteIdFloor() {
+    startAtFirstLevel();
     long first = ArchiveState.SKIPPED_IDS + 1;
-    apply(1, Command.openArchive(2));
+    openArchiveAndRaiseLevel(1, 2);
     apply(2, Command.createSubject(ORDERS, new SettingsChange(null, null, null, null, null)));
     NewMessage message = new NewMessage(ORDERS, ByteString.EMPTY, 0, Map.of(), null, 0, 0);
 
@@ -758,7 +778,8 @@ final class ApplierTest {
    */
   @Test
   void capsReservationsAtNumberOfIdsThatRecoverySkips() {
-    apply(1, Command.openArchive(1));
+    startAtFirstLevel();
+    openArchiveAndRaiseLevel(1, 1);
 
     Outcome outcome =
         apply(2, new CommandBatch(Collections.nCopies(200, Command.reserveIds(ORDERS, 1_000_000))));
@@ -769,9 +790,10 @@ final class ApplierTest {
 
   @Test
   void firstLeaderDeterminesLogId() {
+    startAtFirstLevel();
     apply(1, Command.adoptSubjects(new Incarnation(2, 5), List.of()));
     apply(2, Command.adoptSubjects(new Incarnation(2, 6), List.of())); // from an outdated leader
-    apply(3, Command.openArchive(2));
+    openArchiveAndRaiseLevel(3, 2);
 
     assertThat(store.view().archive().incarnation()).isEqualTo(new Incarnation(2, 5));
   }
@@ -783,9 +805,9 @@ final class ApplierTest {
   private static Changes changesWith(Map<Subject, SubjectState> subjects) {
     return new Changes(
         1,
-        0,
         1,
-        FeatureLevel.FIRST,
+        1,
+        FeatureLevel.supported(),
         subjects,
         new ArrayList<>(),
         List.of(),

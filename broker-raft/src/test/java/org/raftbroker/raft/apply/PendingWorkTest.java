@@ -47,6 +47,7 @@ import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.GroupChanges;
 import org.raftbroker.storage.GroupReader;
+import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.SubjectState;
@@ -64,8 +65,8 @@ final class PendingWorkTest {
       new RetentionPolicy(JOBS, SubjectSettings.DEFAULT, true, 5);
 
   private final RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
-  private final RocksShardStore store;
-  private final ShardReader reader;
+  private RocksShardStore store;
+  private ShardReader reader;
   private final Map<Subject, Long> lastIds = new HashMap<>();
   private long nowMillis = 1_000;
   private long identity;
@@ -73,6 +74,7 @@ final class PendingWorkTest {
   PendingWorkTest(@TempDir Path directory) {
     store = stores.open(directory);
     reader = store.reader();
+    apply(Command.raiseLevel(FeatureLevel.supported()));
   }
 
   @AfterEach
@@ -194,8 +196,8 @@ final class PendingWorkTest {
   @Test
   void resentDeadLetterPreventsDeletionOfIdleArchivedSubject() {
     Group group = group("g", false, 0);
+    apply(Command.adoptSubjects(new Incarnation(1, 7), List.of()));
     apply(Command.openArchive(1));
-    apply(Command.raiseLevel(FeatureLevel.ISOLATION));
     apply(
         Command.replaceRetention(1, List.of(CLEANS_UP), false),
         new ReplaceGroup("g", 0, group),
@@ -226,6 +228,23 @@ final class PendingWorkTest {
             false));
     apply(Command.applyRetention(SUBJECTS, List.of()));
     assertThat(List.of(reader.firstId(JOB), reader.firstId(own))).containsExactly(4L, 3L);
+    apply(publish(JOB, 0));
+
+    assertThat(reader.read(JOB, 1, 999))
+        .map(StoredMessage::expiresAtMillis)
+        .containsExactly(0L, 0L);
+    assertThat(reader.aging(0, 9)).anyMatch(aging -> aging.subject().equals(JOB));
+  }
+
+  @Test
+  void policyMaxAgeSetsExpirationTimeAtLevel1(@TempDir Path directory) {
+    store.close();
+    store = stores.open(directory);
+    reader = store.reader();
+    var policy = new RetentionPolicy(JOBS, new SubjectSettings(0, 0, 0, 60, 0), false, 0);
+    apply(publish(JOB, 0));
+
+    apply(Command.replaceRetention(1, List.of(policy), false));
     apply(publish(JOB, 0));
 
     assertThat(reader.read(JOB, 1, 999))
@@ -318,7 +337,6 @@ final class PendingWorkTest {
    */
   @Test
   void timerChangesRetainABoundedNumberOfLargeCursors() {
-    apply(Command.raiseLevel(FeatureLevel.ISOLATION));
     apply(new ReplaceGroup("g", 0, group("g", true, 0)));
     List<Subject> subjects =
         IntStream.range(0, 300).mapToObj(i -> new Subject("jobs." + i)).toList();
@@ -348,7 +366,6 @@ final class PendingWorkTest {
   @Timeout(5)
   void removesTimersInLinearTime() {
     Group group = group("g", true, 0);
-    apply(Command.raiseLevel(FeatureLevel.ISOLATION));
     apply(new ReplaceGroup("g", 0, group), reminders(JOB, 2_000, 600_000));
 
     apply(reminders(JOB, 2_001, 60_000), Command.purgeSubject(JOB, 4_000));

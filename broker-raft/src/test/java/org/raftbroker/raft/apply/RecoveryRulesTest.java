@@ -54,6 +54,7 @@ final class RecoveryRulesTest {
   @BeforeEach
   void open() {
     store = stores.open(directory.resolve("store"));
+    apply(Command.raiseLevel(FeatureLevel.supported()));
   }
 
   @AfterEach
@@ -97,6 +98,17 @@ final class RecoveryRulesTest {
   }
 
   @Test
+  void recoveryOfLevel1StoreRaisesLevelAndSkipsIds() {
+    startAtFirstLevel();
+    publish(ORDERS);
+
+    recover(DEFAULT);
+
+    assertThat(store.reader().level()).isEqualTo(FeatureLevel.ISOLATION);
+    assertThat(publish(ORDERS)).isEqualTo(SKIP + 2);
+  }
+
+  @Test
   void plannedMigrationSkipsNoIds() {
     publish(ORDERS);
     nowMillis += HOUR;
@@ -126,7 +138,6 @@ final class RecoveryRulesTest {
 
   @Test
   void retentionStaysPausedAfterRecoveryUntilResumed() {
-    apply(Command.raiseLevel(FeatureLevel.ISOLATION));
     var limits = new SubjectSettings(0, 0, 1, 60, 0);
     apply(
         Command.replaceRetention(
@@ -172,7 +183,9 @@ final class RecoveryRulesTest {
 
   @Test
   void archiveQueriesExcludeIdsLostInRecovery() {
+    startAtFirstLevel();
     apply(Command.openArchive(1));
+    apply(Command.raiseLevel(FeatureLevel.supported()));
     publish(ORDERS);
     recover(DEFAULT);
     long id = publish(ORDERS);
@@ -275,6 +288,7 @@ final class RecoveryRulesTest {
 
   @Test
   void deadLetterStillBlocksSubjectMissingFromCatalog() {
+    startAtFirstLevel(); // as a restore from the databases does
     var settings = LogGroupSettings.newBuilder().addSubjects(">").setStopOnDeadLetter(true).build();
     apply(
         new Command.ReplaceGroup(
@@ -327,6 +341,12 @@ final class RecoveryRulesTest {
         new RecoveryRules(store.view(), 1, store.appliedIndex() + 1)
             .recover(recovery, HashRange.ALL, null));
     reopen();
+  }
+
+  /** Starts again with an empty log, which is at feature level 1. */
+  private void startAtFirstLevel() {
+    store.close();
+    store = stores.open(directory.resolve("first-level"));
   }
 
   private void reopen() {

@@ -46,6 +46,7 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.raftbroker.config.Address;
 import org.raftbroker.group.Group;
@@ -136,7 +137,7 @@ final class ArchivingTest {
   private volatile long searchMillis;
   private volatile boolean skipsRemovals;
   private volatile boolean rejectsWrites;
-  private int level = FeatureLevel.ISOLATION;
+  private int level = FeatureLevel.supported();
   private final AtomicReference<@Nullable Durability> durability = new AtomicReference<>();
   private ArchiveConfig config = SMALL_STEPS;
   private volatile long budgetBytes = Long.MAX_VALUE;
@@ -214,8 +215,12 @@ final class ArchivingTest {
     catalog.close();
   }
 
+  static int[] firstAndCurrentLevel() {
+    return new int[] {FeatureLevel.FIRST, FeatureLevel.supported()};
+  }
+
   @ParameterizedTest
-  @ValueSource(ints = {FeatureLevel.FIRST, FeatureLevel.ISOLATION})
+  @MethodSource("firstAndCurrentLevel")
   void archivedMessagesAreReadableOnEveryNode(int clusterLevel) throws Exception {
     level = clusterLevel;
     try (ThreeReplicas cluster = start("first")) {

@@ -13,10 +13,11 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Pending;
 import org.raftbroker.group.Progress;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.apply.Applier;
@@ -38,12 +39,20 @@ class PruningTest {
   @TempDir Path directory;
 
   @ParameterizedTest
-  @ValueSource(strings = {"embedded", "archived"})
-  void splitHalvesTogetherContainExactlyTheOriginalData(String log) throws IOException {
+  @CsvSource({"embedded, true", "archived, true", "embedded, false", "archived, false"})
+  void splitHalvesTogetherContainExactlyTheOriginalData(String log, boolean isCurrentLevel)
+      throws IOException {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
         RocksShardStore parent = stores.open(directory.resolve("parent"))) {
       new GoldenLog(Path.of("src/test/golden/level-1", log + ".txtpb")).replay(parent);
       apply(parent, Command.markArchived(parent.appliedIndex()));
+      apply(
+          parent,
+          Command.raiseLevel(isCurrentLevel ? FeatureLevel.supported() : FeatureLevel.SPLITS));
+      if (isCurrentLevel) {
+        // Convert the removal rows of level 1, which pruning would leave behind as orphans.
+        apply(parent, Command.expire(1_000));
+      }
       List<String> rows = rowsOfSubjects(parent);
       List<String> listed = listed(parent);
       List<Long> counts = counts(parent);
@@ -73,6 +82,7 @@ class PruningTest {
       List<Subject> subjects =
           IntStream.range(0, 2_500).mapToObj(i -> new Subject("orders." + i)).toList();
       try (RocksShardStore store = stores.open(directory.resolve("0"))) {
+        apply(store, Command.raiseLevel(FeatureLevel.supported()));
         apply(
             store,
             new Command.AppendBatch(

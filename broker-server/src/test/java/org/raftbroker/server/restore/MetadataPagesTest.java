@@ -11,7 +11,6 @@ import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.engine.TestShard;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Progress;
-import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
@@ -34,7 +33,6 @@ final class MetadataPagesTest {
             new NewMessage(MAIL, ByteString.EMPTY, 0, Map.of(), null, NewMessage.ANY_HEAD, 60_000));
     try (TestShard original = new TestShard(directory.resolve("original"));
         TestShard recovered = new TestShard(directory.resolve("recovered"))) {
-      original.apply(Command.raiseLevel(FeatureLevel.ISOLATION));
       original.apply(new Command.ReplaceGroup("g", Group.NO_REVISION, group));
       original.shard.publish(reminders).join();
       recovered.shard.publish(reminders).join();

@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.StoredMessage;
@@ -42,16 +43,24 @@ final class EntryWriter {
   private List<BacklogRange> archived = List.of();
   private ArchiveState archive;
   private long lastNumber;
+  private int level;
 
   private EntryWriter(RocksShardStore store, long timeMillis) {
     this.store = store;
     this.timeMillis = timeMillis;
     this.lastNumber = store.view().lastSubjectNumber();
     this.archive = store.view().archive();
+    this.level = store.appliedIndex() < 0 ? FeatureLevel.supported() : store.view().level();
   }
 
   static EntryWriter entry(RocksShardStore store, long timeMillis) {
     return new EntryWriter(store, timeMillis);
+  }
+
+  /** Sets the feature level of this and later entries. The default is the current level. */
+  EntryWriter atLevel(int level) {
+    this.level = level;
+    return this;
   }
 
   EntryWriter append(Subject subject, byte[] body) {
@@ -88,6 +97,7 @@ final class EntryWriter {
 
   EntryWriter openArchive() {
     archive = new ArchiveState(new Incarnation(1, 7), true);
+    subjects.replaceAll((subject, before) -> state(subject));
     return this;
   }
 
@@ -144,7 +154,7 @@ final class EntryWriter {
             TERM,
             store.appliedIndex() + 1,
             timeMillis,
-            store.view().level(),
+            level,
             subjects,
             messages,
             reserved,
@@ -166,6 +176,7 @@ final class EntryWriter {
 
   private SubjectState state(Subject subject) {
     SubjectState state = subjects.getOrDefault(subject, store.view().subject(subject));
-    return state == null ? SubjectState.first(++lastNumber, timeMillis) : state;
+    SubjectState known = state == null ? SubjectState.first(++lastNumber, timeMillis) : state;
+    return archive.isTiered(level) ? known.tiered(false) : known;
   }
 }

@@ -22,6 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
@@ -508,8 +509,8 @@ final class RocksShardStoreTest {
    */
   @ParameterizedTest
   @ValueSource(ints = {3, 100})
-  void removesOnlyArchivedMessagesFromStore(int count) {
-    entry(store, 1).openArchive().write();
+  void removesOnlyArchivedMessagesFromStoreBelowLevel3(int count) {
+    entry(store, 1).atLevel(FeatureLevel.SPLITS).openArchive().write();
     EntryWriter first = entry(store, 2);
     for (int i = 0; i < count; i++) {
       first.append(ORDERS, text("x")).append(INVOICES, text("x"));
@@ -531,6 +532,18 @@ final class RocksShardStoreTest {
       store.close();
       store = stores.open(directory.resolve("store"));
     }
+  }
+
+  @Test
+  void keepsArchivedMessagesInStore() {
+    entry(store, 1).openArchive().write();
+    entry(store, 2).append(ORDERS, text("x")).write();
+
+    entry(store, 3).markArchived(1).write();
+
+    assertThat(ids(store.reader().read(ORDERS, 1, ALL))).containsExactly(1L);
+    assertThat(store.reader().evictedId(ORDERS)).isZero();
+    assertThat(store.reader().backlog(-1, ALL, ALL)).isEmpty();
   }
 
   @Test

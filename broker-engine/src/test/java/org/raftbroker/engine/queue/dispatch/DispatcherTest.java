@@ -61,7 +61,6 @@ import org.raftbroker.proto.peer.GroupResponse;
 import org.raftbroker.proto.peer.GroupState;
 import org.raftbroker.proto.peer.PageQuery;
 import org.raftbroker.proto.peer.SettleStatus;
-import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Command.AdvanceGroup;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
 import org.raftbroker.raft.command.CommandCodec;
@@ -447,7 +446,6 @@ final class DispatcherTest {
    */
   @Test
   void unorderedLeasesStayWithinCommittedReach() {
-    leader.apply(Command.raiseLevel(FeatureLevel.ISOLATION));
     create(settings().setUnordered(true).setMaxBatchSize(10));
     leader.shard.publish(List.of(message("a", 0, 0), message("a", 0, 60_000))).join();
     leader.publish(Collections.nCopies(1_100, "a").stream());
@@ -674,7 +672,8 @@ final class DispatcherTest {
   }
 
   @Test
-  void unorderedGroupLimitsFailingMessagesPerSubject() {
+  void unorderedGroupLimitsFailingMessagesPerSubjectBelowLevel3(@TempDir Path directory) {
+    leader.startEmpty(directory, FeatureLevel.SPLITS);
     create(settings().setUnordered(true).setRetryMinMillis(3_600_000).setRetryMaxMillis(3_600_000));
     leader.publish(Stream.generate(() -> "a").limit(3_100));
     TestWorker worker = new TestWorker(50);
@@ -693,7 +692,6 @@ final class DispatcherTest {
   /** Regression test: 1,024 retrying messages stopped an unordered subject. */
   @Test
   void retryingMessagesDoNotBlockDueOnes() {
-    leader.apply(Command.raiseLevel(FeatureLevel.ISOLATION));
     create(settings().setUnordered(true).setRetryMinMillis(600_000).setRetryMaxMillis(600_000));
     leader.publish(Collections.nCopies(3_001, "a").stream());
     TestWorker worker = new TestWorker(50);
@@ -714,7 +712,6 @@ final class DispatcherTest {
    */
   @Test
   void purgeRemovesTimersThatTheLeaderHasNotSeen() {
-    leader.apply(Command.raiseLevel(FeatureLevel.ISOLATION));
     create(settings().setUnordered(true));
     leader.publish(Stream.of("a"));
     TestWorker worker = new TestWorker(1);
@@ -730,7 +727,6 @@ final class DispatcherTest {
   /** Regression test: at most 1,000 overdue reminders counted as ready. */
   @Test
   void overdueRemindersDoNotCountAsDelayed() {
-    leader.apply(Command.raiseLevel(FeatureLevel.ISOLATION));
     create(settings().setUnordered(true));
     leader.shard.publish(Collections.nCopies(2_000, message("a", 0, 60_000))).join();
     leader.shard.publish(Collections.nCopies(1_500, message("a", 0, 600_000))).join();
@@ -743,7 +739,6 @@ final class DispatcherTest {
   /** Regression test: after a purge, the first remaining reminder counted as overdue. */
   @Test
   void remindersHaveNoAgeAfterAPurge() {
-    leader.apply(Command.raiseLevel(FeatureLevel.ISOLATION));
     create(settings().setUnordered(true));
     leader.shard.publish(Collections.nCopies(3, message("a", 0, 600_000))).join();
     leader.shard.purge(new Subject("a"), 1).join();
@@ -755,7 +750,6 @@ final class DispatcherTest {
 
   @Test
   void remindersThatPredateTheGroupDoNotBlockADueJobAndSurviveASeek() {
-    leader.apply(Command.raiseLevel(FeatureLevel.ISOLATION));
     var reminder =
         new NewMessage(
             new Subject("a"), ByteString.EMPTY, 0, Map.of(), null, NewMessage.ANY_HEAD, 600_000);
