@@ -15,18 +15,26 @@ import java.util.Random;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiFunction;
 import java.util.function.UnaryOperator;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.AnnotatedElementContext;
 import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.io.TempDirFactory;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+import org.raftbroker.message.FeatureLevel;
+import org.raftbroker.message.Subject;
 import org.raftbroker.raft.RandomCommands;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.Changes;
+import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.Outcome;
+import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.storage.rocksdb.RocksStores;
@@ -34,8 +42,8 @@ import org.raftbroker.storage.rocksdb.StoreConfig;
 
 /**
  * Checks that a replica matches the state and responses that the {@link ShardModel} predicts, for
- * any order of appends, reserves, expiries, snapshots, restarts and replays. Submissions may arrive
- * twice, early or late, and clocks may jump.
+ * any order of appends, reserves, expiries, evictions, snapshots, restarts and replays. Submissions
+ * may arrive twice, early or late, and clocks may jump.
  */
 final class ApplyPropertyTest {
   private static final int SEEDS = 200;
@@ -48,8 +56,21 @@ final class ApplyPropertyTest {
   @Test
   void randomInterleavingsMatchReferenceModel() {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1)) {
-      RandomCommands.forEachSeed(SEEDS, random -> check(stores, random, Applier::apply));
+      RandomCommands.forEachSeed(
+          SEEDS, random -> check(stores, FeatureLevel.supported(), random, Applier::apply));
     }
+  }
+
+  @ParameterizedTest
+  @MethodSource("earlierLevels")
+  void earlierLevelMatchesReferenceModel(int level) {
+    try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1)) {
+      RandomCommands.forEachSeed(SEEDS / 5, random -> check(stores, level, random, Applier::apply));
+    }
+  }
+
+  static IntStream earlierLevels() {
+    return IntStream.range(FeatureLevel.FIRST, FeatureLevel.supported());
   }
 
   @Test
@@ -133,7 +154,9 @@ final class ApplyPropertyTest {
   private void assertIsFound(BiFunction<ShardView, Entry, Applied> brokenRule) {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1)) {
       assertThatThrownBy(
-              () -> RandomCommands.forEachSeed(SEEDS, random -> check(stores, random, brokenRule)))
+              () ->
+                  RandomCommands.forEachSeed(
+                      SEEDS, random -> check(stores, FeatureLevel.supported(), random, brokenRule)))
           .isInstanceOf(AssertionError.class)
           .hasMessageContaining("failed with seed");
     }
@@ -179,7 +202,7 @@ final class ApplyPropertyTest {
   }
 
   private void check(
-      RocksStores stores, Random random, BiFunction<ShardView, Entry, Applied> rule) {
+      RocksStores stores, int level, Random random, BiFunction<ShardView, Entry, Applied> rule) {
     ShardModel model = new ShardModel();
     List<byte[]> log = new ArrayList<>();
     List<List<Outcome>> responses = new ArrayList<>();
@@ -190,16 +213,17 @@ final class ApplyPropertyTest {
     try {
       // Use all bits, because consecutive seeds produce similar leading bits.
       if (Long.bitCount(random.nextLong()) % 2 == 0) {
-        appendEntry(
-            store,
-            model,
-            log,
-            responses,
-            rule,
-            clock,
-            List.of(new Submission(Submission.NO_ORIGIN, 0, Command.openArchive(1))));
+        appendEntry(store, model, log, responses, rule, clock, alone(Command.openArchive(1)));
       }
+      appendEntry(store, model, log, responses, rule, clock, alone(Command.raiseLevel(level)));
+      List<Command> evictions = new ArrayList<>();
       for (int step = 0; step < 60; step++) {
+        if (model.isTiered() && random.nextBoolean()) {
+          // Sometimes commit an earlier proposal, which is a duplicate or out of date.
+          evictions.add(0, eviction(store.reader(), random));
+          int age = random.nextInt(3) == 0 ? random.nextInt(Math.min(4, evictions.size())) : 0;
+          appendEntry(store, model, log, responses, rule, clock, alone(evictions.get(age)));
+        }
         switch (random.nextInt(25)) {
           case 0 -> {
             snapshot = newDirectory();
@@ -227,6 +251,27 @@ final class ApplyPropertyTest {
     } finally {
       store.close();
     }
+  }
+
+  /** Returns an eviction that may leave a gap or include unarchived messages. */
+  private static Command eviction(ShardReader reader, Random random) {
+    Subject subject = RandomCommands.SUBJECTS.get(random.nextInt(RandomCommands.SUBJECTS.size()));
+    long fromId =
+        Math.max(reader.firstId(subject), reader.evictedId(subject) + 1)
+            + (random.nextInt(8) == 0 ? 1 : 0);
+    long toId = fromId + random.nextInt(8);
+    return Command.evict(
+        subject,
+        fromId,
+        toId,
+        EvictedRange.of(
+            reader.read(subject, fromId, Integer.MAX_VALUE).stream()
+                .filter(message -> message.id() <= toId)
+                .toList()));
+  }
+
+  private static List<Submission> alone(Command command) {
+    return List.of(new Submission(Submission.NO_ORIGIN, 0, command));
   }
 
   private static void appendEntry(

@@ -6,21 +6,27 @@ import com.google.protobuf.ByteString;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Random;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Progress;
 import org.raftbroker.group.Step;
+import org.raftbroker.group.Timers;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogDeadLetter;
@@ -43,11 +49,13 @@ final class GroupRulesTest {
   private static final List<Subject> SUBJECTS =
       List.of(new Subject("orders.a"), new Subject("orders.a.b"));
   private static final Subject ORDERS = SUBJECTS.get(0);
+  private static final long NOW_MILLIS = 1_000;
 
   @TempDir Path directory;
   private final RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
   private @Nullable RocksShardStore opened;
   private long identity;
+  private int level = FeatureLevel.supported();
 
   @AfterEach
   void close() {
@@ -57,11 +65,27 @@ final class GroupRulesTest {
 
   @Test
   void randomHistoriesMatchReferenceModel() {
+    checkRandomHistories(30);
+  }
+
+  @ParameterizedTest
+  @MethodSource("earlierLevels")
+  void earlierLevelMatchesReferenceModel(int earlierLevel) {
+    level = earlierLevel;
+
+    checkRandomHistories(8);
+  }
+
+  static IntStream earlierLevels() {
+    return IntStream.range(FeatureLevel.FIRST, FeatureLevel.supported());
+  }
+
+  private void checkRandomHistories(int seeds) {
     RandomCommands.forEachSeed(
-        30,
+        seeds,
         random -> {
           boolean ordered = random.nextInt(1 << 20) % 2 == 0;
-          GroupModel model = new GroupModel(ordered, ordered && random.nextBoolean());
+          GroupModel model = new GroupModel(ordered, ordered && random.nextBoolean(), level);
           // Publish to every subject first. Otherwise, a subject's first ID would come after its
           // reserved IDs.
           SUBJECTS.forEach(
@@ -96,6 +120,13 @@ final class GroupRulesTest {
         model.seekAll();
         group = sought;
       }
+      SubjectModel orders = model.subject(ORDERS);
+      if (random.nextInt(8) == 0 && orders.passedId <= orders.head) {
+        long delayMillis = 1 + random.nextLong(1_000);
+        commands.add(new AppendBatch(List.of(delayed(0), delayed(delayMillis))));
+        long dueId = ++orders.head;
+        expected.add(ids(dueId, model.publishDelayed(ORDERS, NOW_MILLIS + delayMillis)));
+      }
       List<Step> steps = new ArrayList<>();
       long[] results = new long[1 + random.nextInt(4)];
       for (int s = 0; s < results.length; s++) {
@@ -113,7 +144,8 @@ final class GroupRulesTest {
   private static Step randomStep(Random random, GroupModel model) {
     Subject subject = SUBJECTS.get(random.nextInt(SUBJECTS.size()));
     SubjectModel known = model.subject(subject);
-    long first = known.settled.nextClearBit(1);
+    long first =
+        (random.nextInt(4) == 0 ? known.settled : known.settledOrDeferred()).nextClearBit(1);
     long id =
         Math.max(
             1,
@@ -129,7 +161,7 @@ final class GroupRulesTest {
             known.failures.getOrDefault(id, 0)
                 + 1
                 + (random.nextInt(5) == 0 ? random.nextInt(3) - 1 : 0));
-    return switch (random.nextInt(16)) {
+    return switch (random.nextInt(model.supportsTimers ? 21 : 16)) {
       case 0, 1, 2, 3 ->
           Step.retry(subject, id, attempt, random.nextInt(1_000), "reason " + random.nextInt(9));
       case 4 -> Step.release(subject, id, attempt, random.nextInt(1_000));
@@ -147,6 +179,9 @@ final class GroupRulesTest {
               random.nextBoolean() ? Step.Kind.DROP : Step.Kind.RESEND,
               subject,
               Math.max(1, first - 1 - random.nextInt(2)));
+      case 16, 17, 18, 19 -> Step.defer(subject, id, random.nextInt(2_000));
+      // A leader never resumes a message that it has settled.
+      case 20 -> Step.resume(subject, Math.max(first, known.timers.nextSetBit((int) id)), attempt);
       default -> Step.ack(subject, id, attempt);
     };
   }
@@ -156,10 +191,14 @@ final class GroupRulesTest {
     for (Subject subject : SUBJECTS) {
       SubjectModel expected = model.subject(subject);
       Cursor cursor = store().reader().cursor(group, subject);
-      long end = expected.settled.length() + 1_100L;
+      long end = expected.passedId + 1_100;
+      List<Cursor.Open> timers = new ArrayList<>();
       assertThat(cursor.isStopped()).isEqualTo(expected.stoppedBy != 0);
-      assertThat(cursor.unsettled(1, end)).isEqualTo(end - expected.settled.cardinality());
-      assertThat(cursor.open(1)).hasSizeLessThanOrEqualTo(model.ordered ? 1 : Cursor.MAX_OPEN);
+      assertThat(cursor.unsettled(1, end))
+          .isEqualTo(end - expected.settledOrDeferred().cardinality());
+      // Only the leader limits how many timers are resumed.
+      assertThat(cursor.open(1).filter(open -> !expected.resumed.get((int) open.id())))
+          .hasSizeLessThanOrEqualTo(model.ordered ? 1 : Cursor.MAX_OPEN);
       for (long id = 1; id <= end; id++) {
         Cursor.Open open =
             expected.settled.get((int) id)
@@ -172,16 +211,21 @@ final class GroupRulesTest {
                     0);
         if (id <= expected.settled.length() + 8 || expected.reasons.containsKey(id)) {
           String reason = open == null ? "" : expected.reasons.getOrDefault(id, "");
-          if (!store().reader().lastFailure(group, subject, id).equals(reason)) {
+          boolean mayBeStale = reason.isEmpty() && id < expected.staleReasonsBelowId;
+          if (!mayBeStale && !store().reader().lastFailure(group, subject, id).equals(reason)) {
             assertThat(store().reader().lastFailure(group, subject, id))
                 .as("%s#%s", subject, id)
                 .isEqualTo(reason);
           }
         }
-        if (!Objects.equals(cursor.unsettled(id), open)) {
+        if (expected.timers.get((int) id)) {
+          timers.add(Objects.requireNonNull(open));
+          assertThat(cursor.unsettled(id)).isNull();
+        } else if (!Objects.equals(cursor.unsettled(id), open)) {
           assertThat(cursor.unsettled(id)).as("%s#%s", subject, id).isEqualTo(open);
         }
       }
+      compareTimers(group, subject, cursor.timers(), timers);
     }
     assertThat(
             store().reader().deadLetters(group, "", 0, 1_000).stream()
@@ -191,6 +235,49 @@ final class GroupRulesTest {
                         LogDeadLetter::getAttempts)))
         .isEqualTo(model.attemptsByLetter);
     assertThat(group.progress().deadLetters()).isEqualTo(model.attemptsByLetter.size());
+  }
+
+  private void compareTimers(Group group, Subject subject, Timers summary, List<Cursor.Open> byId) {
+    List<Cursor.Open> byDueTime =
+        byId.stream().sorted(Comparator.comparingLong(Cursor.Open::dueMillis)).toList();
+    for (Timers.Order order : Timers.Order.values()) {
+      assertThat(store().reader().timers(group, subject, order, Cursor.Open.untried(0), 1_000))
+          .isEqualTo(order == Timers.Order.BY_ID ? byId : byDueTime);
+    }
+    assertThat(summary.count()).isEqualTo(byId.size());
+    assertThat(summary.failed())
+        .isEqualTo(byId.stream().filter(timer -> timer.failures() > 0).count());
+    if (!byId.isEmpty()) {
+      assertThat(summary.firstId()).isEqualTo(byId.get(0).id());
+      assertThat(summary.nextId()).isEqualTo(byDueTime.get(0).id());
+      assertThat(summary.nextDueMillis()).isEqualTo(byDueTime.get(0).dueMillis());
+    }
+  }
+
+  private static NewMessage delayed(long delayMillis) {
+    return new NewMessage(
+        ORDERS, ByteString.EMPTY, 0, Map.of(), null, NewMessage.ANY_HEAD, delayMillis);
+  }
+
+  /**
+   * Pins a defect of release 1.2: deleting the timers' failure reasons cancels the deletion of
+   * lower IDs' reasons. A fix requires a new feature level.
+   */
+  @Test
+  void seekLeavesFailureReasonsBelowFirstTimerAtLevel3() {
+    level = FeatureLevel.ISOLATION;
+    Group group = group(LogGroupSettings.newBuilder().setUnordered(true));
+    List<Step> failures =
+        List.of(
+            Step.retry(ORDERS, 1, 1, 0, "open"),
+            Step.retry(ORDERS, 2, 1, 0, "deferred"),
+            Step.defer(ORDERS, 2, 9_000));
+    apply(new ReplaceGroup("g", 0, group), new AdvanceGroup("g", group.epoch(), failures));
+
+    apply(new AdvanceGroup("g", group.epoch(), List.of(Step.of(Step.Kind.SEEK, ORDERS, 3))));
+
+    assertThat(store().reader().lastFailure(group, ORDERS, 1)).isEqualTo("open");
+    assertThat(store().reader().lastFailure(group, ORDERS, 2)).isEmpty();
   }
 
   @Test
@@ -289,7 +376,7 @@ final class GroupRulesTest {
   private List<Outcome> apply(Command... commands) {
     byte[] encoded =
         CommandCodec.encodeEntry(
-            1_000,
+            NOW_MILLIS,
             Stream.of(commands)
                 .map(command -> new Submission(Submission.NO_ORIGIN, 0, command))
                 .toList());
@@ -304,6 +391,7 @@ final class GroupRulesTest {
   private RocksShardStore store() {
     if (opened == null) {
       opened = stores.open(directory.resolve("store"));
+      apply(Command.raiseLevel(level));
     }
     return opened;
   }

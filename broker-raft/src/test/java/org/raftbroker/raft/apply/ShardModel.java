@@ -17,11 +17,14 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.proto.MessageResponse;
+import org.raftbroker.proto.log.LogEvict;
+import org.raftbroker.proto.log.LogEvictedRange;
 import org.raftbroker.proto.log.LogSubmission;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Command.AppendBatch;
@@ -31,6 +34,7 @@ import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.BacklogRange;
+import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.OriginState;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.ShardReader;
@@ -57,9 +61,20 @@ final class ShardModel {
     long firstId = 1;
     long removedId;
     long agingId;
+    long evictedId;
+    long archiveRemovedId;
+    final TreeMap<Long, Integer> unarchivedBytesById = new TreeMap<>();
+
+    /** The ranges that the archive must contain, by first ID. */
+    final TreeMap<Long, EvictedRange> evicted = new TreeMap<>();
 
     /** IDs of messages that may still exist, expired or not. */
     final TreeSet<Long> kept = new TreeSet<>();
+
+    /** Returns the ID up to which the store needs no messages. */
+    long removableId() {
+      return Math.max(firstId - 1, evictedId);
+    }
 
     void keepFrom(long id) {
       firstId = Math.max(firstId, id);
@@ -73,13 +88,14 @@ final class ShardModel {
     }
   }
 
-  /** Messages that were logically deleted before the current entry. */
+  /** Messages that were logically deleted or evicted before the current entry. */
   private record Unreadable(long toId, List<Long> ids, boolean isAll) {}
 
   /**
-   * A message's expiry record. It is kept until it is due, even if the message is removed earlier.
+   * The expiry record of a message or an evicted range. It is kept until it is due, even if the
+   * message is removed earlier.
    */
-  private record Expiry(long millis, int subjectInOrder, long id) {}
+  private record Expiry(long millis, int subjectInOrder, long id, boolean isRange) {}
 
   private record Key(long id, NewMessage first, long freeAtMillis) {}
 
@@ -100,6 +116,7 @@ final class ShardModel {
   private long nowMillis;
   private long logIndex;
   private boolean archiving;
+  private int level = FeatureLevel.FIRST;
   private final List<ByteString> mapVersions = new ArrayList<>();
 
   /** Returns the next sequence number expected from a producer session. */
@@ -108,6 +125,21 @@ final class ShardModel {
     return known == null ? 1 : known.last + 1;
   }
 
+  /** Returns whether archived messages stay in the store until they are evicted. */
+  boolean isTiered() {
+    return archiving && level >= FeatureLevel.ISOLATION;
+  }
+
+  private boolean removesLocally() {
+    return !archiving || isTiered();
+  }
+
+  /** Returns whether purges enforce the maximum age, instead of expiration times. */
+  private boolean purgesByAge() {
+    return level >= FeatureLevel.ISOLATION;
+  }
+
+  /** Applies an entry. An eviction or a level change must be the only command in its entry. */
   List<Outcome> apply(Entry entry) {
     nowMillis = Math.max(nowMillis, entry.leaderTimeMillis());
     logIndex = entry.logIndex();
@@ -123,10 +155,10 @@ final class ShardModel {
     unreadable.clear();
     subjects.forEach(
         (name, subject) -> {
-          if (subject.removedId < subject.firstId - 1) {
-            List<Long> ids = List.copyOf(subject.messages.headMap(subject.firstId).keySet());
-            unreadable.put(
-                name, new Unreadable(subject.firstId - 1, ids, subject.firstId > subject.head));
+          long toId = subject.removableId();
+          if (subject.removedId < toId) {
+            List<Long> ids = List.copyOf(subject.messages.headMap(toId, true).keySet());
+            unreadable.put(name, new Unreadable(toId, ids, toId >= subject.head));
           }
         });
     boolean newcomer = false;
@@ -197,7 +229,13 @@ final class ShardModel {
       }
       return new Outcome(new long[] {fits ? mapVersions.size() : 0}, new int[0]);
     }
-    if (proto(command).hasOpenArchive()) {
+    if (proto(command).hasRaiseLevel()) {
+      level = proto(command).getRaiseLevel().getLevel();
+      return new Outcome(new long[] {level}, new int[0]);
+    }
+    if (proto(command).hasEvict()) {
+      evict(proto(command).getEvict());
+    } else if (proto(command).hasOpenArchive()) {
       archiving |= subjects.isEmpty();
     } else if (proto(command).hasMarkArchived()) {
       markArchived(proto(command).getMarkArchived().getUpToIndex());
@@ -206,9 +244,13 @@ final class ShardModel {
           subjects.get(Subject.accepted(proto(command).getMarkRemoved().getSubject()));
       if (subject != null && archiving) {
         long toId = Math.min(proto(command).getMarkRemoved().getUpToId(), subject.firstId - 1);
-        subject.removedId = Math.max(subject.removedId, toId);
+        subject.archiveRemovedId = Math.max(subject.archiveRemovedId, toId);
+        subject.evicted.values().removeIf(range -> range.toId() <= toId);
+        if (!isTiered()) {
+          subject.removedId = subject.archiveRemovedId;
+        }
       }
-    } else if (!swept && !archiving) {
+    } else if (!swept && removesLocally()) {
       expire(proto(command).getExpire().getMaxRows());
     }
     return Outcome.NO_IDS;
@@ -253,7 +295,7 @@ final class ShardModel {
     }
     if (proto(command).hasPurgeSubject()) {
       known.keepFrom(Math.min(proto(command).getPurgeSubject().getUpToId(), known.head) + 1);
-      if (known.agingId < known.firstId) {
+      if ((purgesByAge() ? known.head : known.agingId) < known.firstId) {
         known.agingId = 0;
       }
       return known.firstId;
@@ -281,11 +323,47 @@ final class ShardModel {
           .forEach(
               id -> {
                 subject.archivedId = Math.max(subject.archivedId, id.getKey());
-                if (subject.messages.remove(id.getKey()) != null) {
+                if (!isTiered()) {
+                  subject.messages.remove(id.getKey());
+                }
+                if (subject.unarchivedBytesById.remove(id.getKey()) != null) {
                   subject.archivedMessages++;
                 }
               });
     }
+  }
+
+  private void evict(LogEvict evict) {
+    Subject name = Subject.accepted(evict.getSubject());
+    SubjectModel subject = subjects.getOrDefault(name, new SubjectModel());
+    long nextId = subject.removableId() + 1;
+    // A purge may have overtaken the start of the eviction.
+    if (Math.max(evict.getFromId(), subject.firstId) != nextId
+        || evict.getToId() < nextId
+        || evict.getToId() > subject.archivedId) {
+      return;
+    }
+    subject.evictedId = evict.getToId();
+    for (LogEvictedRange range : evict.getRangesList()) {
+      long endMillis = range.getExpiresByMillis();
+      if (range.getToId() < nextId || endMillis <= nowMillis) {
+        continue;
+      }
+      long fromId = Math.max(nextId, range.getFromId());
+      Map.Entry<Long, EvictedRange> last = subject.evicted.lastEntry();
+      if (last != null
+          && last.getValue().toId() == fromId - 1
+          && last.getValue().expiresByMillis() == endMillis) {
+        fromId = last.getKey();
+      }
+      subject.evicted.put(
+          fromId, new EvictedRange(fromId, range.getToId(), endMillis, endMillis, false));
+      expiries.add(new Expiry(endMillis, inOrder(name), fromId, true));
+    }
+  }
+
+  private int inOrder(Subject name) {
+    return List.copyOf(subjects.keySet()).indexOf(name);
   }
 
   private @Nullable Key known(NewMessage message) {
@@ -315,16 +393,16 @@ final class ShardModel {
             ? subject.settings.defaultExpirationSeconds()
             : message.expirationSeconds();
     long maxAge = subject.settings.maxAgeSeconds();
-    if (maxAge > 0 && (lifeSeconds == 0 || lifeSeconds > maxAge)) {
+    if (maxAge > 0 && purgesByAge()) {
+      subject.agingId = subject.agingId == 0 ? id : subject.agingId;
+    } else if (maxAge > 0 && (lifeSeconds == 0 || lifeSeconds > maxAge)) {
       lifeSeconds = maxAge;
     }
     long expiresAt = lifeSeconds == 0 ? 0 : nowMillis + 1_000L * lifeSeconds;
-    if (expiresAt != 0 && !archiving) {
-      expiries.add(
-          new Expiry(expiresAt, List.copyOf(subjects.keySet()).indexOf(message.subject()), id));
+    if (expiresAt != 0 && removesLocally()) {
+      expiries.add(new Expiry(expiresAt, inOrder(message.subject()), id, false));
     }
-    subject.messages.put(
-        id,
+    MessageResponse stored =
         MessageResponse.newBuilder()
             .setBody(message.body())
             .setId(id)
@@ -334,7 +412,9 @@ final class ShardModel {
             .putAllHeaders(message.headers())
             .setPreviousId(subject.lastMessageId)
             .setChecksum(subject.checksum)
-            .build());
+            .build();
+    subject.messages.put(id, stored);
+    subject.unarchivedBytesById.put(id, stored.getSerializedSize());
     subject.lastMessageId = id;
     subject.kept.add(id);
     subject.obeyMaxMessages();
@@ -367,7 +447,8 @@ final class ShardModel {
     }
     for (Expiry expiry : due) {
       expiries.remove(expiry);
-      inOrderOfFirstUse.get(expiry.subjectInOrder).messages.remove(expiry.id);
+      SubjectModel subject = inOrderOfFirstUse.get(expiry.subjectInOrder);
+      (expiry.isRange ? subject.evicted : subject.messages).remove(expiry.id);
     }
     removals.forEach(Runnable::run);
   }
@@ -412,8 +493,18 @@ final class ShardModel {
       assertThat(state == null ? 0 : state.kept().removedId()).isEqualTo(subject.removedId);
       assertThat(store.view().agingId(name)).isEqualTo(subject.agingId);
       assertThat(reader.removalsDue(9).stream().anyMatch(due -> due.subject().equals(name)))
-          .isEqualTo(subject.removedId < subject.firstId - 1);
-      assertThat(reader.evictedId(name)).isEqualTo(subject.archivedId);
+          .isEqualTo(subject.removedId < subject.removableId());
+      assertThat(reader.evictedId(name))
+          .isEqualTo(isTiered() ? subject.evictedId : subject.archivedId);
+      assertThat(reader.evictedRanges(name, 1, Integer.MAX_VALUE))
+          .isEqualTo(List.copyOf(subject.evicted.values()));
+      if (archiving) {
+        assertThat(
+                reader.archiveRemovalsDue(null, Long.MAX_VALUE, 9).stream()
+                    .anyMatch(due -> due.subject().equals(name)))
+            .isEqualTo(subject.archiveRemovedId < subject.firstId - 1);
+      }
+      assertMaxAgeIsEnforceable(reader, name, subject);
       assertThat(state == null ? 0 : state.archived().messages())
           .isEqualTo(subject.archivedMessages);
     }
@@ -429,6 +520,22 @@ final class ShardModel {
                 .isEqualTo(sequence > expected.last - 8 ? expected.responses.get(sequence) : null);
           }
         });
+  }
+
+  /**
+   * Checks that a leader would find the subject, and purge exactly the messages that are too old.
+   */
+  private void assertMaxAgeIsEnforceable(ShardReader reader, Subject name, SubjectModel subject) {
+    if (!purgesByAge() || subject.settings.maxAgeSeconds() == 0 || subject.kept.isEmpty()) {
+      return;
+    }
+    assertThat(reader.aging(0, 9)).anyMatch(aging -> aging.subject().equals(name));
+    long cutoffMillis = nowMillis - 1_000L * subject.settings.maxAgeSeconds();
+    long keptFromId = reader.firstIdAtOrAfter(name, cutoffMillis);
+    assertThat(subject.messages.tailMap(subject.firstId).values())
+        .allMatch(
+            message ->
+                (message.getId() < keptFromId) == (message.getPublishedAtMillis() < cutoffMillis));
   }
 
   /** Checks that the backlog contains every unarchived ID exactly once. */
@@ -458,12 +565,12 @@ final class ShardModel {
         .isEqualTo(idsBySubject.values().stream().mapToLong(List::size).sum());
     assertThat(archive.backlogBytes())
         .isEqualTo(
-            archiving ? names.stream().mapToLong(name -> bytesInStore(store, name)).sum() : 0);
-  }
-
-  private static long bytesInStore(RocksShardStore store, Subject name) {
-    SubjectState state = store.view().subject(name);
-    return state == null ? 0 : state.stored().bytes();
+            archiving
+                ? subjects.values().stream()
+                    .flatMap(subject -> subject.unarchivedBytesById.values().stream())
+                    .mapToLong(Integer::longValue)
+                    .sum()
+                : 0);
   }
 
   private static MessageResponse parsed(StoredMessage message) {
