@@ -127,6 +127,9 @@ public final class TestShard
   /** Subjects whose reads never complete, as with an unresponsive archive. */
   public final Set<Subject> hangingSubjects = ConcurrentHashMap.newKeySet();
 
+  /** Runs on the reading thread after each store read, for example to apply an entry. */
+  public volatile Runnable afterRead = () -> {};
+
   public volatile Supplier<ReplicaStatus> status = this::storeStatus;
 
   public TestShard(Path directory) {
@@ -175,7 +178,13 @@ public final class TestShard
             null,
             any -> cluster.replicas);
     ShardReader reader =
-        proxy(ShardReader.class, (self, method, args) -> method.invoke(store.reader(), args));
+        proxy(
+            ShardReader.class,
+            (self, method, args) -> {
+              Object result = method.invoke(store.reader(), args);
+              afterRead.run();
+              return result;
+            });
     shard = new ReplicatedShard(number, this, reader, this, shared);
     shards = new ReplicatedShards(Layout.of(1), any -> shard);
   }

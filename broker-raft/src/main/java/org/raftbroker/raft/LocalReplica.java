@@ -2,6 +2,7 @@ package org.raftbroker.raft;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
@@ -168,7 +169,9 @@ final class LocalReplica implements ShardQueries {
   }
 
   private BrokerException notFoundError(Subject subject, long id) {
-    long firstId = reader.firstId(subject);
+    EvictedRange range = reader.evictedRange(subject, id);
+    // The first ID must reflect every removal whose rows were already gone.
+    long firstId = reader.consistently(subject, view -> view.firstId(subject));
     if (id < firstId) {
       return new BrokerException(
           Reason.MESSAGE_REMOVED,
@@ -176,7 +179,6 @@ final class LocalReplica implements ShardQueries {
               "%s was removed by a purge or a limit; the first retained ID is %s",
               which(subject, id), firstId));
     }
-    EvictedRange range = reader.evictedRange(subject, id);
     if (range != null && range.isSkipped()) {
       return new BrokerException(
           Reason.MESSAGE_REMOVED, which(subject, id) + " was lost, and an operator has skipped it");
@@ -335,8 +337,13 @@ final class LocalReplica implements ShardQueries {
   }
 
   private @Nullable KnownSubject described(Subject subject) {
-    SubjectState state = reader.subject(subject);
-    return state == null ? null : new KnownSubject(subject, state, reader.settings(subject));
+    return reader
+        .consistently(
+            subject,
+            view ->
+                Optional.ofNullable(view.subject(subject))
+                    .map(state -> new KnownSubject(subject, state, view.settings(subject))))
+        .orElse(null);
   }
 
   @Override

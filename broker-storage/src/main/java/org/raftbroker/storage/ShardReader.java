@@ -1,9 +1,13 @@
 package org.raftbroker.storage;
 
+import java.util.function.Function;
+import org.raftbroker.message.Subject;
+
 /**
- * Reads this replica's applied state. Thread-safe; each call sees a consistent state that is at
- * least as new as the last entry whose {@code onApplied} began before the call. May access the
- * disk, except where noted. Code that reads only one kind of data should depend on the matching
+ * Reads this replica's applied state. Thread-safe; each call sees a state that is at least as new
+ * as the last entry whose {@code onApplied} began before the call. Entries are applied
+ * concurrently, so use {@link #consistently} to read values that must agree. May access the disk,
+ * except where noted. Code that reads only one kind of data should depend on the matching
  * superinterface.
  *
  * <p>Every method throws {@link StoreException} if the disk fails or a checksum does not match;
@@ -12,4 +16,14 @@ package org.raftbroker.storage;
  * <p>After a split, listings omit the {@linkplain SplitState foreign} subjects, except for the
  * backlog and the journal. The results of point lookups for foreign subjects are undefined.
  */
-public interface ShardReader extends MessageReader, GroupReader, TierReader, JournalReader {}
+public interface ShardReader extends MessageReader, GroupReader, TierReader, JournalReader {
+  /**
+   * Runs several reads of one subject against the state between two log entries. May wait for a
+   * store write, so it must not be called on an event loop.
+   *
+   * <p>If an entry is applied during the query, the result is discarded, and the query runs again
+   * while the apply thread waits. The query must therefore be short, have no side effects, tolerate
+   * inconsistent values, and use only the reader that it is given.
+   */
+  <T> T consistently(Subject subject, Function<ShardReader, T> query);
+}

@@ -19,8 +19,8 @@ import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.proto.log.LogMetadataPage;
 import org.raftbroker.proto.log.LogMetadataPage.Row;
-import org.raftbroker.storage.GroupReader;
 import org.raftbroker.storage.KnownSubject;
+import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.SubjectState;
 
 /**
@@ -35,20 +35,20 @@ final class MetadataPages {
   private static final int AVERAGE_PAGE_ROWS = 1_024;
   private static final int MAX_PAGE_BYTES = 1 << 20;
 
-  private final GroupReader reader;
+  private final ShardReader reader;
   private final Consumer<LogMetadataPage> pages;
   private final Map<String, Group> groups = new TreeMap<>();
   private final LogMetadataPage.Builder page = LogMetadataPage.newBuilder();
   private int pageBytes;
 
-  private MetadataPages(GroupReader reader, Consumer<LogMetadataPage> pages) {
+  private MetadataPages(ShardReader reader, Consumer<LogMetadataPage> pages) {
     this.reader = reader;
     this.pages = pages;
     reader.groups("", Group.MAX_COUNT).forEach(group -> groups.put(group.name(), group));
   }
 
   /** Passes all pages to a consumer, the header first. Blocks. */
-  static void read(GroupReader reader, Consumer<LogMetadataPage> pages) {
+  static void read(ShardReader reader, Consumer<LogMetadataPage> pages) {
     new MetadataPages(reader, pages).readAll();
   }
 
@@ -150,7 +150,8 @@ final class MetadataPages {
    * be missing from the catalog.
    */
   private void addResent(Group group, Subject subject) {
-    long lastId = reader.cursor(group, subject).head(0);
+    // The cursor must reflect every resend whose dead letter was already gone.
+    long lastId = reader.consistently(subject, view -> view.cursor(group, subject)).head(0);
     StoredMessage resent = lastId == 0 ? null : reader.resent(group, subject, 1, lastId);
     while (resent != null) {
       MessageResponse message = MessageFrame.decode(resent.frame());

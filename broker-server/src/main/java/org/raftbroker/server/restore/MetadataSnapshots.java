@@ -11,7 +11,7 @@ import org.raftbroker.message.HashRange;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.storage.ArchiveState;
-import org.raftbroker.storage.GroupReader;
+import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.postgres.PostgresCatalog;
 import org.raftbroker.storage.postgres.RecoveryTables;
 import org.raftbroker.time.BackgroundTask;
@@ -101,7 +101,7 @@ public final class MetadataSnapshots {
   }
 
   private void save(ReplicatedShard shard) {
-    GroupReader reader = shard.reader();
+    ShardReader reader = shard.reader();
     HashRange stored = reader.split().range();
     HashRange range =
         new HashRange(shard.number(), Math.max(shards.layout().first(), stored.modulus()));

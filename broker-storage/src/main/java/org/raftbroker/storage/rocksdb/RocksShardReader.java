@@ -72,6 +72,11 @@ abstract class RocksShardReader implements ShardReader {
   }
 
   @Override
+  public <T> T consistently(Subject subject, Function<ShardReader, T> query) {
+    return read(subject, store -> store.consistently(() -> query.apply(store.reader())));
+  }
+
+  @Override
   public @Nullable StoredMessage message(Subject subject, long id) {
     return read(
         subject,
@@ -551,8 +556,13 @@ abstract class RocksShardReader implements ShardReader {
     return read(
         subject,
         store ->
-            store.timers.withOpenIds(
-                store.cursors, new GroupChanges.CursorKey(group.epoch(), subject), fromId, limit));
+            store.consistently(
+                () ->
+                    store.timers.withOpenIds(
+                        store.cursors,
+                        new GroupChanges.CursorKey(group.epoch(), subject),
+                        fromId,
+                        limit)));
   }
 
   @Override

@@ -10,7 +10,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.StampedLock;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
@@ -79,6 +81,9 @@ public final class RocksShardStore implements AutoCloseable {
   final Map<Long, OriginState> origins = new HashMap<>();
 
   final SettingsRows settings;
+
+  // Held for writing while an entry is visible in RocksDB, but not yet in memory.
+  private final StampedLock visibility = new StampedLock();
 
   // The start key for the next scan for expired rows. All earlier rows have been removed, and new
   // rows never sort earlier. Scanning from the start of the table would step over every tombstone.
@@ -183,6 +188,34 @@ public final class RocksShardStore implements AutoCloseable {
           put(changes);
           return changes;
         });
+    if (changes.split() != null) {
+      fitBudget();
+    }
+  }
+
+  /** Implements {@link ShardReader#consistently} as a sequence lock. */
+  <T> T consistently(Supplier<T> query) {
+    long optimistic = visibility.tryOptimisticRead();
+    T result = query.get();
+    if (visibility.validate(optimistic)) {
+      return result;
+    }
+    // The first attempt has cached the rows, so the apply thread is unlikely to wait for the disk.
+    // Lock in the same order as a write, or a concurrent close would deadlock with both threads.
+    return db.whileOpen(
+        "read",
+        () -> {
+          long stamp = visibility.readLock();
+          try {
+            return query.get();
+          } finally {
+            visibility.unlockRead(stamp);
+          }
+        });
+  }
+
+  /** Updates the in-memory state after an entry's batch has been written. */
+  private void remember(Changes changes) {
     skip(changes.expiredMessages(), changes.expiredKeys());
     // Update the settings before the states: a reader of a message must see the settings under
     // which it was published.
@@ -195,9 +228,6 @@ public final class RocksShardStore implements AutoCloseable {
     VersionedMap replaced = changes.clusterMap();
     if (replaced != null) {
       clusterMap = replaced;
-    }
-    if (changes.split() != null) {
-      fitBudget();
     }
   }
 
@@ -316,17 +346,18 @@ public final class RocksShardStore implements AutoCloseable {
               changes.archive(),
               count);
       batch.put(Rows.numbers(Rows.POSITION), next.value());
-      long stamp = timers.lock.writeLock();
+      long stamp = visibility.writeLock();
       try {
         db.write(batch);
         cursorsWritten.run();
+        pendingWritten.run();
+        groups.remember(changes.groups());
+        position = next;
+        subjectCount = count;
+        remember(changes);
       } finally {
-        timers.lock.unlockWrite(stamp);
+        visibility.unlockWrite(stamp);
       }
-      pendingWritten.run();
-      groups.remember(changes.groups());
-      position = next;
-      subjectCount = count;
     } catch (RocksDBException e) {
       failed = true;
       throw e;

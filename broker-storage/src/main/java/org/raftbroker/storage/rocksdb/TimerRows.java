@@ -2,8 +2,6 @@ package org.raftbroker.storage.rocksdb;
 
 import java.nio.ByteBuffer;
 import java.util.List;
-import java.util.concurrent.locks.StampedLock;
-import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Cursor;
@@ -21,9 +19,6 @@ import org.rocksdb.WriteBatch;
  */
 final class TimerRows {
   private static final int VALUE_BYTES = 2 * Long.BYTES + 2 * Integer.BYTES;
-
-  /** Held for writing while an entry's timers may be visible without its cursors. */
-  final StampedLock lock = new StampedLock();
 
   private final Database db;
 
@@ -45,30 +40,14 @@ final class TimerRows {
         row -> decode(row.value()));
   }
 
-  /**
-   * Implements {@code GroupReader.unsettled}. Delays the apply thread only after a conflict, when
-   * the rows are cached.
-   */
+  /** Implements {@code GroupReader.unsettled}. Requires a consistent view. */
   List<Open> withOpenIds(DeltaRows cursors, CursorKey key, long fromId, int limit) {
-    Supplier<List<Open>> read =
-        () ->
-            Stream.concat(
-                    Cursor.decode(cursors.get(key)).open(fromId),
-                    list(key, Order.BY_ID, Open.untried(fromId), limit).stream())
-                .sorted(Order.BY_ID)
-                .limit(limit)
-                .toList();
-    long stamp = lock.tryOptimisticRead();
-    List<Open> page = read.get();
-    if (lock.validate(stamp)) {
-      return page;
-    }
-    stamp = lock.readLock();
-    try {
-      return read.get();
-    } finally {
-      lock.unlockRead(stamp);
-    }
+    return Stream.concat(
+            Cursor.decode(cursors.get(key)).open(fromId),
+            list(key, Order.BY_ID, Open.untried(fromId), limit).stream())
+        .sorted(Order.BY_ID)
+        .limit(limit)
+        .toList();
   }
 
   void write(WriteBatch batch, GroupChanges changes) throws RocksDBException {

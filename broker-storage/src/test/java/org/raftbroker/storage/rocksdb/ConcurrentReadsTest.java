@@ -1,6 +1,7 @@
 package org.raftbroker.storage.rocksdb;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 import static org.raftbroker.storage.rocksdb.EntryWriter.entry;
 
 import java.nio.file.Path;
@@ -13,6 +14,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
@@ -66,6 +68,42 @@ final class ConcurrentReadsTest {
     }
   }
 
+  /**
+   * Regression test: a repeated query blocked a write, which blocked closing the store, which in
+   * turn blocked the query.
+   */
+  @Test
+  @Timeout(value = 30, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+  void repeatedQueryFinishesBeforeWriteAndClose() throws InterruptedException {
+    try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1)) {
+      RocksShardStore store = stores.open(directory.resolve("store"));
+      Runnable append = () -> entry(store, 1).append(ORDERS, new byte[1]).write();
+      List<Thread> rivals = List.of(new Thread(append), new Thread(store::close));
+
+      List<StoredMessage> read =
+          store
+              .reader()
+              .consistently(
+                  ORDERS,
+                  view -> {
+                    if (view.head(ORDERS) == 0) {
+                      append.run(); // invalidates the first attempt
+                    } else {
+                      for (Thread rival : rivals) {
+                        rival.start();
+                        await().until(() -> rival.getState() == Thread.State.WAITING);
+                      }
+                    }
+                    return view.read(ORDERS, 1, 1_000);
+                  });
+      for (Thread rival : rivals) {
+        rival.join();
+      }
+
+      assertThat(read).hasSize(1);
+    }
+  }
+
   /** Reads until the store reports that it is closed, and returns the number of rounds. */
   private static long readUntilClosed(
       RocksShardStore store, AtomicLong applied, CountDownLatch inProgress) {
@@ -86,6 +124,10 @@ final class ConcurrentReadsTest {
         if (message != null && !message.equals(MessageReader.NOT_IN_MEMORY)) {
           assertThat(message.id()).isEqualTo(before);
         }
+        // The head is cached in memory, whereas the messages are in RocksDB.
+        List<StoredMessage> aboveHead =
+            reader.consistently(ORDERS, view -> view.read(ORDERS, view.head(ORDERS) + 1, 1));
+        assertThat(aboveHead).isEmpty();
         assertThat(reader.isReserved(ORDERS, before)).isFalse();
         assertThat(reader.firstIdAtOrAfter(ORDERS, 0)).isPositive();
         assertThat(store.diskBytes()).isPositive();

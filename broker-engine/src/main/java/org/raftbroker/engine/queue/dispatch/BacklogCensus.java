@@ -1,7 +1,10 @@
 package org.raftbroker.engine.queue.dispatch;
 
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Pending;
@@ -27,15 +30,25 @@ final class BacklogCensus {
   private static final int MAX_SUBJECTS = 1_000;
   private static final int MAX_READ_BYTES = 4 << 20;
   private static final int MAX_TIMERS = 30_000;
-  private static final List<Integer> TIMER_PAGES = List.of(100, 1_000, 10_000);
+  private static final int SNAPSHOT_TIMERS = 100;
+  private static final List<Integer> TIMER_PAGES = List.of(SNAPSHOT_TIMERS, 1_000, 10_000);
 
   private final ShardReader reader;
   private final Group group;
   private final long nowMillis;
+  private final List<Subject> dueSubjects = new ArrayList<>();
+  private final List<Subject> laterSubjects = new ArrayList<>();
+  private final Set<Subject> sampled = new HashSet<>();
   private int readBudget = MAX_READ_BYTES;
   private int timerBudget = MAX_TIMERS;
   private boolean isEstimated;
   private boolean isAtSubjectLimit;
+
+  private record Snapshot(
+      @Nullable Pending pending,
+      @Nullable SubjectState state,
+      Cursor cursor,
+      List<Cursor.Open> firstTimers) {}
 
   private static final class Sample {
     long backlog;
@@ -52,12 +65,13 @@ final class BacklogCensus {
   }
 
   BacklogCounts take() {
+    for (int bucket = 0; bucket < group.buckets(); bucket++) {
+      sampleBucket(bucket);
+    }
     Sample complete = new Sample();
     Sample partial = new Sample();
-    for (List<Pending> subjects :
-        List.of(pending(0, nowMillis), pending(nowMillis + 1, Pending.NEVER))) {
-      subjects.forEach(
-          pending -> count(pending, subjects.size() > MAX_SUBJECTS ? partial : complete));
+    for (List<Subject> subjects : List.of(dueSubjects, laterSubjects)) {
+      subjects.forEach(subject -> count(subject, room(subjects) == 0 ? partial : complete));
     }
     double scale =
         (double) Math.max(0, group.progress().backlog() - complete.backlog)
@@ -73,28 +87,58 @@ final class BacklogCensus {
         .build();
   }
 
-  private List<Pending> pending(long fromMillis, long toMillis) {
-    List<Pending> found = new ArrayList<>();
-    for (int bucket = 0; bucket < group.buckets() && found.size() <= MAX_SUBJECTS; bucket++) {
-      Pending from = new Pending(group.epoch(), bucket, fromMillis, Subject.accepted(""));
-      if (reader.pending(from, 1).stream().anyMatch(first -> first.dueMillis() <= toMillis)) {
-        reader.pending(from, MAX_SUBJECTS + 1 - found.size()).stream()
-            .takeWhile(pending -> pending.dueMillis() <= toMillis)
-            .forEach(found::add);
-      }
+  /**
+   * Fills both samples from one scan, because a subject can move between two scans. Only an
+   * incomplete sample needs a second scan.
+   */
+  private void sampleBucket(int bucket) {
+    Pending start = Pending.start(group.epoch(), bucket);
+    if (room(dueSubjects) > 0
+        && (room(laterSubjects) > 0
+            || reader.pending(start, 1).stream()
+                .anyMatch(first -> first.dueMillis() <= nowMillis))) {
+      scan(start, room(dueSubjects) + room(laterSubjects));
     }
-    return found;
+    if (room(dueSubjects) == 0 && room(laterSubjects) > 0) {
+      scan(new Pending(group.epoch(), bucket, nowMillis + 1, start.subject()), MAX_SUBJECTS + 1);
+    }
   }
 
-  private void count(Pending pending, Sample sample) {
-    SubjectState state =
-        reader.split().range().contains(pending.subject())
-            ? reader.subject(pending.subject())
-            : null;
-    if (state == null) {
+  private void scan(Pending from, int limit) {
+    for (Pending pending : reader.pending(from, limit)) {
+      List<Subject> subjects = pending.dueMillis() <= nowMillis ? dueSubjects : laterSubjects;
+      if (room(subjects) > 0 && sampled.add(pending.subject())) {
+        subjects.add(pending.subject());
+      }
+    }
+  }
+
+  private static int room(List<Subject> subjects) {
+    return MAX_SUBJECTS + 1 - subjects.size();
+  }
+
+  private Snapshot snapshot(ShardReader view, Subject subject) {
+    Cursor cursor = view.cursor(group, subject);
+    Timers timers = cursor.timers();
+    int limit = timers.nextDueMillis() <= nowMillis && timerBudget > 0 ? SNAPSHOT_TIMERS : 0;
+    return new Snapshot(
+        view.pending(group, subject),
+        view.subject(subject),
+        cursor,
+        view.timers(group, subject, Order.BY_DUE_TIME, timers.first(Order.BY_DUE_TIME), limit));
+  }
+
+  private void count(Subject subject, Sample sample) {
+    if (!reader.split().range().contains(subject)) {
       return;
     }
-    Cursor cursor = reader.cursor(group, pending.subject());
+    Snapshot snapshot = reader.consistently(subject, view -> snapshot(view, subject));
+    Pending pending = snapshot.pending();
+    SubjectState state = snapshot.state();
+    if (pending == null || state == null) {
+      return;
+    }
+    Cursor cursor = snapshot.cursor();
     long backlog = state.backlog(cursor);
     sample.backlog += backlog;
     if (cursor.isStopped()) {
@@ -125,7 +169,8 @@ final class BacklogCensus {
     sample.leased += leased;
     sample.retrying += retrying;
     sample.delayed += delayed;
-    countTimers(pending.subject(), cursor.timers(), sample);
+    countTimers(subject, snapshot, sample);
+    timerBudget -= snapshot.firstTimers().size();
   }
 
   /** Returns whether the subject's next message has not reached its delivery time. */
@@ -144,7 +189,8 @@ final class BacklogCensus {
   }
 
   /** Counts the timers that are not due, by reading whichever side of the current time is small. */
-  private void countTimers(Subject subject, Timers timers, Sample sample) {
+  private void countTimers(Subject subject, Snapshot snapshot, Sample sample) {
+    Timers timers = snapshot.cursor().timers();
     long waiting = timers.count();
     long failed = timers.failed();
     boolean isExact = timers.nextDueMillis() > nowMillis;
@@ -152,10 +198,18 @@ final class BacklogCensus {
       if (isExact || timerBudget <= 0) {
         break;
       }
+      List<Cursor.Open> page = snapshot.firstTimers();
+      if (limit > SNAPSHOT_TIMERS) {
+        // This page is too long for a consistent view, so it may be newer than the summary.
+        page = timers(subject, timers.first(Order.BY_DUE_TIME), limit);
+        isEstimated |=
+            !reader
+                .consistently(subject, view -> view.cursor(group, subject))
+                .timers()
+                .equals(timers);
+      }
       List<Cursor.Open> due =
-          timers(subject, timers.first(Order.BY_DUE_TIME), limit).stream()
-              .filter(timer -> timer.dueMillis() <= nowMillis)
-              .toList();
+          page.stream().filter(timer -> timer.dueMillis() <= nowMillis).toList();
       waiting = timers.count() - due.size();
       failed = timers.failed() - due.stream().filter(Cursor.Open::hasFailed).count();
       isExact = due.size() < limit;
@@ -171,8 +225,8 @@ final class BacklogCensus {
       }
     }
     isEstimated |= !isExact;
-    sample.retrying += failed;
-    sample.delayed += waiting - failed;
+    sample.retrying += Math.max(0, failed);
+    sample.delayed += Math.max(0, waiting - failed);
   }
 
   private List<Cursor.Open> timers(Subject subject, Cursor.Open from, int limit) {

@@ -221,13 +221,18 @@ record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
                 group, page.getAfter().getSubject(), page.getAfter().getId(), page.getLimit())) {
       if (!failure.subject().equals(subject)) {
         subject = failure.subject();
-        cursor = reader().cursor(group, failure.subject());
+        cursor = reader().consistently(subject, view -> view.cursor(group, failure.subject()));
       }
       // List the message even if it has just been settled. Omitting it would shorten the page, and
       // only the last page may be short.
       Cursor.Open open =
           Optional.ofNullable(cursor.unsettled(failure.id()))
               .or(() -> Optional.ofNullable(reader().timer(group, failure.subject(), failure.id())))
+              // The timer may have been resumed since the cursor was read.
+              .or(
+                  () ->
+                      reader()
+                          .consistently(failure.subject(), view -> unsettled(view, group, failure)))
               .orElse(Cursor.Open.untried(failure.id()));
       retries.add(
           Retry.newBuilder()
@@ -241,27 +246,35 @@ record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
     return retries;
   }
 
+  private static Optional<Cursor.Open> unsettled(ShardReader view, Group group, Failure failure) {
+    return Optional.ofNullable(view.cursor(group, failure.subject()).unsettled(failure.id()))
+        .or(() -> Optional.ofNullable(view.timer(group, failure.subject(), failure.id())));
+  }
+
   private List<Position> positions(Subject subject) {
+    return reader().groupsOf(subject).stream()
+        .map(group -> reader().consistently(subject, view -> position(view, group, subject)))
+        .toList();
+  }
+
+  private static Position position(ShardReader view, Group listed, Subject subject) {
+    // A seek may have started a new epoch since the group was listed.
+    Group group = Objects.requireNonNullElse(view.group(listed.name()), listed);
     SubjectState state =
-        Objects.requireNonNullElse(reader().subject(subject), SubjectState.first(0, 0));
-    List<Position> positions = new ArrayList<>();
-    for (Group group : reader().groupsOf(subject)) {
-      Cursor cursor = reader().cursor(group, subject);
-      boolean hasWork = group.progress().isSearching() || reader().pending(group, subject) != null;
-      long backlog = hasWork ? state.backlog(cursor) : 0;
-      long firstId =
-          cursor.isRemoved(cursor.lowWatermark(), state.firstId())
-              ? state.firstId()
-              : cursor.lowWatermark();
-      positions.add(
-          Position.newBuilder()
-              .setGroup(group.name())
-              .setNextId(backlog == 0 ? state.lastId() + 1 : firstId)
-              .setBacklog(backlog)
-              .setStopped(cursor.isStopped())
-              .build());
-    }
-    return positions;
+        Objects.requireNonNullElse(view.subject(subject), SubjectState.first(0, 0));
+    Cursor cursor = view.cursor(group, subject);
+    boolean hasWork = group.progress().isSearching() || view.pending(group, subject) != null;
+    long backlog = hasWork ? state.backlog(cursor) : 0;
+    long firstId =
+        cursor.isRemoved(cursor.lowWatermark(), state.firstId())
+            ? state.firstId()
+            : cursor.lowWatermark();
+    return Position.newBuilder()
+        .setGroup(group.name())
+        .setNextId(backlog == 0 ? state.lastId() + 1 : firstId)
+        .setBacklog(backlog)
+        .setStopped(cursor.isStopped())
+        .build();
   }
 
   private ShardReader reader() {
