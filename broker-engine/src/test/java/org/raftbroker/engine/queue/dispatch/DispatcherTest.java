@@ -294,7 +294,7 @@ final class DispatcherTest {
     List<Lease> order = new ArrayList<>(first.finish(400));
     first.leave();
 
-    leader.elect();
+    elect();
     order.addAll(new TestWorker(1).finish(500));
 
     assertThat(order).map(Lease::getSubject).isEqualTo(subjects);
@@ -423,7 +423,7 @@ final class DispatcherTest {
     leader.publish(Stream.of("orphan"));
     new TestWorker(1).next();
 
-    leader.elect();
+    elect();
     await().atMost(TIMEOUT).until(() -> returning.rejected);
     TestWorker idle = new TestWorker(9);
     idle.awaitIdle(Idle.NEW_LEADER);
@@ -505,7 +505,7 @@ final class DispatcherTest {
     Lease purged = holder.next();
     leader.shard.purge(new Subject("a"), 1).join();
 
-    leader.elect();
+    elect();
     TestWorker other = new TestWorker(1);
     other.awaitIdle(Idle.NEW_LEADER);
 
@@ -530,7 +530,7 @@ final class DispatcherTest {
     update(settings());
     Lease current = receiver().next();
 
-    leader.elect();
+    elect();
     TestWorker other = new TestWorker(1);
     other.awaitIdle(Idle.WAITING);
 
@@ -569,7 +569,7 @@ final class DispatcherTest {
                 "g", 1, leader.shard.reader().groups("", 1).get(0).withSeek(Long.MAX_VALUE, 99)))
         .join();
 
-    leader.elect();
+    elect();
 
     assertThat(new TestWorker(1).settle(late, ACK)).isEqualTo(SettleStatus.LEASE_LOST);
     assertThat(describe().getGroup().getBacklog()).isZero();
@@ -1036,6 +1036,13 @@ final class DispatcherTest {
                         CommandCodec.toProto(new ReplaceGroup("g", revision, group))))
                 .getApplied())
         .isTrue();
+  }
+
+  /** Starts a new term. The dispatcher rejects workers until the old term's proposals finish. */
+  private void elect() {
+    leader.elect();
+    GetGroupQuery get = GetGroupQuery.getDefaultInstance();
+    await().atMost(TIMEOUT).until(() -> !ask(request -> request.setGet(get)).hasRefusal());
   }
 
   private GroupState describe() {
