@@ -28,6 +28,7 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.cluster.metadata.ClusterMember;
 import org.raftbroker.localservers.PortBlock;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.StoredMessage;
@@ -95,6 +96,9 @@ final class ThreeReplicas implements AutoCloseable {
     }
     for (int shard = 0; shard < shards; shard++) {
       awaitLeader(shard);
+      if (archive == null) { // an archive must be opened before the level is raised
+        propose(shard, Command.raiseLevel(FeatureLevel.supported()));
+      }
     }
   }
 
