@@ -227,10 +227,11 @@ final class SubjectAdminTest {
             .build());
     publish("orders", "default");
     node.broker().publish(request("orders", "own").setExpirationSeconds(50).build());
-    node.broker().publish(request("orders", "too long").setExpirationSeconds(5_000).build());
+    node.broker().publish(request("orders", "long").setExpirationSeconds(5_000).build());
 
+    // Purges enforce the maximum age, so it does not cap the expiration time.
     assertThat(IntStream.rangeClosed(1, 3).mapToLong(id -> lifeSeconds("orders", id)).toArray())
-        .containsExactly(100, 50, 200);
+        .containsExactly(100, 50, 5_000);
   }
 
   @Test
