@@ -22,6 +22,7 @@ class AuthenticatedServerSocketTest {
     AtomicInteger rounds = new AtomicInteger();
 
     await()
+        .atMost(Duration.ofMinutes(2)) // for all rounds, which start 1,000 threads
         .pollInterval(Duration.ofNanos(1))
         .until(
             () -> {
