@@ -47,6 +47,8 @@
     <tests.at.once>4</tests.at.once>
     <!-- Tests and short-lived nodes exit before the optimizing JIT compiler pays off. -->
     <tests.java.options>-XX:TieredStopAtLevel=1</tests.java.options>
+    <!-- A JVM prints these variables at startup, and they may select a second garbage collector. -->
+    <surefire.excludedEnvironmentVariables>JAVA_TOOL_OPTIONS,JDK_JAVA_OPTIONS,_JAVA_OPTIONS</surefire.excludedEnvironmentVariables>
     <!-- The coverage profile sets this to the JaCoCo agent. -->
     <argLine />
     <!-- The programs and the system tests set "verify": their class paths contain the libraries of the other modules. -->
@@ -518,7 +520,7 @@
         <artifactId>maven-surefire-plugin</artifactId>
         <version>3.6.1</version>
         <configuration>
-          <argLine>@{argLine} -Xmx1g ${tests.java.options} -XX:+EnableDynamicAgentLoading -Djava.util.logging.config.file=/dev/null</argLine>
+          <argLine>@{argLine} -Xmx1g -XX:+UseSerialGC ${tests.java.options} -XX:+EnableDynamicAgentLoading -Djava.util.logging.config.file=/dev/null</argLine>
           <forkCount>${tests.at.once}</forkCount>
           <groups>${tests.tags}</groups>
           <reportsDirectory>${maven.multiModuleProjectDirectory}/.test/reports</reportsDirectory>

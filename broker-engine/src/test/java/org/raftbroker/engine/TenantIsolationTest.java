@@ -14,6 +14,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.engine.policy.Policy;
@@ -82,6 +83,7 @@ final class TenantIsolationTest {
    * replay.
    */
   @Test
+  @Tag("slow")
   void boundsGroupUpdatesPerEntryForPublishesPurgesAndSweeps() {
     createGroups(100);
 

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Duration;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -16,6 +17,7 @@ class PlacementSimulationTest {
 
   @ParameterizedTest
   @CsvSource({"3, 64", "10, 24", "100, 64", "192, 64", "300, 64", "10, 4096", "1000, 4096"})
+  @Tag("slow")
   void movesOnlyReplicasNeededForBalanceAtAnyClusterSize(int nodes, int shards) {
     PlacementSimulation.Outcome outcome = PlacementSimulation.run(nodes, shards);
 

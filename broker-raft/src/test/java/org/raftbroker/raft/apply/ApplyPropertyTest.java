@@ -16,7 +16,6 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiFunction;
 import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.AnnotatedElementContext;
 import org.junit.jupiter.api.extension.ExtensionContext;
@@ -46,7 +45,7 @@ import org.raftbroker.storage.rocksdb.StoreConfig;
  * may arrive twice, early or late, and clocks may jump.
  */
 final class ApplyPropertyTest {
-  private static final int SEEDS = 200;
+  private static final int SEEDS = Integer.getInteger("tests.seeds", 60);
 
   @TempDir(factory = InMemory.class)
   Path directory;

@@ -185,6 +185,7 @@ class RatisNodeTest {
   }
 
   @Test
+  @Tag("slow")
   void rebuildsFollowerFromSnapshotAfterLogPurge() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, QUICK)) {
       publishMany(cluster.node("n1"), "early", 50);

@@ -40,6 +40,7 @@ import org.raftbroker.storage.MessageRange;
 /** Tests reads and subscriptions on a node without replicas (n3), served by n1 and n2. */
 @Timeout(120)
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("slow")
 final class FollowingTest {
   private static final Subject ORDERS = new Subject("orders");
   private static final int SHARDS = 3;
@@ -143,7 +144,6 @@ final class FollowingTest {
   }
 
   @Test
-  @Tag("slow")
   void streamsThousandsOfSubjectsFromRemoteReplica() {
     List<Subject> subjects =
         IntStream.range(0, 3_000).mapToObj(i -> new Subject("subject." + i)).toList();

@@ -10,7 +10,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * Runs seeded simulations. Replay a failed seed with {@code ./test --simulate [--control] SEED}.
  */
 final class SimulationTest {
-  private static final int SEEDS = Integer.getInteger("simulation.seeds", 20);
+  private static final int SEEDS = Integer.getInteger("tests.seeds", 20);
   private static final int REPEATED_SEEDS = Math.max(2, SEEDS / 25);
 
   @ParameterizedTest

@@ -34,6 +34,7 @@ import org.apache.ratis.server.raftlog.RaftLogIOException;
 import org.apache.ratis.util.AwaitForSignal;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
@@ -44,6 +45,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  * exists, and its failure message names the workaround to remove. See {@code docs/design/ratis.md}.
  */
 @Execution(ExecutionMode.CONCURRENT) // Ratis idles for a second whenever it closes a log
+@Tag("slow")
 class RatisDefectsTest {
   private static final String OPEN_SEGMENT = "current/log_inprogress_0";
 
