@@ -34,6 +34,7 @@ func (d *disk) mount(directory string) (*mount, error) {
 			Name:                     "forgetful-disk",
 			MaxWrite:                 1 << 20,
 			DirectMountStrict:        true,
+			AllowOther:               true, // a node may run with its own group ID
 			DisableXAttrs:            true,
 			ExplicitDataCacheControl: true,
 		},

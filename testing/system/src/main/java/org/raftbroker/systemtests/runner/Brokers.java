@@ -1,6 +1,5 @@
 package org.raftbroker.systemtests.runner;
 
-import io.grpc.StatusRuntimeException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -10,7 +9,6 @@ import java.util.function.Function;
 import java.util.function.IntFunction;
 import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
-import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.admin.ChangeClusterRequest;
 import org.raftbroker.proto.admin.Replica;
@@ -20,6 +18,7 @@ import org.raftbroker.systemtests.PoweredCluster;
 import org.raftbroker.systemtests.cluster.BrokerProcess;
 import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.DirectoryTree;
+import org.raftbroker.systemtests.cluster.Firewall;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodePlace;
 import org.raftbroker.systemtests.cluster.ServerProgram;
@@ -47,7 +46,7 @@ final class Brokers {
     Function<UnaryOperator<NodePlace>, LocalCluster> starter =
         onDisk ->
             LocalCluster.startBuild(
-                launcher, spec, testbed.directory, testbed.logs(), onDisk, yaml);
+                launcher, spec, testbed.directory, testbed.logs(), partitionable(onDisk), yaml);
     if (testbed.plan.cutsPower()) {
       power = testbed.own(new PoweredCluster(testbed.directory, testbed.logs(), random, starter));
       cluster = power.nodes();
@@ -60,6 +59,12 @@ final class Brokers {
   private static Path previousRelease() {
     String script = ServerProgram.repository().resolve("testing/previous-release").toString();
     return Path.of(Command.run(List.of(script)).strip(), "bin", "broker-server");
+  }
+
+  private UnaryOperator<NodePlace> partitionable(UnaryOperator<NodePlace> onDisk) {
+    return testbed.plan.faults.contains(Fault.PARTITION)
+        ? place -> Firewall.withOwnGroup(onDisk.apply(place))
+        : onDisk;
   }
 
   private NodePlace onOrdinaryDisk(NodePlace place) {
@@ -99,7 +104,8 @@ final class Brokers {
   /** Adds a node that runs the current build, and waits until it is ready. */
   void add() {
     cluster.add(
-        power == null ? this::onOrdinaryDisk : power::onNewDisk, settings.of(cluster.size() + 1));
+        partitionable(power == null ? this::onOrdinaryDisk : power::onNewDisk),
+        settings.of(cluster.size() + 1));
   }
 
   /** Adds settings for the next start of every node. */
@@ -145,13 +151,11 @@ final class Brokers {
   /** Starts a split. The request is idempotent, and fails while shard 0 has no leader. */
   void requestSplit(int shards) {
     ChangeClusterRequest split = ChangeClusterRequest.newBuilder().setSplit(shards).build();
-    Awaitility.await("the cluster accepts the split")
-        .atMost(Wait.WAIT_LIMIT)
-        .ignoreExceptionsInstanceOf(StatusRuntimeException.class)
-        .until(
-            () ->
-                cluster.client(1).admin(CALL_DEADLINE).changeCluster(split).getTargetShards()
-                    == shards);
+    Wait.untilNodeReports(
+        "the cluster accepts the split",
+        () ->
+            cluster.client(1).admin(CALL_DEADLINE).changeCluster(split).getTargetShards()
+                == shards);
   }
 
   /** Waits until all shards exist, and every replica has deleted the subjects of other shards. */

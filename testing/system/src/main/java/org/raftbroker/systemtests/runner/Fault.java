@@ -5,6 +5,7 @@ enum Fault implements Step {
   KILL,
   KILL_LEADER,
   PAUSE,
+  PARTITION,
   LOSE_QUORUM,
   POWER,
   POWER_DURING_SPLIT,
@@ -20,6 +21,7 @@ enum Fault implements Step {
       case KILL -> BrokerFaults::kill;
       case KILL_LEADER -> BrokerFaults::killLeader;
       case PAUSE -> BrokerFaults::pause;
+      case PARTITION -> new NetworkPartition();
       case LOSE_QUORUM -> BrokerFaults::loseQuorum;
       case POWER -> new PowerFailure();
       case POWER_DURING_SPLIT -> new PowerFailureDuringSplit();
@@ -34,7 +36,7 @@ enum Fault implements Step {
   @Override
   public Lane lane() {
     return switch (this) {
-      case KILL, KILL_LEADER, PAUSE, POWER, POWER_DURING_SPLIT -> Lane.BROKERS;
+      case KILL, KILL_LEADER, PAUSE, PARTITION, POWER, POWER_DURING_SPLIT -> Lane.BROKERS;
       case KILL_WORKER, FAIL_HANDLERS, KILL_CASSANDRA, POSTGRES_FAILOVER -> Lane.BACKGROUND;
       case LOSE_QUORUM, CASSANDRA_OUTAGE -> Lane.EXCLUSIVE;
     };

@@ -52,7 +52,7 @@ enum Preset {
       """
       --storage=databases --cassandra-nodes=3 --security=envoy --shards=2
       --workloads=publish,subscribe,wildcards,queue,retention,original
-      --faults=kill,kill-leader,pause,lose-quorum,kill-worker,kill-cassandra,cassandra-outage,postgres-failover
+      --faults=kill,kill-leader,pause,partition,lose-quorum,kill-worker,kill-cassandra,cassandra-outage,postgres-failover
       --operations=split,grow,drain,replace-disk
       --rate=5 --job-rate=20 --workers=1 --forget-after=120 --seconds=600
       """,

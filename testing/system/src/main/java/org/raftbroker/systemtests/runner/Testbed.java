@@ -21,6 +21,7 @@ import org.raftbroker.systemtests.LoopDisk;
 import org.raftbroker.systemtests.cluster.BrokerProcess;
 import org.raftbroker.systemtests.cluster.ClientAccess;
 import org.raftbroker.systemtests.cluster.EnvoyProcess;
+import org.raftbroker.systemtests.cluster.Firewall;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 import org.raftbroker.systemtests.disk.ForgetfulDisk;
@@ -64,6 +65,9 @@ final class Testbed implements AutoCloseable {
     }
     if (plan.security == Plan.Security.ENVOY && EnvoyProcess.program().isEmpty()) {
       return Optional.of("Envoy");
+    }
+    if (plan.faults.contains(Fault.PARTITION) && !Firewall.isAvailable()) {
+      return Optional.of("root, nftables and Linux 5.12 or later");
     }
     return plan.cutsPower() ? ForgetfulDisk.prepare() : Optional.empty();
   }

@@ -1,8 +1,10 @@
 package org.raftbroker.systemtests.runner;
 
+import io.grpc.StatusRuntimeException;
 import java.time.Duration;
 import java.util.concurrent.Callable;
 import org.awaitility.Awaitility;
+import org.awaitility.core.ConditionFactory;
 
 /** Bounded waits. A condition that is not met in time throws, which fails the run. */
 final class Wait {
@@ -18,12 +20,22 @@ final class Wait {
   }
 
   static void until(String what, Duration bound, Callable<Boolean> condition) {
+    await(what, bound).until(condition);
+  }
+
+  /** Waits for a condition that calls a node. A failed call means that it is not met yet. */
+  static void untilNodeReports(String what, Callable<Boolean> condition) {
+    await(what, WAIT_LIMIT)
+        .ignoreExceptionsInstanceOf(StatusRuntimeException.class)
+        .until(condition);
+  }
+
+  private static ConditionFactory await(String what, Duration bound) {
     // Stop Awaitility from replacing the JVM's uncaught exception handler from several threads.
-    Awaitility.await(what)
+    return Awaitility.await(what)
         .dontCatchUncaughtExceptions()
         .atMost(bound)
         .pollDelay(Duration.ZERO)
-        .pollInterval(POLL)
-        .until(condition);
+        .pollInterval(POLL);
   }
 }
