@@ -128,18 +128,28 @@ final class Brokers {
 
   /** Upgrades all nodes to the current build with a rolling restart. */
   void upgrade() {
+    restartAll(ServerProgram.launcher(), settings::of);
+    runsPreviousRelease = false;
+  }
+
+  /** Returns all nodes to the previous release with a rolling restart. */
+  void rollBack() {
+    restartAll(previousRelease(), settings::ofPreviousRelease);
+    runsPreviousRelease = true;
+  }
+
+  private void restartAll(Path launcher, IntFunction<String> yaml) {
     for (int n : all()) {
       BrokerProcess node = cluster.node(n);
       node.terminate();
       int exitCode = node.awaitEnd(Wait.WAIT_LIMIT);
       testbed.report.require(
           exitCode == 0, node.id() + " exited with code " + exitCode + " after SIGTERM");
-      node.install(ServerProgram.launcher());
-      cluster.configure(n, settings.of(n));
+      node.install(launcher);
+      cluster.configure(n, yaml.apply(n));
       testbed.restart(n);
       cluster.awaitAllReplicas();
     }
-    runsPreviousRelease = false;
   }
 
   /** Applies new storage settings with a rolling restart on the current build. */

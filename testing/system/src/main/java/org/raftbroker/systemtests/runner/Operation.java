@@ -12,6 +12,8 @@ enum Operation implements Step {
   SPLIT,
   /** A rolling upgrade. The cluster initially runs the previous release. */
   UPGRADE,
+  /** An upgrade that is rolled back instead of finalized. Precedes {@link #UPGRADE}. */
+  ROLLBACK,
   BACKUP;
 
   /** The maximum cluster size, kept small because all nodes share one machine's CPUs. */
@@ -27,6 +29,7 @@ enum Operation implements Step {
       case REPLACE_DISK -> Operation::replaceDisk;
       case SPLIT -> (testbed, random) -> split(testbed);
       case UPGRADE -> (testbed, random) -> upgrade(testbed);
+      case ROLLBACK -> (testbed, random) -> rollBack(testbed);
       case BACKUP -> (testbed, random) -> backUp(testbed);
     };
   }
@@ -92,6 +95,19 @@ enum Operation implements Step {
     testbed.report.print(finalized);
     testbed.report.require(
         finalized.contains("feature level " + level), "the feature level should be " + level);
+    return true;
+  }
+
+  private static boolean rollBack(Testbed testbed) {
+    if (!testbed.brokers().runsPreviousRelease()) {
+      return false;
+    }
+    testbed.report.print("upgrading without finalization");
+    testbed.brokers().upgrade();
+    // Every workload must leave data of this build for the previous release to read.
+    testbed.report.print("rolling back; progress " + Run.awaitProgress(testbed));
+    testbed.brokers().rollBack();
+    testbed.report.print("rolled back; progress " + Run.awaitProgress(testbed));
     return true;
   }
 

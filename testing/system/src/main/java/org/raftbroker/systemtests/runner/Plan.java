@@ -270,6 +270,9 @@ final class Plan {
     rules.put(
         "the fault kill-worker needs the workload queue, exactly-once or retention",
         queues || bills || retains || !faults.contains(Fault.KILL_WORKER));
+    rules.put(
+        "the operation rollback needs the operation upgrade",
+        operations.contains(Operation.UPGRADE) || !operations.contains(Operation.ROLLBACK));
     rules.put("exactly-once includes queue; choose one of them", !(queues && bills));
     rules.put(
         "database faults need --storage databases",

@@ -66,7 +66,7 @@ final class Run {
   }
 
   /** Waits until every workload has advanced, and returns each workload's progress. */
-  private static Map<String, Long> awaitProgress(Testbed testbed) {
+  static Map<String, Long> awaitProgress(Testbed testbed) {
     Map<String, Long> progress = new TreeMap<>();
     for (Workload workload : testbed.workloads()) {
       long before = workload.progress();

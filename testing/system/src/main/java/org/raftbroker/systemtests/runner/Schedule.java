@@ -67,6 +67,8 @@ final class Schedule {
     Collections.shuffle(steps, random);
     // Upgrade first, so that the other steps test this build instead of the previous release.
     steps.sort(Comparator.comparing(step -> step != Operation.UPGRADE));
+    // A rollback is possible only before that upgrade is finalized.
+    steps.sort(Comparator.comparing(step -> step != Operation.ROLLBACK));
     for (Step step : steps) {
       TimeUnit.SECONDS.sleep(plan.intervalSeconds); // the load runs undisturbed between two steps
       if (lane != Step.Lane.BACKGROUND) {
