@@ -170,7 +170,8 @@ public final class EnvoyProcess implements AutoCloseable {
     }
   }
 
-  private boolean takesClients() {
+  /** Returns whether Envoy is listening, and all nodes pass its health checks. */
+  public boolean takesClients() {
     if (!process.isAlive()) {
       throw new IllegalStateException("Envoy exited with code " + process.exitValue());
     }

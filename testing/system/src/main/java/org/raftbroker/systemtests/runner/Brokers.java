@@ -113,6 +113,11 @@ final class Brokers {
     all().forEach(n -> cluster.configure(n, NodeSettings.merge(List.of(settings.of(n), yaml))));
   }
 
+  /** Returns whether messages are evicted during a run. The default local retention is hours. */
+  boolean evictsMessages() {
+    return settings.of(1).contains("localRetention:");
+  }
+
   void killAndErase(int n) {
     cluster.node(n).kill();
     if (power == null) {

@@ -130,11 +130,13 @@ final class DisasterRecovery {
     awaitEvicted();
   }
 
-  /** Waits until the events are evicted to Cassandra. Needs a short archive.localRetention. */
+  /** Waits until the events are archived and, with a short local retention, evicted. */
   private void awaitEvicted() {
     if (hasDatabases) {
       testbed.brokers().awaitArchived();
-      testbed.awaitEvicted("recovered.events.");
+      if (testbed.brokers().evictsMessages()) {
+        testbed.awaitEvicted("recovered.events.");
+      }
     }
   }
 
@@ -192,16 +194,23 @@ final class DisasterRecovery {
     }
   }
 
-  /** Destroys all disks and recovers, then repeats this with the same recovery source. */
+  /**
+   * Destroys all disks and recovers, twice. Embedded storage restores the same backup both times.
+   * The database tier recovers from the databases alone, except that the first recovery uses a
+   * backup if the plan has that operation.
+   */
   private void loseDisks() throws IOException, InterruptedException {
-    if (hasDatabases) {
-      testbed.databases().awaitMetadataSnapshots();
-    } else {
+    boolean hasBackup = !hasDatabases || testbed.plan.operations.contains(Operation.BACKUP);
+    if (hasBackup) {
       testbed.brokerctl().run("backup", "create", backups);
     }
     for (int i = 1; i <= 2; i++) {
+      boolean fromDatabases = hasDatabases && (i == 2 || !hasBackup);
+      if (fromDatabases) {
+        testbed.databases().awaitMetadataSnapshots();
+      }
       publishEvents("before loss " + i);
-      restore(hasDatabases ? "{fromDatabases: true}" : "{from: '%s'}".formatted(backups));
+      restore(fromDatabases ? "{fromDatabases: true}" : "{from: '%s'}".formatted(backups));
     }
   }
 
@@ -239,6 +248,9 @@ final class DisasterRecovery {
     cluster.restoreAllNodes();
     cluster.awaitSpreadOver(cluster.size());
     testbed.nodeClients().forEach(NodeClient::reconnectNow);
+    testbed.awaitSidecars();
+    report.print("the recovered cluster is ready");
+    testbed.workloads(OriginalClientWorkload.class).forEach(client -> client.fetchAll(report));
   }
 
   private String brokerServer(int n, String... options) {

@@ -75,7 +75,7 @@ final class OriginalClientWorkload implements Workload {
               .build();
       int id = stub(turn, DEADLINE).publish(message).getId();
       history.acknowledged(id, body);
-      history.fetched(id, fetch(turn + 1, id, DEADLINE));
+      history.fetched(id, fetch(stub(turn + 1, DEADLINE), id));
       if (sent % RESERVE_EVERY == 0) {
         history.reserved(
             stub(turn, DEADLINE)
@@ -114,9 +114,8 @@ final class OriginalClientWorkload implements Workload {
             });
   }
 
-  private String fetch(int node, int id, Duration deadline) {
-    return stub(node, deadline)
-        .fetch(FetchRequest.newBuilder().setSubject(SUBJECT).setId(id).build())
+  private static String fetch(BrokerGrpc.BrokerBlockingStub node, int id) {
+    return node.fetch(FetchRequest.newBuilder().setSubject(SUBJECT).setId(id).build())
         .getBody()
         .toStringUtf8();
   }
@@ -150,9 +149,15 @@ final class OriginalClientWorkload implements Workload {
   @Override
   public void verify(Report report)
       throws InterruptedException, ExecutionException, TimeoutException {
-    List<Integer> ids = calls.get(Wait.WAIT_LIMIT.toSeconds(), TimeUnit.SECONDS).ids();
+    calls.get(Wait.WAIT_LIMIT.toSeconds(), TimeUnit.SECONDS);
+    fetchAll(report);
+  }
+
+  /** Fetches every acknowledged message, and checks the history. The client must have stopped. */
+  void fetchAll(Report report) {
+    List<Integer> ids = history.ids();
     for (int id : ids) {
-      history.fetched(id, fetch(id, id, Wait.WAIT_LIMIT));
+      history.fetched(id, fetch(stub(id, Wait.WAIT_LIMIT).withWaitForReady(), id));
     }
     history.violations().forEach(violation -> report.fail("original client: " + violation));
     report.print(

@@ -6,6 +6,24 @@ import java.util.stream.Stream;
 
 /** A named combination of options and node settings. Options on the command line override it. */
 enum Preset {
+  /** The CI scenario for embedded storage. The nodes must keep their default settings. */
+  EMBEDDED(
+      """
+      --security=tls --shards=1 --workloads=publish,subscribe,wildcards,queue,original
+      --faults=kill,kill-leader,partition,partition,power-during-split --operations=rollback,upgrade
+      --rate=2 --job-rate=5 --workers=1 --interval=1 --rounds=1
+      """,
+      ""),
+
+  /** The CI scenario for the database tier. The nodes must keep their default settings. */
+  DATABASES(
+      """
+      --storage=databases --security=envoy --shards=2 --workloads=publish,subscribe,original
+      --faults=kill-leader,kill-cassandra,cassandra-outage,postgres-failover --operations=backup
+      --disaster=disks-lost --rate=2 --interval=1 --rounds=1
+      """,
+      ""),
+
   /** Kills random nodes under a high load, and limits how long publishing may stall. */
   CHAOS("--faults=kill --rate=150 --max-stall=3 --seconds=60", ""),
 

@@ -66,7 +66,7 @@ public final class Runner implements Callable<Integer> {
     }
     Optional<String> missing = Testbed.missingPrerequisite(plan);
     if (missing.isPresent()) {
-      System.err.println("skipped: needs " + missing.get());
+      System.err.println("cannot run: needs " + missing.get());
       return 3;
     }
     Path directory = Testbed.createDirectory();

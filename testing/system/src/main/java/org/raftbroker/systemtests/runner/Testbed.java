@@ -41,6 +41,7 @@ final class Testbed implements AutoCloseable {
   private final Deque<AutoCloseable> resources = new ConcurrentLinkedDeque<>();
   private final List<Workload> workloads = new ArrayList<>();
   private final List<NodeClient> nodeClients = new ArrayList<>();
+  private final List<EnvoyProcess> sidecars = new ArrayList<>();
   private final Optional<LeakCheck> leaks;
   private @Nullable Databases databases;
   private @Nullable Brokers brokers;
@@ -141,9 +142,15 @@ final class Testbed implements AutoCloseable {
                   changes,
                   directory.resolve(name),
                   logs().resolve(name + ".log")));
+      sidecars.add(envoy);
       addresses.add("127.0.0.1:" + envoy.port());
     }
     return addresses;
+  }
+
+  /** Waits until the sidecars, if any, have noticed that all nodes are ready. */
+  void awaitSidecars() {
+    sidecars.forEach(envoy -> Wait.until("Envoy reaches all nodes", envoy::takesClients));
   }
 
   /** Starts the databases, and connects the cluster to them with a rolling restart. */
