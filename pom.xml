@@ -594,7 +594,6 @@
       <!-- The static checks of testing/lint. They take several times as long as the build. -->
       <id>lint</id>
       <properties>
-        <skipTests>true</skipTests>
         <assembly.skipAssembly>true</assembly.skipAssembly>
         <exec.skip>true</exec.skip>
       </properties>

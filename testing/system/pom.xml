@@ -17,6 +17,9 @@
     <!-- Dependency analysis reports Guava, which generated stubs expose, as used, and dependencies that only set the
          reactor order as unused. -->
     <mdep.analyze.skip>true</mdep.analyze.skip>
+    <!-- Failsafe itself ignores skipTests. -->
+    <skipTests>false</skipTests>
+    <skipITs>${skipTests}</skipITs>
   </properties>
 
   <dependencies>
