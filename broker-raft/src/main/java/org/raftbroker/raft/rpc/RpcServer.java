@@ -14,6 +14,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.time.Scheduler;
@@ -101,14 +102,21 @@ public final class RpcServer implements AutoCloseable {
   private void acceptAll(AuthenticatedServerSocket socket) {
     while (!socket.isClosed()) {
       try {
-        Connection connection = new Connection(socket.accept());
-        connections.add(connection);
-        threads.execute(connection);
+        serve(new Connection(socket.accept()));
       } catch (IOException e) {
         if (!socket.isClosed()) {
           log.atWarn().setCause(e).log("incoming peer connection failed");
         }
       }
+    }
+  }
+
+  private void serve(Connection connection) throws IOException {
+    connections.add(connection);
+    try {
+      threads.execute(connection);
+    } catch (RejectedExecutionException closed) {
+      connection.peer.close();
     }
   }
 
@@ -217,9 +225,10 @@ public final class RpcServer implements AutoCloseable {
     if (opened != null) {
       opened.close();
     }
+    // Shut down first, so that a connection that this loop misses is rejected.
+    threads.shutdown();
     for (Connection connection : connections) {
       connection.peer.close();
     }
-    threads.shutdown();
   }
 }

@@ -92,6 +92,23 @@ class RpcServerTest {
     }
   }
 
+  /** Regression test: a connection that was accepted during the shutdown stayed open. */
+  @Test
+  void closeAlsoClosesAConnectionThatIsBeingAccepted() throws IOException {
+    for (int round = 0; round < 300; round++) {
+      var local = new InetSocketAddress(InetAddress.getLoopbackAddress(), PortBlock.onePort());
+      try (Socket client = new AuthenticatedSocket(N1)) {
+        try (RpcServer closing = new RpcServer(local, N1, MAX_BYTES, this::response)) {
+          closing.start();
+          client.connect(local);
+        }
+
+        client.setSoTimeout(10_000);
+        assertThat(client.getInputStream().read()).isEqualTo(-1);
+      }
+    }
+  }
+
   @Test
   void keepalivesPreventTimeoutOfSlowCall() throws IOException {
     AtomicInteger signs = new AtomicInteger();
