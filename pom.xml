@@ -42,9 +42,6 @@
     <revision>1.3.0-SNAPSHOT</revision>
     <!-- Which tests run, as a JUnit tag expression. CONTRIBUTING.md explains the tags. -->
     <tests.tags>!fuzz</tests.tags>
-    <!-- The number of test classes that run in parallel, each in its own JVM. Most wait for timers and servers rather
-         than for CPU. -->
-    <tests.at.once>4</tests.at.once>
     <!-- Tests and short-lived nodes exit before the optimizing JIT compiler pays off. -->
     <tests.java.options>-XX:TieredStopAtLevel=1</tests.java.options>
     <!-- A JVM prints these variables at startup, and they may select a second garbage collector. -->
@@ -523,7 +520,8 @@
         <version>3.6.1</version>
         <configuration>
           <argLine>@{argLine} -Xmx1g -XX:+UseSerialGC ${tests.java.options} -XX:+EnableDynamicAgentLoading -Djava.util.logging.config.file=/dev/null</argLine>
-          <forkCount>${tests.at.once}</forkCount>
+          <!-- Many tests wait for timers and servers, but each additional JVM has to warm up. -->
+          <forkCount>2</forkCount>
           <groups>${tests.tags}</groups>
           <reportsDirectory>${maven.multiModuleProjectDirectory}/.test/reports</reportsDirectory>
           <trimStackTrace>false</trimStackTrace>
