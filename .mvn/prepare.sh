@@ -6,16 +6,16 @@ require_toolchain() {
   local versions problem=
   if ! command -v mvn >/dev/null; then
     problem="there is no mvn in PATH"
-  elif ! versions=$(mvn --batch-mode --version 2>&1); then
+  elif ! versions=$(cd / && mvn --batch-mode --version 2>&1); then # Java 8 would reject .mvn/jvm.config
     problem="mvn does not start: $versions"
   elif [[ $versions =~ Apache\ Maven\ (3\.([0-7]\.[0-9]+|8\.[0-6]))[^0-9] ]]; then
     problem="Maven is version ${BASH_REMATCH[1]}"
-  elif [[ $versions =~ Java\ version:\ ([0-9]+) && ${BASH_REMATCH[1]} -lt 17 ]]; then
+  elif [[ $versions =~ Java\ version:\ (([0-9]+)[0-9.]*) && ${BASH_REMATCH[2]} -lt 17 ]]; then
     problem="Maven uses Java ${BASH_REMATCH[1]}; JAVA_HOME selects another JDK"
   elif [[ $versions =~ runtime:\ ([^[:cntrl:]]+) && ! -x ${BASH_REMATCH[1]}/bin/javac ]]; then
     problem="${BASH_REMATCH[1]} is a Java runtime without a compiler"
-  elif ! "${JAVA_HOME:+$JAVA_HOME/bin/}java" --version >/dev/null 2>&1; then
-    problem="Maven has its own JDK, but the nodes need one in PATH or JAVA_HOME" # as with Homebrew
+  elif ! [[ $("${JAVA_HOME:+$JAVA_HOME/bin/}java" -version 2>&1) =~ version\ .([0-9]+) && ${BASH_REMATCH[1]} -ge 17 ]]; then
+    problem="Maven has its own JDK, but the nodes need Java 17 or later in PATH or JAVA_HOME" # as with Homebrew
   fi
   [ -n "$problem" ] || return 0
   cat >&2 <<TEXT

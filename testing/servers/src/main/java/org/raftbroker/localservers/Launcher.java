@@ -1,6 +1,7 @@
 package org.raftbroker.localservers;
 
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
 import org.raftbroker.localservers.LocalPostgres.Account;
@@ -40,12 +41,13 @@ public final class Launcher {
     System.out.println(running.map(server -> "stopped pid=" + server.pid()).orElse("not running"));
   }
 
-  @Command(name = "start-cassandra", description = "Starts Cassandra and prints its process ID.")
+  @Command(name = "start-cassandra", description = "Starts Cassandra and writes its PID file.")
   void startCassandra(
-      @Parameters Path directory, @Parameters int cqlPort, @Parameters int storagePort) {
+      @Parameters Path directory, @Parameters int cqlPort, @Parameters int storagePort)
+      throws IOException {
     LocalCassandra server =
         LocalCassandra.start(new CassandraSettings(directory, cqlPort, storagePort, false));
+    Files.writeString(directory.resolve("quickstart.pid"), server.pid() + "\n");
     server.detach();
-    System.out.println("ready pid=" + server.pid());
   }
 }

@@ -124,6 +124,23 @@ class QuickstartTest {
     }
   }
 
+  /**
+   * Regression test: the second start stopped the databases, and SIGTERM left Cassandra running.
+   */
+  @Test
+  void databaseStartupRejectsASecondStartAndCanBeTerminated() throws Exception {
+    try (Shell first = Shell.start("./quickstart --storage shared")) {
+      await().atMost(Duration.ofMinutes(2)).until(() -> !processesIn("cassandra").isEmpty());
+
+      assertThat(Shell.run("bash -c '! ./quickstart --storage shared'"))
+          .contains("another ./quickstart");
+
+      first.terminate();
+      await().atMost(Duration.ofMinutes(4)).until(() -> !first.isRunning());
+    }
+    assertThat(processesIn("")).isEmpty();
+  }
+
   private static void runUntilCtrlC() throws Exception {
     // Restore SIGINT handling, which shells disable for background jobs. This needs GNU env.
     String listening = "env --default-signal=INT ";
