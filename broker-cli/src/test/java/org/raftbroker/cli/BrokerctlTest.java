@@ -168,7 +168,7 @@ class BrokerctlTest {
   void publishGivesUpAfterTheTimeout() {
     broker.rejectNext(Integer.MAX_VALUE);
 
-    Ctl run = ctl("publish", "orders", "hello", "--timeout", "300ms");
+    Ctl run = ctl("publish", "orders", "hello", "--timeout", "2s");
 
     assertThat(run.exitCode()).isEqualTo(ExitCode.UNAVAILABLE);
     assertThat(run.err()).startsWith("error: UNAVAILABLE NO_QUORUM shard 0 has no majority");

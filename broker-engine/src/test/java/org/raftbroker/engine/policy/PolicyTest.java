@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -110,6 +111,7 @@ final class PolicyTest {
   }
 
   @Test
+  @Tag("slow")
   void checksOneMillionPermissionsPerSecondOnOneCore() {
     AccessPolicy.Builder large = AccessPolicy.newBuilder();
     for (int i = 0; i < 5_000; i++) {

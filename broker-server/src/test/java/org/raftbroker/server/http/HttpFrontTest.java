@@ -289,11 +289,10 @@ class HttpFrontTest {
 
     assertThatThrownBy(second::start)
         .isInstanceOf(IOException.class)
-        .hasMessage(
-            "cannot listen on "
-                + address
-                + " for HTTP (Address already in use); stop the process that uses the"
-                + " address, or change this member's http address or listen.http");
+        // The operating system translates the reason.
+        .hasMessageStartingWith("cannot listen on " + address + " for HTTP (")
+        .hasMessageEndingWith(
+            "); stop the process that uses the address, or change this member's http address or listen.http");
     second.close();
   }
 

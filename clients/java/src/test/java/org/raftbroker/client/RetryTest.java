@@ -226,7 +226,7 @@ class RetryTest {
     try (FailingNode node = FailingNode.failing(Integer.MAX_VALUE, NO_QUORUM);
         BrokerClient client =
             BrokerClient.builder(node.address())
-                .timeout(Duration.ofMillis(300))
+                .timeout(Duration.ofSeconds(2)) // includes connecting from a cold JVM
                 .retryFor(TIMEOUT)
                 .build()) {
       assertThat(failure(client.fetch("orders", 1)).reason()).isEqualTo("NO_QUORUM");
