@@ -42,6 +42,8 @@
     <revision>1.3.0-SNAPSHOT</revision>
     <!-- Which tests run, as a JUnit tag expression. CONTRIBUTING.md explains the tags. -->
     <tests.tags>!fuzz</tests.tags>
+    <!-- Test JVMs per module. Slow tests mostly wait; for the others, ./test saves the second JVM's warm-up. -->
+    <tests.forks>2</tests.forks>
     <!-- Tests and short-lived nodes exit before the optimizing JIT compiler pays off. -->
     <tests.java.options>-XX:TieredStopAtLevel=1</tests.java.options>
     <!-- A JVM prints these variables at startup, and they may select a second garbage collector. -->
@@ -520,8 +522,7 @@
         <version>3.6.1</version>
         <configuration>
           <argLine>@{argLine} -Xmx1g -XX:+UseSerialGC ${tests.java.options} -XX:+EnableDynamicAgentLoading -Djava.util.logging.config.file=/dev/null</argLine>
-          <!-- Many tests wait for timers and servers, but each additional JVM has to warm up. -->
-          <forkCount>2</forkCount>
+          <forkCount>${tests.forks}</forkCount>
           <groups>${tests.tags}</groups>
           <reportsDirectory>${maven.multiModuleProjectDirectory}/.test/reports</reportsDirectory>
           <trimStackTrace>false</trimStackTrace>
