@@ -45,6 +45,7 @@ import org.raftbroker.raft.CommitObserver;
 import org.raftbroker.raft.GroupCommitConfig;
 import org.raftbroker.raft.Peers;
 import org.raftbroker.raft.RaftState;
+import org.raftbroker.raft.ReplicaDirectory;
 import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.ReplicatedLog;
 import org.raftbroker.raft.ReplicatedShard;
@@ -124,6 +125,9 @@ public final class TestShard
   /** Whether the shard lists no subjects until its next read barrier. */
   public volatile boolean isStale;
 
+  /** The errors for the feature levels that the cluster has not reached. */
+  public final Map<Integer, BrokerException> levelRejections = new ConcurrentHashMap<>();
+
   /** Subjects whose reads never complete, as with an unresponsive archive. */
   public final Set<Subject> hangingSubjects = ConcurrentHashMap.newKeySet();
 
@@ -176,7 +180,17 @@ public final class TestShard
             this::millis,
             cluster.timeoutMillis,
             null,
-            any -> cluster.replicas);
+            new ReplicaDirectory() {
+              @Override
+              public List<String> replicas(int any) {
+                return cluster.replicas;
+              }
+
+              @Override
+              public @Nullable BrokerException rejection(int level) {
+                return levelRejections.get(level);
+              }
+            });
     ShardReader reader =
         proxy(
             ShardReader.class,

@@ -199,6 +199,14 @@ public final class ReplicatedShard implements Shard {
     return tenants.get();
   }
 
+  @Override
+  public void requireLevel(int level) {
+    BrokerException tooNew = shared.directory.rejection(level);
+    if (tooNew != null) {
+      throw tooNew;
+    }
+  }
+
   /** Returns whether commands of a feature level may be written. */
   public boolean hasLevel(int level) {
     return shared.directory.rejection(level) == null;

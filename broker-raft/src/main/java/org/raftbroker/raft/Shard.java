@@ -30,6 +30,14 @@ public interface Shard extends ShardQueries {
   /** Returns the shard's number, from 0 to the number of shards - 1. */
   int number();
 
+  /**
+   * Verifies that the cluster has reached a feature level, so that every leader supports it.
+   *
+   * @throws BrokerException with {@link Reason#LEVEL_TOO_LOW} before the upgrade is finalized, or
+   *     with a retryable reason while the level is unknown or being raised
+   */
+  void requireLevel(int level);
+
   /** Returns the tenants that share the shard's resources. */
   default Tenants tenants() {
     return Tenants.NONE;

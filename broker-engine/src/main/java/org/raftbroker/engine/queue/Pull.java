@@ -9,6 +9,7 @@ import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Group;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.proto.ConsumeResponse;
 import org.raftbroker.proto.GroupStatus;
 import org.raftbroker.proto.Lease;
@@ -59,6 +60,7 @@ public final class Pull {
    * @param worker a validated worker, whose concurrency is the maximum number of messages
    * @param leaseMillis the visibility timeout, or 0 for the group's lease duration
    * @param retainedBytes is told the size of the collected messages
+   * @throws BrokerException if a leader may run version 1.1, which ignores the visibility timeout
    */
   public Pull(
       LeaderRouter leaders,
@@ -67,6 +69,7 @@ public final class Pull {
       Group group,
       long leaseMillis,
       IntConsumer retainedBytes) {
+    leaders.shards().get(GroupService.SHARD).requireLevel(FeatureLevel.ISOLATION);
     this.loop = loop;
     this.retainedBytes = retainedBytes;
     this.relay = new Relay(leaders, loop, worker, group.id(), true, new Collector());
