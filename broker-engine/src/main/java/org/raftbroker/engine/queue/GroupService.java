@@ -423,7 +423,8 @@ public record GroupService(
         .setDelayed(sum.getDelayed() + delayed)
         .setBlocked(sum.getBlocked() + blocked)
         .setReady(sum.getReady() + rest - blocked)
-        .setEstimated(sum.getEstimated() || counts.getEstimated());
+        // A 1.1 leader reports no counts, so its delayed and blocked messages appear to be ready.
+        .setEstimated(sum.getEstimated() || counts.getEstimated() || !part.hasCounts());
   }
 
   private static long within(long count, long max) {

@@ -7,14 +7,22 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.engine.TestShard;
 import org.raftbroker.engine.queue.dispatch.Dispatchers;
+import org.raftbroker.engine.queue.dispatch.Link;
+import org.raftbroker.engine.queue.dispatch.RemoteDispatchers;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Progress;
 import org.raftbroker.message.Layout;
 import org.raftbroker.proto.log.LogGroupSettings;
+import org.raftbroker.proto.peer.Attach;
+import org.raftbroker.proto.peer.DispatchResponse;
+import org.raftbroker.proto.peer.GroupRequest;
+import org.raftbroker.proto.peer.GroupResponse;
 import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
 
@@ -44,6 +52,35 @@ final class GroupServiceTest {
           .untilAsserted(() -> assertThat(copy.shard.reader().groups("", 9)).isEqualTo(wanted));
       assertThat(original.shard.reader().groups("", 9)).isEqualTo(wanted);
       dispatchers.close();
+    }
+  }
+
+  /** Regression test: the state counts were reported as exact, although a 1.1 leader omits them. */
+  @Test
+  void countsAreEstimatedUnderAnOldLeader(@TempDir Path directory) {
+    try (TestShard node = new TestShard(directory);
+        Dispatchers own = new Dispatchers(node.shards, node, node.timer, 1 << 20)) {
+      store(node, List.of(group("jobs", 1)));
+      var current = new LeaderRouter("n1", node.shards, own, node, node.timer);
+      var old = new LeaderRouter("n2", node.shards, own, new OldLeader(), node.timer);
+
+      assertThat(new GroupService(current, node).describe("jobs", true).join().getEstimated())
+          .isFalse();
+      assertThat(new GroupService(old, node).describe("jobs", true).join().getEstimated()).isTrue();
+    }
+  }
+
+  private static final class OldLeader implements RemoteDispatchers {
+    @Override
+    public CompletableFuture<GroupResponse> askLeader(String memberId, GroupRequest request) {
+      GroupResponse.Builder response = GroupResponse.newBuilder();
+      response.addGroupsBuilder().setGroup(group("jobs", 1).toProto());
+      return CompletableFuture.completedFuture(response.build());
+    }
+
+    @Override
+    public Link attach(String memberId, Attach attach, Consumer<DispatchResponse> frames) {
+      throw new UnsupportedOperationException();
     }
   }
 
