@@ -103,7 +103,10 @@ public final class DevCommand {
           restore.section() + (settings == null ? "" : read(settings)));
       List<LocalNode> started =
           cluster.start(
-              launcher, recover ? List.of("--recover-from-archive") : List.of(), restore.time());
+              launcher,
+              recover ? List.of("--recover-from-archive") : List.of(),
+              restore.time(),
+              new StartupProgress(parent.terminal::note));
       parent.terminal.note(
           started.isEmpty()
               ? "the cluster is already running"

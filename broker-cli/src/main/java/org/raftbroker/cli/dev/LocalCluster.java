@@ -136,15 +136,17 @@ final class LocalCluster {
    *
    * @param extraTime time to add to the startup timeout
    */
-  List<LocalNode> start(Path launcher, List<String> options, Duration extraTime)
+  List<LocalNode> start(
+      Path launcher, List<String> options, Duration extraTime, StartupProgress progress)
       throws IOException, InterruptedException {
     try (FileChannel config = FileChannel.open(nodes.get(0).config(), StandardOpenOption.WRITE)) {
       var unused = config.lock(); // stops concurrent commands from starting a node twice
-      return startMissing(launcher, options, START_TIMEOUT.plus(extraTime));
+      return startMissing(launcher, options, START_TIMEOUT.plus(extraTime), progress);
     }
   }
 
-  private List<LocalNode> startMissing(Path launcher, List<String> options, Duration bound)
+  private List<LocalNode> startMissing(
+      Path launcher, List<String> options, Duration bound, StartupProgress progress)
       throws IOException, InterruptedException {
     List<LocalNode> missing = new ArrayList<>();
     for (LocalNode node : nodes) {
@@ -158,7 +160,7 @@ final class LocalCluster {
       for (LocalNode node : missing) {
         started.put(node, node.start(launcher, options));
       }
-      awaitReady(started, bound);
+      awaitReady(started, bound, progress);
       return missing;
     } catch (IOException | InterruptedException | RuntimeException e) {
       started.values().forEach(Process::destroy);
@@ -179,22 +181,26 @@ final class LocalCluster {
     }
   }
 
-  private void awaitReady(Map<LocalNode, Process> started, Duration bound)
+  private void awaitReady(Map<LocalNode, Process> started, Duration bound, StartupProgress progress)
       throws IOException, InterruptedException {
-    long deadlineNanos = System.nanoTime() + bound.toNanos();
-    for (LocalNode awaited : nodes) {
-      while (!awaited.isReady()) {
-        // Check every process, because bootstrapping needs all nodes.
-        for (Map.Entry<LocalNode, Process> each : started.entrySet()) {
-          if (!each.getValue().isAlive()) {
-            throw failure(each.getKey(), "exited during startup");
-          }
-        }
-        if (isOver(deadlineNanos)) {
-          throw failure(awaited, "is not ready after " + bound.toSeconds() + " s");
-        }
-        Thread.sleep(POLL.toMillis()); // poll interval
+    long startNanos = System.nanoTime();
+    List<LocalNode> awaited = new ArrayList<>(nodes);
+    while (true) {
+      Duration waited = Duration.ofNanos(System.nanoTime() - startNanos);
+      awaited.removeIf(node -> progress.poll(node, waited));
+      if (awaited.isEmpty()) {
+        return;
       }
+      // Check every process, because bootstrapping needs all nodes.
+      for (Map.Entry<LocalNode, Process> each : started.entrySet()) {
+        if (!each.getValue().isAlive()) {
+          throw failure(each.getKey(), "exited during startup");
+        }
+      }
+      if (waited.compareTo(bound) > 0) {
+        throw failure(awaited.get(0), "is not ready after " + bound.toSeconds() + " s");
+      }
+      Thread.sleep(POLL.toMillis()); // poll interval
     }
   }
 

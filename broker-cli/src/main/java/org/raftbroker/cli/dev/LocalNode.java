@@ -1,8 +1,13 @@
 package org.raftbroker.cli.dev;
 
 import com.google.common.util.concurrent.Uninterruptibles;
+import com.google.gson.JsonElement;
+import com.google.gson.JsonParseException;
+import com.google.gson.JsonParser;
+import java.io.BufferedReader;
 import java.io.File;
 import java.io.IOException;
+import java.io.InputStreamReader;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
@@ -265,18 +270,41 @@ record LocalNode(Path cluster, int number, int portOffset) {
     return false;
   }
 
-  /** Queries {@code /readyz}, which is also served without TLS. */
   boolean isReady() {
+    return whyNotReady().isEmpty();
+  }
+
+  /**
+   * Returns the reasons from {@code /readyz}, which is also served without TLS, or empty if the
+   * node is ready.
+   */
+  Optional<String> whyNotReady() {
     try (Socket socket = new Socket()) {
       connect(socket, port(HTTP));
       socket
           .getOutputStream()
           .write("GET /readyz HTTP/1.0\r\n\r\n".getBytes(StandardCharsets.UTF_8));
-      String ok = "HTTP/1.1 200";
-      return new String(socket.getInputStream().readNBytes(ok.length()), StandardCharsets.UTF_8)
-          .equals(ok);
-    } catch (IOException e) {
-      return false;
+      var response =
+          new BufferedReader(
+              new InputStreamReader(socket.getInputStream(), StandardCharsets.UTF_8));
+      for (String line = response.readLine(); line != null; line = response.readLine()) {
+        if (line.startsWith("HTTP/1.1 200")) {
+          return Optional.empty();
+        }
+        if (line.startsWith("{\"ready\"")) {
+          return Optional.of(
+              JsonParser.parseString(line)
+                  .getAsJsonObject()
+                  .getAsJsonArray("reasons")
+                  .asList()
+                  .stream()
+                  .map(JsonElement::getAsString)
+                  .collect(Collectors.joining("; ")));
+        }
+      }
+      return Optional.of("/readyz gives no reason");
+    } catch (IOException | JsonParseException e) {
+      return Optional.of("/readyz does not respond");
     }
   }
 

@@ -237,9 +237,7 @@ public final class ClusterRecovery {
   private void finish(RecoveryPlan plan, Layout layout, int shard, StagedReplica replica)
       throws IOException {
     if (replica.view().archive().open() && catalog == null) {
-      throw new BackupException(
-          "the recovered cluster has messages in Cassandra; set archive.enabled, and"
-              + " configure its databases");
+      throw new BackupException(BackupException.NEEDS_DATABASES);
     }
     ShardRecovery source = RecoveryPlans.sourceOf(plan, layout, shard);
     long pointMillis =

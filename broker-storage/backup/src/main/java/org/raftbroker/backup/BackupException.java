@@ -7,6 +7,10 @@ import java.io.IOException;
  * to do.
  */
 public class BackupException extends IOException {
+  /** The error for a restore without the database tier. {@code brokerctl dev} recognizes it. */
+  public static final String NEEDS_DATABASES =
+      "the recovered cluster has messages in Cassandra; set archive.enabled, and configure its databases";
+
   private static final long serialVersionUID = 1L;
 
   public BackupException(String message) {
