@@ -85,6 +85,7 @@ final class DevNode {
       return """
       cluster:
         name: dev
+        replicas: 1
         members:
           - {id: n1, grpc: '%s', raft: '127.0.0.1:%s', http: '%s'}
       node: {id: n1, dataDir: '%s', warmUp: 0s}

@@ -14,7 +14,7 @@ public record ClusterSpec(int nodes, int shards, String settings) {
     return new ClusterSpec(nodes, shards, sections);
   }
 
-  /** Returns the replication factor, which is the default value of {@code cluster.replicas}. */
+  /** Returns the replication factor: three, unless the cluster has fewer nodes. */
   int replicas() {
     return Math.min(3, nodes);
   }

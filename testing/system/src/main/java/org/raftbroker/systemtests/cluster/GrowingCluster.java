@@ -93,7 +93,7 @@ public final class GrowingCluster implements AutoCloseable {
     for (int n = first; n <= last; n++) {
       NodePlace place = n <= initialMembers.size() ? initialMembers.get(n - 1) : place(n);
       Path config = directory.resolve(place.id() + ".yaml");
-      NodeConfig.write(config, place, initialMembers, spec.shards(), spec.settings());
+      NodeConfig.write(config, place, initialMembers, spec, spec.settings());
       BrokerProcess process = new BrokerProcess(place, config, logs.resolve(place.id() + ".log"));
       processes.add(process);
       clients.add(new NodeClient(place));

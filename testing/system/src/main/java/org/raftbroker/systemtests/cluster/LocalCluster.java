@@ -69,7 +69,7 @@ public final class LocalCluster implements AutoCloseable {
     for (int n = 1; n <= places.size(); n++) {
       NodePlace place = places.get(n - 1);
       Path config = dir.resolve(place.id() + ".yaml");
-      NodeConfig.write(config, place, places, spec.shards(), settings.apply(n));
+      NodeConfig.write(config, place, places, spec, settings.apply(n));
       processes.add(new BrokerProcess(place, config, emptyLog(logs, place)));
       clients.add(new NodeClient(place));
     }
@@ -212,7 +212,7 @@ public final class LocalCluster implements AutoCloseable {
     }
     NodePlace place = change.apply(NodePlace.local(n, ports, directory));
     Path config = directory.resolve(place.id() + ".yaml");
-    NodeConfig.write(config, place, firstPlaces, spec.shards(), spec.settings() + settings);
+    NodeConfig.write(config, place, firstPlaces, spec, spec.settings() + settings);
     processes.add(new BrokerProcess(place, config, emptyLog(logs, place)));
     clients.add(new NodeClient(place));
     restart(n);
@@ -222,11 +222,7 @@ public final class LocalCluster implements AutoCloseable {
   /** Replaces a node's additional configuration sections, effective at its next start. */
   public void configure(int n, String settings) {
     NodeConfig.write(
-        node(n).configFile(),
-        node(n).place(),
-        firstPlaces,
-        spec.shards(),
-        spec.settings() + settings);
+        node(n).configFile(), node(n).place(), firstPlaces, spec, spec.settings() + settings);
   }
 
   /** Kills the last node, which should no longer be a member, and removes it from this object. */

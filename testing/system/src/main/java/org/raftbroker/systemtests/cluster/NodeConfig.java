@@ -16,13 +16,15 @@ final class NodeConfig {
    * @param settings additional sections, in YAML
    */
   static Path write(
-      Path file, NodePlace place, List<NodePlace> members, int shards, String settings) {
+      Path file, NodePlace place, List<NodePlace> members, ClusterSpec spec, String settings) {
     StringBuilder yaml =
         new StringBuilder()
             .append("cluster:\n")
             .append("  name: systemtests\n")
             .append("  shards: ")
-            .append(shards)
+            .append(spec.shards())
+            .append("\n  replicas: ")
+            .append(spec.replicas())
             .append("\n  members:\n");
     for (NodePlace member : members) {
       yaml.append("    - id: ").append(member.id()).append('\n');
