@@ -2,16 +2,21 @@ package org.raftbroker.systemtests.failover;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.nio.file.Path;
 import java.time.Duration;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.proto.admin.ChangeClusterRequest;
 import org.raftbroker.proto.admin.Replica;
 import org.raftbroker.systemtests.cluster.BrokerProcess;
+import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.DirectoryTree;
 import org.raftbroker.systemtests.cluster.LocalCluster;
+import org.raftbroker.systemtests.support.OwnCluster;
 import org.raftbroker.systemtests.support.SharedCluster;
 
 /** Tests a node that rejoins after missing cluster changes. */
@@ -22,6 +27,8 @@ class RejoinTest {
   private static final String SHARDS = "BROKER_CLUSTER_SHARDS";
   private static final Duration TIMEOUT = Duration.ofMinutes(2);
   private static final int VICTIM = 3;
+
+  @RegisterExtension final OwnCluster own = new OwnCluster();
 
   /**
    * Regression test: a node with a new disk reported ready immediately, so a rolling restart moved
@@ -42,9 +49,11 @@ class RejoinTest {
   }
 
   @Test
-  void memberRemovedWhileDownRejoins(LocalCluster cluster) {
+  void memberRemovedWhileDownRejoins(@TempDir Path directory) {
+    LocalCluster cluster = own.start(ClusterSpec.DEFAULT, directory);
     String id = cluster.node(VICTIM).id();
     cluster.node(VICTIM).kill();
+    cluster.add(); // the removal requires a replacement
     cluster
         .client(1)
         .admin(TIMEOUT)

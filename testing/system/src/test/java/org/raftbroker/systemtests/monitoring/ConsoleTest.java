@@ -149,8 +149,10 @@ class ConsoleTest {
     open(1, "/");
     awaitAllUp();
 
-    change(ChangeClusterRequest.newBuilder().setDrain("n3"));
+    change(ChangeClusterRequest.newBuilder().setReplicas(2));
     try {
+      cluster.awaitSpreadOver(3);
+      change(ChangeClusterRequest.newBuilder().setDrain("n3"));
       await(
           "a note", () -> browser.text("#no-replica").contains("n3 has no replica: it is drained"));
       assertThat(browser.text("#no-replica")).doesNotContain("n1", "n2");
@@ -160,6 +162,7 @@ class ConsoleTest {
       assertFitsAPhoneAndIsLegible("phone-no-replica");
     } finally {
       change(ChangeClusterRequest.newBuilder().setActivate("n3"));
+      change(ChangeClusterRequest.newBuilder().setReplicas(3));
       cluster.awaitSpreadOver(3);
     }
 

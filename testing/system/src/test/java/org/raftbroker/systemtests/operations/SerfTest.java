@@ -17,7 +17,7 @@ import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.support.OwnCluster;
 
-/** Tests that brokers and their Serf agents report the same members. */
+/** Tests that brokers register with their Serf agents, and remain members without them. */
 @Tag("system")
 @Tag("slow")
 class SerfTest {
@@ -28,7 +28,7 @@ class SerfTest {
   @TempDir Path directory;
 
   @Test
-  void brokersAndSerfAgentsAgreeOnMembership() {
+  void brokersRegisterWithTheirAgentsAndOutliveThem() {
     SerfAgents.requireOrSkip();
     try (SerfAgents agents = SerfAgents.start(3, directory)) {
       LocalCluster cluster =
@@ -68,12 +68,23 @@ class SerfTest {
       agents.leave(2);
       agents.kill(3);
 
-      Awaitility.await("one has left, one has failed")
+      Awaitility.await("one agent has left, and one has failed")
+          .atMost(TIMEOUT)
+          .untilAsserted(
+              () ->
+                  assertThat(agents.members(1))
+                      .containsPattern("machine2 .* left")
+                      .containsPattern("machine3 .* failed"));
+      // Regression test: the broker of an agent that left was removed, and deleted its replicas.
+      Awaitility.await("the brokers stay up")
+          .during(Duration.ofSeconds(10))
           .atMost(TIMEOUT)
           .untilAsserted(
               () ->
                   assertThat(states(cluster, 1))
-                      .isEqualTo(Map.of("n1", "UP", "n2", "LEFT", "n3", "DOWN failed")));
+                      .isEqualTo(Map.of("n1", "UP", "n2", "UP", "n3", "UP")));
+      cluster.awaitSpreadOver(3);
+      assertThat(cluster.node(2).log()).doesNotContain("replica deleted");
       // The brokers of the stopped agents are still running, and keep their last member list.
       assertThat(states(cluster, 2)).containsEntry("n2", "UP").containsEntry("n1", "UP");
     }

@@ -50,6 +50,7 @@ class ZoneFailureTest {
       assertThat(replicas(cluster)).isEqualTo(10);
       loseNodes(cluster, load, 3, 4);
 
+      cluster.awaitSpreadOver(5);
       ctl(cluster, "replicas 3 --yes");
       cluster.awaitSpreadOver(5);
       assertThat(replicas(cluster)).isEqualTo(6);
