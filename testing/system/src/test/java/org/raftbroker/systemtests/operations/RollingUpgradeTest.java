@@ -1,5 +1,6 @@
 package org.raftbroker.systemtests.operations;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -14,20 +15,23 @@ import java.util.List;
 import java.util.Map;
 import java.util.Queue;
 import java.util.Set;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestReporter;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.client.BrokerClient;
+import org.raftbroker.message.Layout;
+import org.raftbroker.message.Subject;
 import org.raftbroker.proto.admin.ClusterDescription;
 import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.systemtests.cluster.BrokerProcess;
@@ -37,6 +41,7 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.ServerProgram;
 import org.raftbroker.systemtests.load.Load;
 import org.raftbroker.systemtests.load.LoadPlan;
+import org.raftbroker.systemtests.support.DatabaseTier;
 import org.raftbroker.systemtests.support.FinalChecks;
 import org.raftbroker.systemtests.support.OwnCluster;
 import org.raftbroker.systemtests.support.Shell;
@@ -55,6 +60,7 @@ class RollingUpgradeTest {
   private static final Duration TIMEOUT = Duration.ofMinutes(1);
   private static final ByteString FILLER = ByteString.copyFrom(new byte[512 << 10]);
   private static final String GROUP = "billing";
+  private static final String SNAPSHOT_RESTORED = "store restored from snapshot";
 
   private static final String SMALL_LOG =
       """
@@ -71,10 +77,36 @@ class RollingUpgradeTest {
   private int oldLevel;
   private int nextLevel;
 
-  @BeforeEach
-  void startCluster() throws IOException, InterruptedException {
+  @Test
+  void upgradesAndRollsBackUnderLoadUntilFinalized(TestReporter reporter) throws Exception {
+    startCluster(new ClusterSpec(3, 1, SMALL_LOG));
+
+    upgradeRollBackAndFinalize(reporter);
+  }
+
+  @Test
+  void upgradesAndRollsBackTwoShardsWithTheDatabaseTier(TestReporter reporter) throws Exception {
+    try (DatabaseTier databases = DatabaseTier.start(directory)) {
+      startCluster(new ClusterSpec(3, 2, SMALL_LOG + databases.settings()));
+      List<String> subjects = List.of(subjectIn(0, "evicted"), subjectIn(1, "evicted"));
+      try (BrokerClient client = BrokerClient.builder(address(1)).timeout(TIMEOUT).build()) {
+        for (String subject : subjects) {
+          client.publish(subject, ByteString.copyFromUtf8("archived")).join();
+          DatabaseTier.awaitEvicted(cluster, subject);
+        }
+      }
+
+      upgradeRollBackAndFinalize(reporter);
+
+      for (String subject : subjects) {
+        assertThat(brokerctl("fetch " + subject + " 1")).isEqualTo("archived");
+      }
+    }
+  }
+
+  private void startCluster(ClusterSpec spec) throws IOException, InterruptedException {
     old = Path.of(Shell.run("testing/previous-release"), "bin", "broker-server");
-    cluster = own.startBuild(old, new ClusterSpec(3, 1, SMALL_LOG), directory);
+    cluster = own.startBuild(old, spec, directory);
     await().atMost(TIMEOUT).until(() -> hasReachedLevel(cluster.describeCluster(1)));
     oldLevel = cluster.describeCluster(1).getLevel();
   }
@@ -87,8 +119,7 @@ class RollingUpgradeTest {
     return map.getVersion() > 0 && map.getLevel() == map.getTargetLevel();
   }
 
-  @Test
-  void upgradesAndRollsBackUnderLoadUntilFinalized(TestReporter reporter) throws Exception {
+  private void upgradeRollBackAndFinalize(TestReporter reporter) throws Exception {
     Path next = ServerProgram.launcher();
     // These settings add more entry types to the log that both versions must read.
     brokerctl("tenants set shop --subjects 'orders.>' --max-stored 1GiB");
@@ -153,20 +184,36 @@ class RollingUpgradeTest {
    */
   private void replaceAfterTheLogIsGone(int n, Path version, BrokerClient client) {
     stop(cluster.node(n));
-    int leader = cluster.leaderOf(0);
-    client.publish("filler", FILLER).join();
-    long missed = cluster.replica(leader, 0).orElseThrow().getCommitIndex();
-    int restored = count(cluster.node(n), "store restored from snapshot");
+    IntStream.range(0, cluster.shards()).forEach(shard -> compactLog(shard, client));
+    int restored = count(cluster.node(n), SNAPSHOT_RESTORED);
+    start(n, version);
+    await("every shard has installed a snapshot")
+        .atMost(TIMEOUT)
+        .until(() -> count(cluster.node(n), SNAPSHOT_RESTORED) >= restored + cluster.shards());
+  }
+
+  /** Publishes until the shard's leader has deleted all entries that are in its log now. */
+  private void compactLog(int shard, BrokerClient client) {
+    String subject = subjectIn(shard, "filler");
+    client.publish(subject, FILLER).join();
+    int leader = cluster.leaderOf(shard);
+    long missed = cluster.replica(leader, shard).orElseThrow().getCommitIndex();
     await()
         .atMost(TIMEOUT)
         .ignoreException(UncheckedIOException.class) // a file was deleted while it was listed
         .until(
             () -> {
-              client.publish("filler", FILLER).join();
-              return firstLogIndex(cluster.node(leader)) > missed;
+              client.publish(subject, FILLER).join();
+              return firstLogIndex(cluster.node(leader), shard) > missed;
             });
-    start(n, version);
-    assertThat(count(cluster.node(n), "store restored from snapshot")).isGreaterThan(restored);
+  }
+
+  private String subjectIn(int shard, String prefix) {
+    return Stream.iterate(0, i -> i + 1)
+        .map(i -> prefix + "." + i)
+        .filter(name -> Layout.of(cluster.shards()).shardOf(new Subject(name)) == shard)
+        .findFirst()
+        .orElseThrow();
   }
 
   private String tooOld() {
@@ -204,8 +251,10 @@ class RollingUpgradeTest {
     cluster.awaitAllReplicas();
   }
 
-  private static long firstLogIndex(BrokerProcess node) throws IOException {
-    try (Stream<Path> files = Files.walk(node.place().dataDirectory().resolve("raft"), 3)) {
+  private static long firstLogIndex(BrokerProcess node, int shard) throws IOException {
+    UUID group = UUID.nameUUIDFromBytes(("raftbroker/systemtests/" + shard).getBytes(UTF_8));
+    try (Stream<Path> files =
+        Files.walk(node.place().dataDirectory().resolve("raft/" + group), 2)) {
       return files
           .map(file -> file.getFileName().toString())
           .filter(name -> name.startsWith("log_"))

@@ -20,6 +20,7 @@ import org.raftbroker.systemtests.original.FetchRequest;
 import org.raftbroker.systemtests.original.IncIdxRequest;
 import org.raftbroker.systemtests.original.PublishRequest;
 import org.raftbroker.systemtests.original.SubscribeRequest;
+import org.raftbroker.systemtests.support.DatabaseTier;
 import org.raftbroker.systemtests.support.Inbox;
 import org.raftbroker.systemtests.support.OwnCluster;
 

@@ -1,7 +1,7 @@
 package org.raftbroker.systemtests.storage;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.raftbroker.systemtests.storage.DatabaseTier.awaitEvicted;
+import static org.raftbroker.systemtests.support.DatabaseTier.awaitEvicted;
 
 import com.datastax.oss.driver.api.core.CqlSession;
 import com.datastax.oss.driver.api.core.cql.Row;
@@ -44,6 +44,7 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 import org.raftbroker.systemtests.load.Load;
 import org.raftbroker.systemtests.load.LoadPlan;
+import org.raftbroker.systemtests.support.DatabaseTier;
 import org.raftbroker.systemtests.support.FinalChecks;
 import org.raftbroker.systemtests.support.Inbox;
 import org.raftbroker.systemtests.support.Receiver;

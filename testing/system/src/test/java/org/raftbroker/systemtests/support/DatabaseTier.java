@@ -1,4 +1,4 @@
-package org.raftbroker.systemtests.storage;
+package org.raftbroker.systemtests.support;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -24,17 +24,17 @@ import org.raftbroker.testservers.TestServer;
 import org.raftbroker.testservers.TestServers;
 
 /** Real PostgreSQL and Cassandra servers for a test cluster, with direct access to their tables. */
-record DatabaseTier(TestServer postgres, TestServer cassandra) implements AutoCloseable {
+public record DatabaseTier(TestServer postgres, TestServer cassandra) implements AutoCloseable {
   private static final Duration TIMEOUT = Duration.ofMinutes(2);
 
-  static DatabaseTier start(Path directory) {
+  public static DatabaseTier start(Path directory) {
     return new DatabaseTier(
         TestServers.postgres(directory.resolve("postgres")),
         TestServers.cassandra(directory.resolve("cassandra")));
   }
 
   /** Returns node settings that archive and evict every message immediately. */
-  String settings() {
+  public String settings() {
     return """
         archive:
           enabled: true
@@ -51,12 +51,12 @@ record DatabaseTier(TestServer postgres, TestServer cassandra) implements AutoCl
         .formatted(cassandra.port(), jdbcUrl());
   }
 
-  String jdbcUrl() {
+  public String jdbcUrl() {
     return "jdbc:postgresql://127.0.0.1:" + postgres.port() + "/raftbroker";
   }
 
   /** Returns the subject's catalog row, keyed by column name. */
-  Map<String, Object> catalogRow(String subject) throws SQLException {
+  public Map<String, Object> catalogRow(String subject) throws SQLException {
     try (Connection connection =
             DriverManager.getConnection(jdbcUrl(), "raftbroker", "raftbroker");
         PreparedStatement query =
@@ -74,7 +74,7 @@ record DatabaseTier(TestServer postgres, TestServer cassandra) implements AutoCl
     }
   }
 
-  CqlSession session() {
+  public CqlSession session() {
     return CqlSession.builder()
         .withConfigLoader(
             DriverConfigLoader.programmaticBuilder()
@@ -90,7 +90,7 @@ record DatabaseTier(TestServer postgres, TestServer cassandra) implements AutoCl
   }
 
   /** Waits until only Cassandra has the subject's messages. */
-  static void awaitEvicted(LocalCluster nodes, String subject) {
+  public static void awaitEvicted(LocalCluster nodes, String subject) {
     var request = DescribeSubjectRequest.newBuilder().setSubject(subject).build();
     Awaitility.await("no node has a message of " + subject)
         .atMost(TIMEOUT)
