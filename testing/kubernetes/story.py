@@ -25,6 +25,8 @@ PAUSE_SECONDS = 10
 SILENT_STREAM_SECONDS = 20
 # Timeout for a command or a wait.
 TIMEOUT_SECONDS = 420
+# How long a pod must be scaled away before the nodes try to remove its member.
+GONE_AFTER_SECONDS = 60
 
 ARCHIVE_BACKLOG = r"(?m)^broker_archive_backlog_messages\S* [1-9]"
 
@@ -253,6 +255,46 @@ def grow_and_shrink(installation):
         page("delete volume", pod=f"broker-{count}")
     require(": 3 members" in await_nodes(3), "removed nodes still count as members")
     require(list(replicas_of_members().values()) == [3, 3, 3], "a node lacks a replica")
+
+
+def held_scale_down(installation):
+    """Scales from three pods to two and back, which must not delete a replica."""
+
+    def problems():
+        return brokerctl("cluster --check 2>&1 && exit 9 || test $? = 1")  # requires exit code 1
+
+    def volume():
+        return get("persistentvolumeclaim data-broker-2")["metadata"]["uid"]
+
+    def replica_changes(pod):
+        log = shell(f"kubectl -n raftbroker logs {pod} -c broker")
+        return re.findall("replicas removed|replica deleted|adding a new replica on this node", log)
+
+    await_nodes(3)
+    old_volume = volume()
+    old_changes = {pod: replica_changes(pod) for pod in ("broker-0", "broker-1")}
+
+    if installation.tool == "helm":
+        # The chart's schema rejects two pods. After "kubectl scale", Helm's server-side apply would report a conflict.
+        shell(PAGE["helm apply"].splitlines()[0] + " --set replicas=2 --skip-schema-validation")
+    else:
+        shell("kubectl -n raftbroker scale statefulset broker --replicas 2")
+    wait_until("broker-2 is gone", lambda: "broker-2" not in pods())
+    removal_due = time.monotonic() + GONE_AFTER_SECONDS
+    wait_until("under-replication is reported", lambda: "UNDER_REPLICATED" in problems())
+    wait_until("the removal is held", lambda: time.monotonic() > removal_due and "would leave" in problems())
+
+    require("UNDER_REPLICATED" in problems(), "under-replication is no longer reported")
+    cluster = json.loads(brokerctl("--output json cluster"))
+    states = {member["id"]: member.get("membership") for member in cluster["members"]}
+    require(states.get("broker-2") == "ACTIVE", f"broker-2 is not an active member: {states}")
+    require(all("broker-2" in shard["wanted"] for shard in cluster["shards"]), "a placement lacks broker-2")
+
+    page(f"{installation.tool} apply")
+    require("no problems" in await_nodes(3), "the cluster still has problems")
+    require(volume() == old_volume, "broker-2 has a new volume")
+    for pod in pods():
+        require(replica_changes(pod) == old_changes.get(pod, []), f"{pod} has removed or added a replica")
 
 
 def renewal(_):
@@ -488,7 +530,7 @@ def upgrade_and_rollback(installation):
     require(f"feature level {next_level}" in await_nodes(3), "the cluster lacks the documented feature level")
 
 
-STEPS = [install, restart, drain, crash_loop, lost_volume, grow_and_shrink, renewal, full_load, lost_machine]
+STEPS = [install, restart, drain, crash_loop, lost_volume, held_scale_down, grow_and_shrink, renewal, full_load, lost_machine]
 STEPS += [reinstall, backup_and_restore, bad_update, grow, production, cert_manager_renewal, restart, recover_from_databases]
 STEPS += [upgrade_and_rollback]
 
