@@ -27,8 +27,8 @@
     <module>broker-cluster</module>
     <module>broker-raft</module>
     <module>broker-engine</module>
-    <module>testing/simulation</module>
     <module>broker-server</module>
+    <module>testing/simulation</module>
     <module>clients/java</module>
     <module>clients/junit</module>
     <module>clients/spring</module>

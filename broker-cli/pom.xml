@@ -90,6 +90,10 @@
     </dependency>
     <dependency>
       <groupId>org.raftbroker</groupId>
+      <artifactId>broker-cluster</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>org.raftbroker</groupId>
       <artifactId>broker-model</artifactId>
     </dependency>
     <dependency>

@@ -26,6 +26,10 @@
     </dependency>
     <dependency>
       <groupId>org.raftbroker</groupId>
+      <artifactId>raftbroker-proto</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>org.raftbroker</groupId>
       <artifactId>raftbroker-proto-internal</artifactId>
     </dependency>
     <dependency>

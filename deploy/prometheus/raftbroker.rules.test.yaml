@@ -286,6 +286,23 @@ tests:
     alert_rule_test:
       - {alertname: RaftBrokerNodeRestarts, eval_time: 30m, exp_alerts: []}
 
+  - name: "RaftBrokerUnderReplicated: continues across a leader change, and ends with the repair"
+    interval: 1m
+    input_series:
+      - {series: 'broker_condition{job="raftbroker", instance="n1:1", type="UNDER_REPLICATED"}', values: '1x5 0x20'}
+      - {series: 'broker_condition{job="raftbroker", instance="n2:1", type="UNDER_REPLICATED"}', values: '0x6 1x8 0x10'}
+    alert_rule_test:
+      - {alertname: RaftBrokerUnderReplicated, eval_time: 9m, exp_alerts: []}
+      - alertname: RaftBrokerUnderReplicated
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: raftbroker}
+            exp_annotations:
+              summary: Shards of raftbroker are under-replicated
+              description: A shard has fewer replicas in service than the replication factor.
+              runbook: "docs/operations/runbooks/replication.md#shard-under-replicated"
+      - {alertname: RaftBrokerUnderReplicated, eval_time: 20m, exp_alerts: []}
+
   - name: "RaftBrokerMemberFailed: one node reports a failed member"
     interval: 1m
     input_series:

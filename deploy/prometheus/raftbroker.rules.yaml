@@ -132,6 +132,16 @@ groups:
           summary: RaftBroker node {{ $labels.instance }} is crash looping
           description: The node has started {{ $value }} times in the last hour.
           runbook: docs/operations/runbooks/nodes.md#crash-loop
+      # Aggregated, because the condition moves with the shard's leader.
+      - alert: RaftBrokerUnderReplicated
+        expr: max by (job) (max_over_time(broker_condition{type="UNDER_REPLICATED"}[2m])) > 0
+        for: 10m
+        labels:
+          severity: ticket
+        annotations:
+          summary: Shards of {{ $labels.job }} are under-replicated
+          description: A shard has fewer replicas in service than the replication factor.
+          runbook: docs/operations/runbooks/replication.md#shard-under-replicated
       - alert: RaftBrokerMemberFailed
         expr: job_state:broker_members:max{state="failed"} > 0
         for: 5m

@@ -47,6 +47,10 @@
     </dependency>
     <dependency>
       <groupId>org.raftbroker</groupId>
+      <artifactId>broker-server</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>org.raftbroker</groupId>
       <artifactId>broker-storage</artifactId>
     </dependency>
     <dependency>

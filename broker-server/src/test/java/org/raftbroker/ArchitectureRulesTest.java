@@ -74,6 +74,7 @@ final class ArchitectureRulesTest {
     wrong("metadata", "cluster.metadata", "org.raftbroker.raft.Shard shard;");
     wrong("placement", "cluster.placement", "org.raftbroker.raft.Shard shard;");
     wrong("upgrade", "cluster.upgrade", "org.raftbroker.raft.Shard shard;");
+    wrong("address", "cluster.address", "org.raftbroker.raft.Shard shard;");
     wrong("nodeHealth", "cluster.health", "org.raftbroker.raft.Shard shard;");
     wrong("clock", "cluster.clock", "org.raftbroker.raft.Shard shard;");
     wrong("leadership", "cluster.leadership", "org.raftbroker.raft.Shard shard;");

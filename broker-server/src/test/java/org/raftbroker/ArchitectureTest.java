@@ -117,7 +117,13 @@ final class ArchitectureTest {
 
   // --- broker-cluster
 
-  @ArchTest static final ArchRule nodeHealth = mayDependOn("cluster.health");
+  @ArchTest
+  static final ArchRule nodeHealth =
+      mayDependOn(
+          "cluster.health", ours("cluster.metadata"), PROTOBUF, "org.raftbroker.proto.admin");
+
+  @ArchTest
+  static final ArchRule address = mayDependOn("cluster.address", ours("cluster.metadata"));
 
   @ArchTest
   static final ArchRule metadata =
@@ -379,12 +385,16 @@ final class ArchitectureTest {
 
   // --- broker-engine and broker-server
 
-  @ArchTest static final ArchRule membership = mayDependOn("server.membership", LOGGING);
+  @ArchTest
+  static final ArchRule membership =
+      mayDependOn(
+          "server.membership", ours("cluster.address"), "org.raftbroker.proto.cluster", LOGGING);
 
   @ArchTest
   static final ArchRule jgroupsMembership =
       mayDependOn(
           "server.membership.jgroups",
+          ours("cluster.address"),
           ours("server.membership"),
           ours("raft.rpc"),
           LOGGING,
@@ -396,7 +406,12 @@ final class ArchitectureTest {
 
   @ArchTest
   static final ArchRule serfMembership =
-      mayDependOn("server.membership.serf", ours("server.membership"), LOGGING, "org.msgpack..");
+      mayDependOn(
+          "server.membership.serf",
+          ours("cluster.address"),
+          ours("server.membership"),
+          LOGGING,
+          "org.msgpack..");
 
   /** The Kubernetes source supplements any provider, so it must not depend on a specific one. */
   @ArchTest
@@ -488,6 +503,7 @@ final class ArchitectureTest {
   static final ArchRule peer =
       mayDependOn(
           "server.peer",
+          ours("cluster.address"),
           ours("server.transport"),
           ours("engine.queue.dispatch"),
           ours("engine.subscription.pattern"),
@@ -624,6 +640,7 @@ final class ArchitectureTest {
   static final ArchRule console =
       mayDependOn(
           "server.console",
+          ours("cluster.health"),
           ours("server.http"),
           ours("server.membership"),
           ours("server.transport"),
@@ -682,6 +699,7 @@ final class ArchitectureTest {
   static final ArchRule serverConfig =
       mayDependOn(
           "server.config",
+          ours("cluster.address"),
           ours("cluster.metadata"),
           ours("server.restore"),
           ours("server.access"),

@@ -478,7 +478,8 @@ public final class TestShard
         store.subjects(),
         null,
         store.reader().archive(),
-        false);
+        false,
+        List.of("n1"));
   }
 
   @Override

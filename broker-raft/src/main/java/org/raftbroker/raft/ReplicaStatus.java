@@ -1,5 +1,6 @@
 package org.raftbroker.raft;
 
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.storage.ArchiveState;
 
@@ -10,6 +11,7 @@ import org.raftbroker.storage.ArchiveState;
  * @param commitIndex the highest committed log index; like the other indexes, -1 if there is none
  * @param problem why the replica is out of service or cannot keep up, or null if it is healthy
  * @param isPruning whether the store still contains subjects that a split moved to another shard
+ * @param voters the voters in the replica's newest Raft configuration
  */
 public record ReplicaStatus(
     int shard,
@@ -23,7 +25,8 @@ public record ReplicaStatus(
     long subjects,
     @Nullable String problem,
     ArchiveState archive,
-    boolean isPruning) {
+    boolean isPruning,
+    List<String> voters) {
   public enum Role {
     /** This node has no replica, not even a learner. */
     ABSENT,
@@ -39,7 +42,19 @@ public record ReplicaStatus(
   /** Returns the status for a shard that has no replica on this node. */
   public static ReplicaStatus absent(int shard, @Nullable String leaderId) {
     return new ReplicaStatus(
-        shard, Role.ABSENT, leaderId, 0, -1, -1, -1, 0, 0, null, ArchiveState.NONE, false);
+        shard,
+        Role.ABSENT,
+        leaderId,
+        0,
+        -1,
+        -1,
+        -1,
+        0,
+        0,
+        null,
+        ArchiveState.NONE,
+        false,
+        List.of());
   }
 
   public boolean isAbsent() {

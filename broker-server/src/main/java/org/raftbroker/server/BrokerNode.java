@@ -9,14 +9,16 @@ import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
-import java.util.SortedMap;
-import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.cluster.address.AddressBook;
+import org.raftbroker.cluster.address.Member;
 import org.raftbroker.cluster.health.Condition;
 import org.raftbroker.cluster.health.NodeHealth;
+import org.raftbroker.cluster.health.ObservedNode;
+import org.raftbroker.cluster.health.ObservedShard;
 import org.raftbroker.config.Address;
 import org.raftbroker.engine.policy.Policy;
 import org.raftbroker.engine.queue.GroupService;
@@ -59,7 +61,6 @@ import org.raftbroker.server.http.HttpFront;
 import org.raftbroker.server.http.HttpLimits;
 import org.raftbroker.server.http.HttpSecurity;
 import org.raftbroker.server.http.Pages;
-import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.metrics.BrokerMetrics;
 import org.raftbroker.server.peer.PeerBroadcast;
@@ -140,6 +141,7 @@ public final class BrokerNode {
    */
   private final Scheduler maintenance = scheduler.fork("maintenance", 12);
 
+  private final Scheduler lookups = scheduler.fork("dns", 4);
   private final Int32Limit int32Limit = new Int32Limit();
   private final CatchUp catchUp;
   private final WarmUp warmUp;
@@ -205,7 +207,7 @@ public final class BrokerNode {
     ReplicaDirectory directory = new PlacedReplicas(map);
     ratis =
         new RatisNode(
-            raftSettings(config, self, own),
+            raftSettings(config, membership.addresses(), own),
             data,
             stores,
             directory,
@@ -431,16 +433,13 @@ public final class BrokerNode {
   }
 
   private static RatisNode.Settings raftSettings(
-      NodeConfig config, Member self, NodeCredentials own) {
-    SortedMap<String, String> raftAddressById = new TreeMap<>();
-    config.cluster().members().forEach(m -> raftAddressById.put(m.id(), m.raft().toString()));
-    raftAddressById.put(self.id(), self.raft().toString());
+      NodeConfig config, AddressBook addresses, NodeCredentials own) {
     Address bind = config.listen().raft();
     return new RatisNode.Settings(
         config.cluster().name(),
         own,
-        self.id(),
-        raftAddressById,
+        own.id(),
+        addresses,
         bind.host(),
         bind.port(),
         config.cluster().shards(),
@@ -468,7 +467,7 @@ public final class BrokerNode {
     // This call waits a few seconds for other nodes that are also starting. Leader elections
     // proceed in the meantime.
     membership.start(maintenance);
-    controlPlane.start(maintenance);
+    controlPlane.start(maintenance, lookups);
     security.start(maintenance);
     maintenance.repeat("readiness", Duration.ZERO, READINESS_PERIOD, this::checkReadiness);
     scheduler.every(READINESS_PERIOD, READINESS_PERIOD, scheduler.tasks()::logProblems);
@@ -539,9 +538,23 @@ public final class BrokerNode {
     return health();
   }
 
-  /** Collects the conditions of all components. Thread-safe and non-blocking. */
+  /** Observes the node and returns its health. Thread-safe and non-blocking. */
   private NodeHealth health() {
-    List<Condition> all = shardConditions();
+    List<ObservedShard> shards = ratis.shards().all().stream().map(this::observe).toList();
+    if (shards.stream().noneMatch(ObservedShard::isServed)) {
+      servedNothingNanos = System.nanoTime();
+    }
+    return NodeHealth.of(
+        new ObservedNode(
+            componentConditions(),
+            shards,
+            map.isKnown() ? map.map() : null,
+            membership.addresses().unreachable(),
+            !wasReady && System.nanoTime() - servedNothingNanos <= LEADER_WAIT.toNanos()));
+  }
+
+  private List<Condition> componentConditions() {
+    List<Condition> all = new ArrayList<>();
     add(all, Condition.Type.STOPPING, stopping ? "the node is stopping" : null);
     add(all, Condition.Type.STARTING, started ? null : "the node is starting");
     add(all, Condition.Type.WARMING_UP, warmUp.isOver() ? null : "the node is warming up");
@@ -564,7 +577,7 @@ public final class BrokerNode {
     }
     own.foreignNodes().forEach(node -> add(all, Condition.Type.FOREIGN_NODE, node));
     scheduler.tasks().problems().forEach(problem -> add(all, Condition.Type.TASK_FAILING, problem));
-    return new NodeHealth(all);
+    return all;
   }
 
   private static void add(List<Condition> all, Condition.Type type, @Nullable String message) {
@@ -573,45 +586,15 @@ public final class BrokerNode {
     }
   }
 
-  private List<Condition> shardConditions() {
-    List<Condition> all = new ArrayList<>();
-    List<Condition> leaderless = new ArrayList<>();
-    boolean servesAnyShard = false;
-    for (ReplicatedShard shard : ratis.shards().all()) {
-      String name = "shard " + shard.number() + " ";
-      String problem = problem(shard);
-      boolean isBehind = catchUp.isBehind(shard);
-      List<Condition> target = shard.isLeaderless() ? leaderless : all;
-      add(target, Condition.Type.SHARD_UNAVAILABLE, problem == null ? null : name + problem);
-      add(
-          target,
-          Condition.Type.CATCHING_UP,
-          isBehind ? name + "is catching up after startup" : null);
-      servesAnyShard |= problem == null && !isBehind;
-      // A node with a full disk stays ready, so that workers, readers and purges still reach it.
-      BrokerException error = shard.publishError();
-      if (error != null) {
-        add(
-            all,
-            Condition.Type.PUBLISHES_REJECTED,
-            name + "is rejecting publishes: " + error.getMessage());
-      }
-    }
-    if (!servesAnyShard) {
-      servedNothingNanos = System.nanoTime();
-    }
-    // A shard without a quorum does not normally make this node unready: only that shard's subjects
-    // fail, and no other node can serve them either. The exception is when peers belong to another
-    // cluster, because a disaster recovery may have replaced this node.
-    if (!servesAnyShard
-        || !own.foreignNodes().isEmpty()
-        || !(wasReady || System.nanoTime() - servedNothingNanos > LEADER_WAIT.toNanos())) {
-      all.addAll(leaderless);
-    } else {
-      leaderless.forEach(
-          condition -> add(all, Condition.Type.SHARD_LEADERLESS, condition.message()));
-    }
-    return all;
+  private ObservedShard observe(ReplicatedShard shard) {
+    BrokerException error = shard.publishError();
+    return new ObservedShard(
+        shard.number(),
+        problem(shard),
+        shard.isLeaderless(),
+        catchUp.isBehind(shard),
+        error == null ? null : error.getMessage(),
+        ratis.servingVoters(shard.number()));
   }
 
   private @Nullable String problem(ReplicatedShard shard) {
@@ -647,6 +630,7 @@ public final class BrokerNode {
     stopping = true;
     scheduler.tasks().close();
     maintenance.close();
+    lookups.close();
     grpc.serving(false);
 
     if (sharedStorage != null) {

@@ -1,5 +1,6 @@
 package org.raftbroker.server;
 
+import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.util.List;
 import java.util.SortedMap;
@@ -7,6 +8,8 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.cluster.address.AddressBook;
+import org.raftbroker.cluster.address.Member;
 import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.cluster.metadata.ClusterMember;
 import org.raftbroker.cluster.placement.Placement;
@@ -29,7 +32,6 @@ import org.raftbroker.server.cluster.UpgradeDriver;
 import org.raftbroker.server.cluster.ZoneRecorder;
 import org.raftbroker.server.config.ClusterConfig;
 import org.raftbroker.server.config.NodeConfig;
-import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.MemberView;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.kubernetes.KubernetesConfig;
@@ -37,6 +39,7 @@ import org.raftbroker.server.membership.kubernetes.ZoneLabel;
 import org.raftbroker.server.peer.PeerConnections;
 import org.raftbroker.server.restore.RecoveryPlans;
 import org.raftbroker.server.restore.Restore;
+import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.VersionedMap;
 import org.raftbroker.time.Scheduler;
 import org.raftbroker.tls.NodeCredentials;
@@ -57,6 +60,7 @@ final class ControlPlane {
 
   private final NodeConfig config;
   private final RatisNode ratis;
+  private final AddressBook addresses;
   private final MapEditor editor;
   private final MapWatcher follower;
   private final Restore restore;
@@ -92,12 +96,13 @@ final class ControlPlane {
       ApplyListener listener) {
     this.config = config;
     this.ratis = ratis;
+    this.addresses = membership.addresses();
     this.credentials = credentials;
     Member self = membership.self();
     map.watch(ratis::follow);
     map.watch(this::compareWithConfiguration);
     ReplicatedShard keeper = ratis.shards().all().get(CurrentMap.SHARD);
-    editor = new MapEditor(map, keeper);
+    editor = new MapEditor(map, keeper::submit);
     follower =
         new MapWatcher(
             map,
@@ -146,7 +151,7 @@ final class ControlPlane {
         new ClusterService(
             () -> bootstrapResponse(self),
             map,
-            membership::reportContact,
+            membership.addresses()::hint,
             clock::reading,
             new ClusterService.RecoveryCalls(
                 () ->
@@ -219,6 +224,7 @@ final class ControlPlane {
         .setRestorePoint(isUndecided ? restore.proposal() : ratis.restorePoint())
         .setMemberId(self.id())
         .setDisk(self.disk())
+        .putAllMember(self.toTexts())
         .setBootstrapped(!isUndecided) // if true, this node may have voted
         .setJoining(!isUndecided && ratis.clusterId().isEmpty())
         .putAllFirstDisks(ratis.firstDisks())
@@ -324,7 +330,8 @@ final class ControlPlane {
     return upgrade.problem();
   }
 
-  void start(Scheduler maintenance) {
+  void start(Scheduler maintenance, Executor lookups) {
+    recallStoredMembers();
     if (config.restore().hasSource() && !ratis.isUndecided() && ratis.restorePoint().isEmpty()) {
       log.atWarn()
           .log(
@@ -332,12 +339,25 @@ final class ControlPlane {
                   + " cluster");
     }
     follower.start(maintenance);
-    discovery.start(maintenance);
+    discovery.start(maintenance, lookups);
     zone.start(maintenance);
     join.start(maintenance);
     placement.start(maintenance);
     upgrade.start(maintenance);
     splits.start(maintenance);
+  }
+
+  /** Tells the address book which disks to expect before the map's shard has a leader. */
+  private void recallStoredMembers() {
+    try {
+      VersionedMap stored = ratis.shards().all().get(CurrentMap.SHARD).reader().clusterMap();
+      ClusterMap map = ClusterMap.decode(ByteString.copyFrom(stored.content()));
+      if (map.id().equals(ratis.clusterId())) {
+        addresses.recall(map.members().values().stream().map(Member::of).toList());
+      }
+    } catch (StoreException e) {
+      log.atDebug().setCause(e).log("this node has no readable copy of the cluster map");
+    }
   }
 
   /** Immediately runs the next iteration of the tasks scheduled by {@link #start}. May block. */

@@ -5,11 +5,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Supplier;
-import org.raftbroker.cluster.metadata.ClusterMember;
+import org.raftbroker.cluster.address.AddressBook;
+import org.raftbroker.cluster.address.Member;
 import org.raftbroker.config.Address;
 import org.raftbroker.server.cluster.CurrentMap;
 import org.raftbroker.server.config.NodeConfig;
-import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.MemberSource;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
@@ -34,7 +34,7 @@ final class MembershipProvider {
       contacts = () -> gossip == null ? List.of() : kubernetes.contacts(gossip.port());
     }
     String cluster = config.cluster().name();
-    // A static member list provides no liveness information, so it treats all members as up.
+    // A static member list provides no liveness information, so members are up until probes fail.
     Presence unseen = Presence.UNSEEN;
     switch (config.membership().provider()) {
       case STATIC -> unseen = Presence.UP;
@@ -49,21 +49,14 @@ final class MembershipProvider {
       case SERF -> sources.add(new SerfSource(self, cluster, config.serf()));
     }
     Membership membership =
-        new Membership(self, config.cluster().members(), unseen, InstantSource.system(), sources);
+        new Membership(
+            new AddressBook(self, config.cluster().members(), System::nanoTime),
+            unseen,
+            InstantSource.system(),
+            sources);
     map.watch(
         known ->
-            membership.reportMapped(
-                known.members().values().stream().map(MembershipProvider::member).toList()));
+            membership.reportMapped(known.members().values().stream().map(Member::of).toList()));
     return membership;
-  }
-
-  private static Member member(ClusterMember mapped) {
-    return new Member(
-        mapped.id(),
-        Address.parse(mapped.grpc()),
-        Address.parse(mapped.raft()),
-        Address.parse(mapped.http()),
-        null,
-        mapped.disk());
   }
 }

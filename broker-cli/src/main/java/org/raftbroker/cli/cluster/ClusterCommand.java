@@ -7,7 +7,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.cli.cluster.ClusterView.MemberView;
 import org.raftbroker.cli.framework.CommandContext;
 import org.raftbroker.cli.framework.Confirmation;
 import org.raftbroker.cli.framework.ExitCode;
@@ -17,6 +16,10 @@ import org.raftbroker.cli.framework.Quantity;
 import org.raftbroker.cli.framework.Servers;
 import org.raftbroker.client.BrokerClientException;
 import org.raftbroker.client.RetryPolicy;
+import org.raftbroker.cluster.health.ClusterHealth;
+import org.raftbroker.cluster.health.ClusterView;
+import org.raftbroker.cluster.health.ClusterView.MemberView;
+import org.raftbroker.cluster.health.ShardReplicas;
 import org.raftbroker.proto.admin.AdminGrpc;
 import org.raftbroker.proto.admin.ChangeClusterRequest;
 import org.raftbroker.proto.admin.ClusterDescription;
@@ -56,7 +59,7 @@ public final class ClusterCommand implements Callable<Integer> {
   @Override
   public Integer call() throws InterruptedException {
     ClusterView view = ClusterSurvey.of(parent.servers());
-    List<String> problems = ClusterProblems.of(view);
+    List<String> problems = ClusterHealth.problems(view);
     if (parent.json()) {
       parent.terminal.line(ClusterReport.json(view, problems));
     } else {
@@ -199,15 +202,9 @@ public final class ClusterCommand implements Callable<Integer> {
             .map(ClusterMember::getId)
             .filter(other -> !other.equals(id))
             .toList();
-    String tooFew =
-        ", leaving shards with %s of their %s configured replicas"
-            .formatted(others.size(), map.getReplicas());
-    return "this removes %s from the cluster and moves %s off it; replicas will be on %s%s"
+    return "this removes %s from the cluster and moves %s off it; replicas will be on %s"
         .formatted(
-            id,
-            Quantity.count(view.wantedAt(id).size(), "replica"),
-            String.join(", ", others),
-            others.size() < map.getReplicas() ? tooFew : "");
+            id, Quantity.count(view.wantedAt(id).size(), "replica"), String.join(", ", others));
   }
 
   @Command(

@@ -5,12 +5,14 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import org.raftbroker.cli.cluster.ClusterView.MemberView;
-import org.raftbroker.cli.cluster.ShardReplicas.Arrival;
-import org.raftbroker.cli.cluster.ShardReplicas.Placed;
 import org.raftbroker.cli.framework.Json;
 import org.raftbroker.cli.framework.Quantity;
 import org.raftbroker.cli.framework.TextTable;
+import org.raftbroker.cluster.health.ClusterView;
+import org.raftbroker.cluster.health.ClusterView.MemberView;
+import org.raftbroker.cluster.health.ShardReplicas;
+import org.raftbroker.cluster.health.ShardReplicas.Arrival;
+import org.raftbroker.cluster.health.ShardReplicas.Placed;
 import org.raftbroker.proto.admin.ClusterDescription;
 import org.raftbroker.proto.admin.NodeDescription;
 import org.raftbroker.proto.admin.Replica;
@@ -41,7 +43,7 @@ final class ClusterReport {
     if (!split.isEmpty()) {
       lines.add("split: " + split);
     }
-    String rebalance = view.rebalance();
+    String rebalance = MoveReport.rebalance(view);
     if (!rebalance.isEmpty()) {
       lines.add("rebalance: " + rebalance);
     }

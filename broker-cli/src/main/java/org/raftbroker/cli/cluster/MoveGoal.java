@@ -6,6 +6,8 @@ import java.util.Optional;
 import org.raftbroker.cli.framework.ExitCode;
 import org.raftbroker.cli.framework.Failure;
 import org.raftbroker.cli.framework.Quantity;
+import org.raftbroker.cluster.health.ClusterView;
+import org.raftbroker.cluster.health.ShardReplicas;
 import org.raftbroker.proto.admin.ClusterDescription;
 import org.raftbroker.proto.admin.ClusterMember;
 

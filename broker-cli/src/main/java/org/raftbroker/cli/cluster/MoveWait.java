@@ -4,9 +4,12 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.raftbroker.cli.framework.CommandContext;
 import org.raftbroker.cli.framework.ExitCode;
 import org.raftbroker.cli.framework.Failure;
+import org.raftbroker.cluster.health.ClusterView;
 import org.raftbroker.proto.admin.ClusterDescription;
 import org.raftbroker.proto.admin.ClusterMember;
 
@@ -23,9 +26,9 @@ final class MoveWait {
    */
   private static final Duration DETAILS_PERIOD = Duration.ofSeconds(10);
 
-  /** Matches the details that change constantly: replication lag and server errors. */
+  /** Matches the details that change constantly: replication lag, durations and server errors. */
   private static final Pattern DETAILS =
-      Pattern.compile("\\([0-9]+ entr[^)]*\\)|(?<=no server is responding: ).*");
+      Pattern.compile("\\([0-9]+ entr[^)]*\\)|for [0-9]+ s|(?<=no server is responding: ).*");
 
   private final CommandContext brokerctl;
   private final Duration timeout;
@@ -84,8 +87,11 @@ final class MoveWait {
     }
     addNodesOf(map);
     String left = goal.left(view);
-    String rebalance = view.rebalance();
-    return left.isEmpty() || rebalance.isEmpty() ? left : left + "; " + rebalance;
+    return left.isEmpty()
+        ? left
+        : Stream.of(left, MoveReport.rebalance(view), MoveReport.blockers(view))
+            .filter(part -> !part.isEmpty())
+            .collect(Collectors.joining("; "));
   }
 
   private void addNodesOf(ClusterDescription map) {

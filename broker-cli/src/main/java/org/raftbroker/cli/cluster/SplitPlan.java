@@ -8,6 +8,8 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.cli.framework.ExitCode;
 import org.raftbroker.cli.framework.Failure;
 import org.raftbroker.cli.framework.Quantity;
+import org.raftbroker.cluster.health.ClusterView;
+import org.raftbroker.cluster.health.ShardReplicas;
 import org.raftbroker.proto.admin.ClusterDescription;
 
 /**
@@ -67,7 +69,7 @@ record SplitPlan(int shards) implements MoveGoal {
   /** Returns the reason why a shard's leader cannot split the shard now, if any. */
   private static Optional<String> unhealthy(ShardReplicas shard) {
     if (shard.isMoving()) {
-      return Optional.of(shard.moves());
+      return Optional.of(MoveReport.moves(shard));
     }
     List<String> lacking =
         shard.wanted().stream()

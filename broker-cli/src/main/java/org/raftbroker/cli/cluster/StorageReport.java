@@ -5,10 +5,13 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
-import org.raftbroker.cli.cluster.ShardReplicas.Placed;
 import org.raftbroker.cli.framework.Json;
 import org.raftbroker.cli.framework.Quantity;
 import org.raftbroker.cli.framework.TextTable;
+import org.raftbroker.cluster.health.ClusterHealth;
+import org.raftbroker.cluster.health.ClusterView;
+import org.raftbroker.cluster.health.ShardReplicas;
+import org.raftbroker.cluster.health.ShardReplicas.Placed;
 import org.raftbroker.proto.admin.CheckStorageResponse;
 import org.raftbroker.proto.admin.MessageIdRange;
 import org.raftbroker.proto.admin.Replica;
@@ -36,7 +39,7 @@ record StorageReport(ClusterView view, Map<String, CheckStorageResponse> byMembe
   }
 
   private List<String> problems() {
-    return ClusterProblems.of(view);
+    return ClusterHealth.problems(view);
   }
 
   List<String> text() {

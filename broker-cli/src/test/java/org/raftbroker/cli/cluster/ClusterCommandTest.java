@@ -15,6 +15,7 @@ import org.raftbroker.cli.Ctl;
 import org.raftbroker.cli.MemoryBroker;
 import org.raftbroker.cli.MemoryStore;
 import org.raftbroker.cli.framework.ExitCode;
+import org.raftbroker.cluster.health.ClusterHealth;
 import org.raftbroker.proto.admin.Member;
 import org.raftbroker.proto.admin.NodeDescription;
 import org.raftbroker.proto.admin.Replica;
@@ -168,12 +169,12 @@ class ClusterCommandTest {
         1,
         true,
         replica(0, Role.FOLLOWER, 100),
-        replica(1, Role.LEADER, 7 + ClusterProblems.LARGE_LAG + 1));
+        replica(1, Role.LEADER, 7 + ClusterHealth.LARGE_LAG + 1));
     describe(
         2,
         true,
         replica(0, Role.FOLLOWER, 100),
-        replica(1, Role.QUARANTINED, 7 + ClusterProblems.LARGE_LAG).toBuilder()
+        replica(1, Role.QUARANTINED, 7 + ClusterHealth.LARGE_LAG).toBuilder()
             .setProblem("checksum of log segment 3")
             .build());
 

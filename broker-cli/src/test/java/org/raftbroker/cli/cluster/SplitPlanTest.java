@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.raftbroker.cli.framework.Failure;
+import org.raftbroker.cluster.health.ClusterView;
 import org.raftbroker.proto.admin.ClusterDescription;
 import org.raftbroker.proto.admin.Member;
 import org.raftbroker.proto.admin.NodeDescription;

@@ -14,6 +14,8 @@ public record Condition(Type type, String message) {
     CATCHING_UP(true),
     WARMING_UP(true),
     SHARD_LEADERLESS(false),
+    UNDER_REPLICATED(false),
+    PEER_UNREACHABLE(false),
     CLOCK_SKEW(false),
     PUBLISHES_REJECTED(false),
     ARCHIVE_DEGRADED(false),
@@ -36,7 +38,7 @@ public record Condition(Type type, String message) {
      * peer.
      */
     boolean isRestricted() {
-      return this == FOREIGN_NODE || this == TASK_FAILING;
+      return this == PEER_UNREACHABLE || this == FOREIGN_NODE || this == TASK_FAILING;
     }
   }
 }

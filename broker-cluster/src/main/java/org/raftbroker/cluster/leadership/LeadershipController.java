@@ -24,8 +24,8 @@ public final class LeadershipController {
   private static final long FOLLOW_MILLIS = 2_000;
 
   /**
-   * How long a replica that had to step down must be healthy before it requests leadership again.
-   * This backoff doubles after each step-down.
+   * How long a replica that had to step down, or failed to take over, must be healthy before it
+   * requests leadership again. This backoff doubles each time.
    */
   private static final long FIRST_BACKOFF_MILLIS = 10_000;
 
@@ -49,6 +49,7 @@ public final class LeadershipController {
   private long healthyMillis;
   private long backoffMillis = FOLLOW_MILLIS;
   private boolean hasYielded;
+  private boolean hasRequested;
   private long stalledMillis;
   private long sinceTransferMillis = RETRY_AFTER_TIMEOUT_MILLIS;
   private long committedBefore;
@@ -72,12 +73,15 @@ public final class LeadershipController {
         : placement.get(0).equals(memberId);
   }
 
-  /**
-   * Returns whether a follower may request leadership, provided that it is the preferred leader.
-   */
-  public boolean follow(boolean isHealthy, long appliedIndex, long committedIndex) {
-    if (hasYielded) {
+  /** Returns whether a follower may request leadership. */
+  public boolean follow(
+      boolean isHealthy, boolean isPreferred, long appliedIndex, long committedIndex) {
+    // A replica that loses its leader after a request, and then follows again, did not win the
+    // election.
+    boolean hasLostElection = hasRequested && isHealthy && healthyMillis == 0;
+    if (hasYielded || hasLostElection) {
       hasYielded = false;
+      hasRequested = false;
       backoffMillis =
           Math.max(FIRST_BACKOFF_MILLIS, Math.min(2 * backoffMillis, MAX_BACKOFF_MILLIS));
     }
@@ -88,12 +92,15 @@ public final class LeadershipController {
     // complete log long before its store has caught up.
     boolean keepsUp = appliedIndex >= committedBefore;
     committedBefore = committedIndex;
-    return healthyMillis >= backoffMillis && keepsUp;
+    boolean requests = isPreferred && healthyMillis >= backoffMillis && keepsUp;
+    hasRequested |= requests;
+    return requests;
   }
 
   /** Returns the transfer that a leader must start now, if any. */
   public Optional<HandOver> lead(ShardHealth health, boolean isStalled, Transfer last) {
     healthyMillis = 0;
+    hasRequested = false;
     if (!isStalled) {
       stalledMillis = 0;
     }

@@ -59,7 +59,9 @@ public record ShardHealth(
 
   private Optional<HandOver> to(Cause cause, Predicate<Health> isBetter, int needed) {
     Comparator<Health> best =
-        Comparator.comparing(Health::isLow).thenComparingLong(Health::delayMillis);
+        Comparator.comparing((Health one) -> !one.reachesLeader())
+            .thenComparing(Health::isLow)
+            .thenComparingLong(Health::delayMillis);
     List<String> successors =
         followers.entrySet().stream()
             .filter(follower -> isBetter.test(follower.getValue()))
@@ -104,6 +106,13 @@ public record ShardHealth(
   public boolean holdsBack(String followerId) {
     Health follower = followers.get(followerId);
     return follower != null && follower.isNearlyFull() && isMajority(one -> !one.isNearlyFull());
+  }
+
+  /** Returns whether a voter is the leader, or an intact follower that receives its entries. */
+  public boolean serves(String memberId) {
+    Health report = followers.get(memberId);
+    return memberId.equals(leaderId)
+        || (report != null && !report.isCatchingUp() && !holdsBack(memberId));
   }
 
   /** Returns whether all voters have recently reported enough free disk space. */

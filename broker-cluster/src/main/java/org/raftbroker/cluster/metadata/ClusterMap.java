@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.Layout;
 import org.raftbroker.proto.cluster.ShardPlacement;
@@ -135,6 +136,19 @@ public final class ClusterMap {
    */
   public List<String> placement(int shard) {
     return placements.get(shard);
+  }
+
+  /**
+   * Returns the members that must keep a replica of a shard: its placement, and as many other
+   * voters as the replication factor requires. A placement is too short after the factor was
+   * raised, or after an older version drained too many members.
+   */
+  public List<String> safePlacement(int shard, List<String> voters) {
+    List<String> placement = placement(shard);
+    return Stream.concat(placement.stream(), voters.stream().filter(members::containsKey))
+        .distinct()
+        .limit(Math.max(placement.size(), replicas()))
+        .toList();
   }
 
   /** Returns a shard's placement, or its parent's placement if the shard is newer than this map. */

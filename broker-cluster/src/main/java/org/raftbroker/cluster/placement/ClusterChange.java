@@ -20,7 +20,7 @@ public final class ClusterChange {
 
   /** Moves all replicas off a member, which remains in the cluster. */
   public static ClusterMap drain(ClusterMap map, String memberId) {
-    ClusterMap drained = decommission(map, memberId, State.DRAINING, "drained");
+    ClusterMap drained = decommission(map, memberId, State.DRAINING);
     MemoryCapacity.require(rebalanced(map), rebalanced(drained), Reason.MOVE_REFUSED);
     return drained;
   }
@@ -32,10 +32,10 @@ public final class ClusterChange {
 
   /**
    * Moves all replicas away from a member, and then removes it from the cluster. Does not check
-   * capacity, because it must always be possible to remove a dead member.
+   * memory, which must not prevent the replacement of a dead member.
    */
   public static ClusterMap remove(ClusterMap map, String memberId) {
-    return decommission(map, memberId, State.LEAVING, "removed");
+    return decommission(map, memberId, State.LEAVING);
   }
 
   /** Moves a replica from one member to another. */
@@ -137,17 +137,34 @@ public final class ClusterChange {
     }
   }
 
-  private static ClusterMap decommission(ClusterMap map, String id, State state, String what) {
+  private static ClusterMap decommission(ClusterMap map, String id, State state) {
     ClusterMember member = known(map, id);
-    List<String> active = map.activeMembers();
-    if (active.size() == 1 && active.contains(id)) {
-      throw rejected(
-          String.format(
-              "\"%s\" is the last member that can host replicas, so it cannot be %s; add"
-                  + " another member first",
-              id, what));
-    }
+    requireSpare(map, id);
     return map.withMember(member.withState(state));
+  }
+
+  /** Returns whether the other active members can hold all replicas of a shard. */
+  public static boolean canSpare(ClusterMap map, String memberId) {
+    return otherActiveMembers(map, memberId) >= map.replicas();
+  }
+
+  /** Throws with the remedy unless the cluster {@linkplain #canSpare can spare} a member. */
+  public static void requireSpare(ClusterMap map, String memberId) {
+    if (!canSpare(map, memberId)) {
+      long others = otherActiveMembers(map, memberId);
+      throw rejected(
+          ("draining or removing \"%s\" would leave fewer active members (%s) than the"
+                  + " replication factor (%s); first add or activate a member%s")
+              .formatted(
+                  memberId,
+                  others,
+                  map.replicas(),
+                  others == 0 ? "" : ", or run \"brokerctl cluster replicas " + others + "\""));
+    }
+  }
+
+  private static long otherActiveMembers(ClusterMap map, String memberId) {
+    return map.activeMembers().stream().filter(id -> !id.equals(memberId)).count();
   }
 
   private static ClusterMember known(ClusterMap map, String id) {

@@ -10,18 +10,21 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableSet;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.metadata.ClusterMap;
 
 /**
- * Computes the replica placement of all shards. Deterministic: the same map gives the same result
+ * Computes the replica placement of all shards. Deterministic: the same input gives the same result
  * on every node.
  *
  * <p>Replicas are spread across {@link Zones}. As far as that allows, the replica counts of any two
  * active members differ by at most one. Preferred leaders are balanced in the same way, as far as
- * the replica locations allow. Existing replicas move only as much as this balance requires. Each
- * instance computes one placement.
+ * the replica locations allow. Existing replicas move only as much as this balance requires.
+ *
+ * <p>An unreachable member keeps its replicas, but is the last choice for a new replica and the
+ * first choice for dropping a surplus replica. Each instance computes one placement.
  */
 public final class Placement {
   private final Map<String, NavigableSet<Integer>> shardsByMember = new HashMap<>();
@@ -31,12 +34,14 @@ public final class Placement {
       new TreeSet<>(Comparator.comparingInt(Load::replicas).thenComparing(Load::member));
   private final int replicas;
   private final Zones zones;
+  private final Set<String> unreachable;
   private final List<List<String>> placements = new ArrayList<>();
   private final List<String> leaders = new ArrayList<>();
 
   private record Load(int replicas, String member) {}
 
-  private Placement(ClusterMap map, List<String> active) {
+  private Placement(ClusterMap map, List<String> active, Set<String> unreachable) {
+    this.unreachable = unreachable;
     for (String id : active) {
       loads.add(new Load(0, id));
       shardsByMember.put(id, new TreeSet<>());
@@ -59,11 +64,16 @@ public final class Placement {
    * replicas, returns the current placements.
    */
   public static List<List<String>> of(ClusterMap map) {
+    return of(map, Set.of());
+  }
+
+  /** Returns the desired placements while the given members are unreachable. */
+  static List<List<String>> of(ClusterMap map, Set<String> unreachable) {
     List<String> active = map.activeMembers();
     if (active.isEmpty()) {
       return map.placements();
     }
-    return new Placement(map, active).make();
+    return new Placement(map, active, unreachable).make();
   }
 
   private List<List<String>> make() {
@@ -100,7 +110,10 @@ public final class Placement {
     List<String> placement = placements.get(shard);
     List<String> fullestFirst = new ArrayList<>(placement);
     fullestFirst.sort(
-        Comparator.comparingInt(this::load).thenComparing(Comparator.naturalOrder()).reversed());
+        reachableFirst()
+            .thenComparingInt(this::load)
+            .thenComparing(Comparator.naturalOrder())
+            .reversed());
     for (String id : fullestFirst) {
       if (!zones.allows(placement, id) && placement.remove(id)) {
         discount(shard, id);
@@ -120,11 +133,15 @@ public final class Placement {
           loads.stream()
               .map(Load::member)
               .filter(id -> !placement.contains(id) && zones.allows(placement, id))
-              .findFirst()
+              .min(reachableFirst())
               .orElseThrow();
       placement.add(minimum);
       count(shard, minimum);
     }
+  }
+
+  private Comparator<String> reachableFirst() {
+    return Comparator.comparing(unreachable::contains);
   }
 
   private void balanceReplicas() {
@@ -157,7 +174,11 @@ public final class Placement {
             shard -> {
               List<String> others = new ArrayList<>(placements.get(shard));
               others.remove(from);
-              return !others.contains(to) && zones.allows(others, to);
+              // A move finishes only when all remaining replicas serve.
+              return !others.contains(to)
+                  && !unreachable.contains(to)
+                  && Collections.disjoint(others, unreachable)
+                  && zones.allows(others, to);
             })
         .min(
             Comparator.comparing((Integer shard) -> leaders.get(shard).equals(from))

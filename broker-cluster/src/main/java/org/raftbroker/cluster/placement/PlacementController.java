@@ -1,7 +1,6 @@
 package org.raftbroker.cluster.placement;
 
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -37,17 +36,17 @@ public final class PlacementController {
   }
 
   /** Returns the map after the next change, or an equal map if no change is due. */
-  public ClusterMap next(ClusterMap map) {
+  public ClusterMap next(ClusterMap map, Set<String> unreachable) {
     settled.entrySet().removeIf(was -> !was.getValue().equals(map.placement(was.getKey())));
-    return Rebalance.next(map, maxMoves, shard -> isSettled(map, shard));
+    return Rebalance.next(map, maxMoves, unreachable, shard -> voters(map, shard));
   }
 
-  private boolean isSettled(ClusterMap map, int shard) {
-    List<String> placement = map.placement(shard);
-    if (!settled.containsKey(shard)
-        && new HashSet<>(placement).equals(settledVoters.apply(shard))) {
-      settled.put(shard, placement);
+  private @Nullable Set<String> voters(ClusterMap map, int shard) {
+    Set<String> placed = Set.copyOf(map.placement(shard));
+    Set<String> voters = settled.containsKey(shard) ? placed : settledVoters.apply(shard);
+    if (placed.equals(voters)) {
+      settled.put(shard, map.placement(shard));
     }
-    return settled.containsKey(shard);
+    return voters;
   }
 }

@@ -1,11 +1,14 @@
 package org.raftbroker.cluster.placement;
 
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
-import java.util.function.IntPredicate;
+import java.util.function.IntFunction;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.cluster.metadata.ClusterMember;
 
@@ -18,29 +21,40 @@ import org.raftbroker.cluster.metadata.ClusterMember;
  * finds everything that it needs in the map and in the Raft groups themselves.
  */
 public final class Rebalance {
-  private Rebalance() {}
+  private final ClusterMap map;
+  private final Set<String> unreachable;
+  private final IntFunction<@Nullable Set<String>> voters;
+
+  private Rebalance(
+      ClusterMap map, Set<String> unreachable, IntFunction<@Nullable Set<String>> voters) {
+    this.map = map;
+    this.unreachable = unreachable;
+    this.voters = voters;
+  }
 
   /**
    * Returns the map after the next change, or the same map if no change is needed or possible yet.
    *
-   * @param isSettled whether a shard's voters exactly match its placement; called only when the
-   *     result matters
+   * @param voters returns a shard's voters, or null if they are unknown or changing; called only
+   *     when the result matters
    */
-  public static ClusterMap next(ClusterMap map, int maxMoves, IntPredicate isSettled) {
-    if (map.paused()) {
-      return map;
-    }
-    List<List<String>> placements = new ArrayList<>(Placement.of(map));
+  public static ClusterMap next(
+      ClusterMap map,
+      int maxMoves,
+      Set<String> unreachable,
+      IntFunction<@Nullable Set<String>> voters) {
+    return map.paused() ? map : new Rebalance(map, unreachable, voters).step(maxMoves);
+  }
+
+  private ClusterMap step(int maxMoves) {
+    ClusterMap candidates = map.withPlacements(shards().mapToObj(this::candidates).toList());
+    List<List<String>> placements = new ArrayList<>(Placement.of(candidates, unreachable));
     List<Integer> misplaced = misplaced(map, placements);
     if (misplaced.isEmpty()) {
-      return withoutDepartedMembers(map.withPlacements(placements), isSettled);
+      return withoutDepartedMembers().withPlacements(placements);
     }
     Set<Integer> moving = new HashSet<>();
-    for (int shard = 0; shard < placements.size(); shard++) {
-      if (!map.placement(shard).isEmpty() && !isSettled.test(shard)) {
-        moving.add(shard);
-      }
-    }
+    shards().filter(this::isMoving).forEach(moving::add);
     for (int shard : misplaced) {
       // A shard that is already moving may be retargeted, because its original target may have
       // failed.
@@ -53,23 +67,52 @@ public final class Rebalance {
     return map.withPlacements(placements);
   }
 
-  private static ClusterMap withoutDepartedMembers(ClusterMap map, IntPredicate isSettled) {
-    List<String> leaving =
-        map.members().values().stream()
-            .filter(member -> member.state() == ClusterMember.State.LEAVING)
-            .map(ClusterMember::id)
-            .filter(id -> !map.isUsed(id))
+  /**
+   * Returns the members from which a shard's placement is chosen. If an unreachable member blocks a
+   * move, the choice is made again, starting from the actual voters.
+   */
+  private List<String> candidates(int shard) {
+    List<String> placement = map.placement(shard);
+    Set<String> actual = Collections.disjoint(placement, unreachable) ? null : voters.apply(shard);
+    return actual == null
+        ? placement
+        : Stream.concat(placement.stream(), actual.stream().sorted())
+            .distinct()
+            .filter(id -> actual.contains(id) || !unreachable.contains(id))
             .toList();
-    // Remove leaving members only after all replica moves have finished, because until then they
-    // may still belong to a Raft group.
-    if (leaving.isEmpty() || !IntStream.range(0, map.placements().size()).allMatch(isSettled)) {
-      return map;
+  }
+
+  /**
+   * Returns whether a move is in progress, rather than finished or waiting for unreachable members.
+   */
+  private boolean isMoving(int shard) {
+    List<String> placement = map.placement(shard);
+    List<String> reachable = placement.stream().filter(id -> !unreachable.contains(id)).toList();
+    Set<String> actual = voters.apply(shard);
+    if (actual == null) {
+      return 2 * reachable.size() > placement.size();
     }
+    return !actual.containsAll(reachable)
+        || (reachable.equals(placement)
+            && actual.size() > Math.max(placement.size(), map.replicas()));
+  }
+
+  private ClusterMap withoutDepartedMembers() {
     ClusterMap changed = map;
-    for (String id : leaving) {
-      changed = changed.withoutMember(id);
+    for (ClusterMember member : map.members().values()) {
+      if (member.state() == ClusterMember.State.LEAVING
+          && !map.isUsed(member.id())
+          && shards()
+              .mapToObj(voters)
+              .allMatch(actual -> actual != null && !actual.contains(member.id()))) {
+        changed = changed.withoutMember(member.id());
+      }
     }
     return changed;
+  }
+
+  private IntStream shards() {
+    return IntStream.range(0, map.placements().size());
   }
 
   /** Returns the shards whose replicas differ from the desired placement, in ascending order. */

@@ -7,7 +7,6 @@ import java.util.OptionalLong;
 import java.util.concurrent.TimeoutException;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.cluster.leadership.Health;
 import org.raftbroker.cluster.leadership.ShardHealth;
 import org.raftbroker.cluster.replica.ReplicaAction.Blocked;
 import org.raftbroker.cluster.replica.ReplicaAction.CatchUp;
@@ -164,7 +163,7 @@ public final class ReplicaController {
       return Local.WAIT;
     }
     return replica.shardHealth().followers().entrySet().stream()
-        .filter(follower -> !follower.getValue().isLow())
+        .filter(follower -> !follower.getValue().isLow() && follower.getValue().reachesLeader())
         .sorted(Comparator.comparingLong(follower -> follower.getValue().delayMillis()))
         .map(Map.Entry::getKey)
         .filter(id -> placement.contains(id) && areCaughtUp(replica, List.of(id)))
@@ -220,13 +219,7 @@ public final class ReplicaController {
     return members.stream()
         .filter(id -> !id.equals(health.leaderId()))
         .allMatch(
-            id -> {
-              Health report = health.followers().get(id);
-              return report != null
-                  && !report.isCatchingUp()
-                  && !health.holdsBack(id)
-                  && lags.getOrDefault(id, Long.MAX_VALUE) < MAX_LAG_ENTRIES;
-            });
+            id -> health.serves(id) && lags.getOrDefault(id, Long.MAX_VALUE) < MAX_LAG_ENTRIES);
   }
 
   /**
@@ -244,9 +237,13 @@ public final class ReplicaController {
           "the new replica is not catching up;"
               + " check this node's disk space and its connection to the leader");
     } else if (replica.leads() && hasSurplusVoters(placement)) {
+      List<String> awaited =
+          placement.stream().filter(id -> !areCaughtUp(replica, List.of(id))).toList();
       deadline.check(
           0,
-          "the old replica cannot be removed while another replica lags, is unreachable or lacks disk space");
+          "the old replica cannot be removed while "
+              + (awaited.isEmpty() ? "another replica" : String.join(", ", awaited))
+              + " lags, is unreachable or lacks disk space");
     } else {
       deadline.reset();
     }

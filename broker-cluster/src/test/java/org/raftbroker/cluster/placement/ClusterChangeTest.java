@@ -53,6 +53,19 @@ class ClusterChangeTest {
   }
 
   @Test
+  void onlyALowerReplicationFactorReducesRedundancy() {
+    ClusterMap map = ClusterChange.drain(cluster(4, 1, 0), "n4");
+
+    assertThatThrownBy(() -> ClusterChange.drain(map, "n3"))
+        .hasMessageContaining("cluster replicas 2");
+    assertThatThrownBy(() -> ClusterChange.remove(map, "n3"))
+        .hasMessageContaining("add or activate a member");
+    assertThat(ClusterChange.remove(map, "n4").activeMembers()).hasSize(3);
+    assertThat(ClusterChange.remove(ClusterChange.setReplicas(map, 2), "n3").activeMembers())
+        .hasSize(2);
+  }
+
+  @Test
   void memoryLimitsADrainButNotARemoval() {
     ClusterMap map = cluster(4, 12, 768);
 

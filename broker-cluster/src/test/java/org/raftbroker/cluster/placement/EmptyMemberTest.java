@@ -28,7 +28,7 @@ class EmptyMemberTest {
   @Test
   void reportsPendingReplicaMoveForNewMember() {
     ClusterMap waiting = joined(2, 3);
-    ClusterMap moving = Rebalance.next(waiting, 1, shard -> true);
+    ClusterMap moving = RebalanceTest.next(waiting, 1, shard -> true);
 
     assertThat(EmptyMember.reason(waiting, "new")).contains("when earlier moves have finished");
     assertThat(EmptyMember.reason(moving, "new")).isEqualTo("a replica is being moved to it");

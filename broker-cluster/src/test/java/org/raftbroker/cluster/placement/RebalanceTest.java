@@ -7,6 +7,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
+import java.util.function.IntPredicate;
 import java.util.stream.IntStream;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Test;
@@ -23,38 +24,37 @@ class RebalanceTest {
   void balancedMapIsUnchanged() {
     ClusterMap map = placed(3, 6);
 
-    assertThat(Rebalance.next(map, 1, settled -> false)).isEqualTo(map);
+    assertThat(next(map, 1, settled -> false)).isEqualTo(map);
   }
 
   @Test
   void oneShardMovesAtATime() {
     ClusterMap map = placed(3, 6).withMember(member("n4"));
 
-    ClusterMap first = Rebalance.next(map, 1, settled -> true);
+    ClusterMap first = next(map, 1, settled -> true);
 
     assertThat(changed(map, first)).hasSize(1);
     int moving = changed(map, first).iterator().next();
-    assertThat(Rebalance.next(first, 1, shard -> shard != moving)).isEqualTo(first);
-    assertThat(changed(first, Rebalance.next(first, 1, settled -> true))).hasSize(1);
-    assertThat(changed(first, Rebalance.next(first, 3, shard -> shard != moving))).hasSize(2);
+    assertThat(next(first, 1, shard -> shard != moving)).isEqualTo(first);
+    assertThat(changed(first, next(first, 1, settled -> true))).hasSize(1);
+    assertThat(changed(first, next(first, 3, shard -> shard != moving))).hasSize(2);
   }
 
   @Test
   void movesNothingWhilePaused() {
     ClusterMap map = placed(3, 6).withMember(member("n4")).withPaused(true);
 
-    assertThat(Rebalance.next(map, 9, settled -> true)).isEqualTo(map);
+    assertThat(next(map, 9, settled -> true)).isEqualTo(map);
   }
 
   @Test
   void retargetsInProgressMoveWhenDestinationIsAbandoned() {
     ClusterMap map = placed(3, 6).withMember(member("n4"));
-    ClusterMap moving = Rebalance.next(map, 1, settled -> true);
+    ClusterMap moving = next(map, 1, settled -> true);
     int shard = changed(map, moving).iterator().next();
 
     ClusterMap again =
-        Rebalance.next(
-            moving.withMember(member("n4").withState(State.DRAINING)), 1, s -> s != shard);
+        next(moving.withMember(member("n4").withState(State.DRAINING)), 1, s -> s != shard);
 
     assertThat(again.isPlacedOn(shard, "n4")).isFalse();
   }
@@ -63,12 +63,12 @@ class RebalanceTest {
   void removesLeavingMemberOnceNoShardDependsOnIt() {
     ClusterMap map = placed(4, 6).withMember(member("n2").withState(State.LEAVING));
     for (int step = 0; step < 20 && map.isUsed("n2"); step++) {
-      map = Rebalance.next(map, 1, settled -> true);
+      map = next(map, 1, settled -> true);
     }
 
     assertThat(map.isUsed("n2")).isFalse();
-    assertThat(Rebalance.next(map, 1, shard -> shard != 3).member("n2")).isNotNull();
-    assertThat(Rebalance.next(map, 1, settled -> true).member("n2")).isNull();
+    assertThat(next(map, 1, shard -> shard != 3).member("n2")).isNotNull();
+    assertThat(next(map, 1, settled -> true).member("n2")).isNull();
   }
 
   @Test
@@ -81,9 +81,9 @@ class RebalanceTest {
       String victim = map.activeMembers().get(random.nextInt(map.activeMembers().size()));
       map = map.withMember(member(victim).withState(State.LEAVING));
       int steps = 0;
-      for (ClusterMap next = Rebalance.next(map, 2, s -> random.nextInt(10) > 0);
+      for (ClusterMap next = next(map, 2, s -> random.nextInt(10) > 0);
           steps < 1000 && map.member(victim) != null;
-          next = Rebalance.next(map, 2, s -> random.nextInt(10) > 0)) {
+          next = next(map, 2, s -> random.nextInt(10) > 0)) {
         map = next;
         steps++;
       }
@@ -114,7 +114,9 @@ class RebalanceTest {
     assertRejected(
         () -> ClusterChange.move(map, 0, there, elsewhere), Reason.MOVE_REFUSED, "pause");
     assertRejected(
-        () -> ClusterChange.drain(placed(1, 2), "n1"), Reason.MOVE_REFUSED, "last member");
+        () -> ClusterChange.drain(placed(1, 2), "n1"),
+        Reason.MOVE_REFUSED,
+        "first add or activate a member");
   }
 
   @Test
@@ -181,5 +183,54 @@ class RebalanceTest {
         .hasMessageContaining("the next count is 48");
     assertThatThrownBy(() -> ClusterChange.split(done, 24, 96))
         .hasMessageContaining("the limit of 64");
+  }
+
+  @Test
+  void lowerReplicationFactorKeepsTheReachableReplicas() {
+    List<String> all = List.of("n1", "n2", "n3", "n4", "n5");
+    ClusterMap lowered = placed(5, 1).withPlacement(0, all);
+    ClusterMap chosenBeforeTheFailure = placed(5, 1);
+
+    for (ClusterMap map : List.of(lowered, chosenBeforeTheFailure)) {
+      assertThat(Rebalance.next(map, 1, Set.of("n2", "n3"), shard -> Set.copyOf(all)).placement(0))
+          .containsExactly("n1", "n4", "n5");
+    }
+  }
+
+  @Test
+  void unreachableMemberNeitherLosesNorGainsReplicas() {
+    for (ClusterMap map : List.of(placed(4, 8), placed(3, 8).withMember(member("n4")))) {
+      assertThat(Rebalance.next(map, 8, Set.of("n4"), shard -> Set.copyOf(map.placement(shard))))
+          .isEqualTo(map);
+    }
+  }
+
+  @Test
+  void drainChoosesAnotherTargetIfTheFirstOneFails() {
+    ClusterMap map =
+        ClusterChange.drain(placed(5, 1), "n3").withPlacement(0, List.of("n1", "n2", "n4"));
+
+    assertThat(Rebalance.next(map, 1, Set.of("n4"), shard -> Set.of("n1", "n2", "n3")).placement(0))
+        .containsExactly("n1", "n2", "n5");
+  }
+
+  @Test
+  void blockedMoveDoesNotHoldUpOtherShards() {
+    ClusterMap map =
+        ClusterChange.remove(placed(5, 2), "n5")
+            .withPlacements(List.of(List.of("n1", "n2", "n4"), List.of("n2", "n3", "n5")));
+    List<Set<String>> voters = List.of(Set.of("n1", "n2", "n4", "n5"), Set.of("n2", "n3", "n5"));
+
+    assertThat(Rebalance.next(map, 1, Set.of("n4", "n5"), voters::get).placement(1))
+        .containsExactlyInAnyOrder("n1", "n2", "n3");
+  }
+
+  /** Rebalances a cluster whose members are all reachable. */
+  static ClusterMap next(ClusterMap map, int maxMoves, IntPredicate isSettled) {
+    return Rebalance.next(
+        map,
+        maxMoves,
+        Set.of(),
+        shard -> isSettled.test(shard) ? Set.copyOf(map.placement(shard)) : null);
   }
 }

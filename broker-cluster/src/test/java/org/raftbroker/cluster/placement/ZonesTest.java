@@ -105,7 +105,7 @@ class ZonesTest {
   private static ClusterMap rebalanced(ClusterMap start) {
     ClusterMap map = start;
     for (int step = 0; step < 100; step++) {
-      ClusterMap next = Rebalance.next(map, 1, shard -> true);
+      ClusterMap next = RebalanceTest.next(map, 1, shard -> true);
       if (next.equals(map)) {
         return map;
       }

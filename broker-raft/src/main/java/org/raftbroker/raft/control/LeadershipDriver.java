@@ -1,18 +1,22 @@
 package org.raftbroker.raft.control;
 
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
+import java.util.function.Function;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import org.raftbroker.cluster.leadership.LeadershipController;
 import org.raftbroker.cluster.leadership.LeadershipController.Transfer;
+import org.raftbroker.cluster.leadership.ServingVoters;
 import org.raftbroker.cluster.leadership.ShardHealth;
 import org.raftbroker.cluster.leadership.ShardHealth.Cause;
 import org.raftbroker.cluster.leadership.ShardHealth.HandOver;
-import org.raftbroker.raft.Peers;
-import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.cluster.replica.RaftMembership;
 import org.raftbroker.time.ProgressDeadline;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -23,7 +27,7 @@ import org.slf4j.event.Level;
  *
  * <p>One thread calls {@link #check}, which does not block. Transfers run on other threads.
  */
-final class LeadershipDriver {
+public final class LeadershipDriver {
   private static final Logger log = LoggerFactory.getLogger(LeadershipDriver.class);
 
   /** A transfer that fails after this time has timed out rather than been rejected. */
@@ -37,45 +41,59 @@ final class LeadershipDriver {
    */
   private static final long MAX_TRANSFER_SECONDS = 5;
 
-  private final ManagedReplica replica;
-  private final ReplicatedShard shard;
-  private final Peers peers;
+  private final ControlledReplica replica;
+  private final Function<String, CompletableFuture<?>> ping;
+  private final Supplier<CompletableFuture<?>> emptyEntry;
+  private final LongSupplier nanoClock;
+  private final ServingVoters serving = new ServingVoters();
   private final BooleanSupplier isPreferred;
   private final Executor handOvers;
 
   private volatile String lastError = "no transfer target is responding on its gRPC port";
 
   // Accessed only by check().
-  private final ProgressDeadline deadline = new ProgressDeadline(System::nanoTime);
+  private final ProgressDeadline deadline;
   private final LeadershipController controller = new LeadershipController();
   private CompletableFuture<Transfer> transfer =
       CompletableFuture.completedFuture(Transfer.FINISHED);
+  private CompletableFuture<Boolean> contact = CompletableFuture.completedFuture(false);
+  private boolean hasContact;
 
-  LeadershipDriver(
-      ManagedReplica replica,
-      ReplicatedShard shard,
-      Peers peers,
+  /**
+   * Creates the driver.
+   *
+   * @param ping calls a member's replica of the shard on its gRPC port
+   * @param emptyEntry writes a no-op entry to the shard
+   */
+  public LeadershipDriver(
+      ControlledReplica replica,
+      Function<String, CompletableFuture<?>> ping,
+      Supplier<CompletableFuture<?>> emptyEntry,
       BooleanSupplier isPreferred,
-      Executor handOvers) {
+      Executor handOvers,
+      LongSupplier nanoClock) {
     this.replica = replica;
-    this.shard = shard;
-    this.peers = peers;
+    this.ping = ping;
+    this.emptyEntry = emptyEntry;
+    this.nanoClock = nanoClock;
+    this.deadline = new ProgressDeadline(nanoClock);
     this.isPreferred = isPreferred;
     this.handOvers = handOvers;
   }
 
   /** Checks the replica's health and acts on the result. Must be called once per period. */
-  void check() throws TimeoutException {
-    ShardHealth health = replica.health.check();
+  public void check() throws TimeoutException {
+    ControlledReplica.Sample sample = replica.sample();
+    ShardHealth health = sample.health();
     boolean isLeader = replica.isLeader();
     if (isLeader) {
       controller
-          .lead(health, replica.health.isStalled(), transfer.getNow(Transfer.RUNNING))
+          .lead(health, sample.isStalled(), transfer.getNow(Transfer.RUNNING))
           .ifPresent(this::startTransfer);
     }
-    replica.health.setWantsToLead(!isLeader && mayLead(health) && isPreferred.getAsBoolean());
-    replica.health.setHeartbeatsSuspended(controller.suspendsHeartbeats());
-    shard.probeLeader();
+    boolean isCandidate = !isLeader && isCandidate(sample);
+    replica.signal(confirmsContact(isCandidate), controller.suspendsHeartbeats());
+    serving.observe(isLeader ? replica.voterIds() : List.of(), health);
     if (isLeader && health.handOver().isPresent()) {
       deadline.check(0, "the leadership transfer keeps failing: " + lastError);
     } else {
@@ -83,13 +101,37 @@ final class LeadershipDriver {
     }
   }
 
-  private boolean mayLead(ShardHealth health) {
-    boolean isHealthy =
-        replica.serves()
-            && replica.raft.leaderId() != null
-            && replica.impairment() == null
-            && !health.leader().isLow();
-    return controller.follow(isHealthy, replica.appliedIndex(), replica.raft.committedIndex());
+  /** See {@link ServingVoters#ids}. */
+  public List<String> servingVoters() {
+    return serving.ids();
+  }
+
+  private boolean isCandidate(ControlledReplica.Sample sample) {
+    boolean isHealthy = sample.isFollowing() && !sample.health().leader().isLow();
+    return controller.follow(
+        isHealthy, isPreferred.getAsBoolean(), replica.appliedIndex(), sample.committedIndex());
+  }
+
+  /**
+   * Returns whether a candidate's last call to the leader succeeded, and starts the next call. A
+   * replica that receives heartbeats may still be unable to request votes.
+   */
+  private boolean confirmsContact(boolean isCandidate) {
+    if (contact.isDone()) {
+      hasContact = contact.join();
+      contact =
+          isCandidate
+              ? CompletableFuture.supplyAsync(this::reachesLeader, handOvers)
+                  .exceptionally(failure -> false)
+              : CompletableFuture.completedFuture(false);
+    }
+    return isCandidate && hasContact;
+  }
+
+  /** Calls the leader on both its Raft port and its gRPC port. */
+  private boolean reachesLeader() {
+    RaftMembership group = replica.queryGroup();
+    return group != null && reaches(group.leaderId());
   }
 
   private void startTransfer(HandOver wanted) {
@@ -105,11 +147,11 @@ final class LeadershipDriver {
       if (!reaches(successor)) {
         continue;
       }
-      long beganNanos = System.nanoTime();
+      long beganNanos = nanoClock.getAsLong();
       // Write a no-op entry, because Ratis transfers leadership only to a follower that has
       // acknowledged the newest entry. On an idle shard, a follower that restarted with a complete
       // log would never send that acknowledgement.
-      var unused = shard.writeEmptyEntry();
+      var unused = emptyEntry.get();
       Throwable failure =
           replica
               .transferLeadership(successor)
@@ -120,13 +162,13 @@ final class LeadershipDriver {
       // learning who won the election.
       if (failure == null || !replica.isLeader()) {
         log.atLevel(wanted.cause() == Cause.NOT_PREFERRED ? Level.INFO : Level.WARN)
-            .addKeyValue("shard", replica.number)
+            .addKeyValue("shard", replica.number())
             .addKeyValue("to", successor)
             .addKeyValue("cause", wanted.cause())
             .log("leadership transferred");
         return Transfer.FINISHED;
       }
-      long tookMillis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - beganNanos);
+      long tookMillis = TimeUnit.NANOSECONDS.toMillis(nanoClock.getAsLong() - beganNanos);
       if (tookMillis > REJECTION_MILLIS) {
         result = Transfer.TIMED_OUT;
       }
@@ -138,7 +180,7 @@ final class LeadershipDriver {
   private Transfer failed(HandOver wanted, Throwable failure) {
     lastError = failure.toString();
     log.atLevel(wanted.cause() == Cause.NOT_PREFERRED ? Level.DEBUG : Level.INFO)
-        .addKeyValue("shard", replica.number)
+        .addKeyValue("shard", replica.number())
         .addKeyValue("cause", wanted.cause())
         .addKeyValue("why", failure.getMessage())
         .log("leadership transfer failed; retrying");
@@ -148,17 +190,13 @@ final class LeadershipDriver {
   /** Returns whether this node could forward its publishes to a member. */
   private boolean reaches(String memberId) {
     try {
-      var unused =
-          peers
-              .replica(memberId, replica.number)
-              .raftState()
-              .get(REACH_MILLIS, TimeUnit.MILLISECONDS);
+      var unused = ping.apply(memberId).get(REACH_MILLIS, TimeUnit.MILLISECONDS);
       return true;
     } catch (ExecutionException | TimeoutException | RuntimeException e) {
       log.atDebug()
           .setCause(e)
           .addKeyValue("member", memberId)
-          .log("leadership transfer target is not responding");
+          .log("member is not responding; leadership stays in place");
       return false;
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

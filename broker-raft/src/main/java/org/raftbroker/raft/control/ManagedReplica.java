@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -12,8 +13,8 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.leadership.LeadershipController;
 import org.raftbroker.cluster.leadership.ShardHealth;
-import org.raftbroker.cluster.replica.ObservedReplica;
 import org.raftbroker.cluster.replica.RaftMembership;
+import org.raftbroker.cluster.replica.ReplicaAction;
 import org.raftbroker.cluster.replica.ReplicaState;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.HashRange;
@@ -45,7 +46,7 @@ import org.slf4j.LoggerFactory;
  * start, move or delete the replica.
  */
 public abstract class ManagedReplica
-    implements ObservedReplica,
+    implements ControlledReplica,
         ReplicatedShard.Replica,
         ReplicaHealth.Replica,
         Scrubber.Replica,
@@ -62,7 +63,7 @@ public abstract class ManagedReplica
   public final ExpiryTask removal = new ExpiryTask();
   protected final DataDirectory data;
   protected final Path logDirectory;
-  final RaftMember raft;
+  private final RaftMember raft;
   final Voters voters;
   private final ReplicaFiles files;
   private final Quarantine quarantine;
@@ -262,8 +263,37 @@ public abstract class ManagedReplica
         && store.reader().split().range().modulus() <= split.modulus();
   }
 
+  @Override
+  public Sample sample() {
+    ShardHealth shard = health.check();
+    boolean isFollowing =
+        !isLeader() && serves() && raft.leaderId() != null && impairment() == null;
+    return new Sample(shard, health.isStalled(), isFollowing, raft.committedIndex());
+  }
+
+  @Override
+  public void signal(boolean wantsToLead, boolean suspendsHeartbeats) {
+    health.setWantsToLead(wantsToLead);
+    health.setHeartbeatsSuspended(suspendsHeartbeats);
+  }
+
+  @Override
+  public void execute(ReplicaAction.Local step) throws IOException {
+    switch (step) {
+      case WAIT -> {}
+      case CREATE -> create();
+      case START_OVER -> advanceTo(Quarantine.Step.FOUND);
+      case DEMOTE -> advanceTo(Quarantine.Step.LEFT);
+      case DISCARD_FILES -> discardFiles();
+      case START_LEARNER -> startLearner();
+      case RESTART -> restart();
+      case DELETE -> delete();
+      case STEP_DOWN -> raft.stepDown();
+    }
+  }
+
   /** Starts adding a new, empty replica on this node. */
-  void create() throws IOException {
+  private void create() throws IOException {
     if (!splits.skipCloning(number)) {
       return;
     }
@@ -273,10 +303,10 @@ public abstract class ManagedReplica
     logger.atInfo().addKeyValue("shard", number).log("adding a new replica on this node");
   }
 
-  /** Marks the catch-up as complete. Called after the replica has caught up and become a voter. */
-  void promote() throws IOException {
+  @Override
+  public void promoteAt(long index, Duration timeout) throws IOException {
     // Corruption may have been found during the catch-up.
-    if (state() == ReplicaState.LEARNER) {
+    if (awaitApplied(index, timeout.toMillis()) && state() == ReplicaState.LEARNER) {
       quarantine.lift();
       arrival = null;
       reportServingState();
@@ -285,7 +315,7 @@ public abstract class ManagedReplica
   }
 
   /** Durably records the progress of a rebuild. */
-  void advanceTo(Quarantine.Step step) throws IOException {
+  private void advanceTo(Quarantine.Step step) throws IOException {
     Quarantine.Mark before = mark();
     quarantine.set(new Quarantine.Mark(step, before.why(), before.isNew()));
     logger
@@ -296,7 +326,7 @@ public abstract class ManagedReplica
   }
 
   /** Empties a replica that is not a voter. Corrupt files are preserved for analysis. */
-  void discardFiles() throws IOException {
+  private void discardFiles() throws IOException {
     setAsideFiles(mark().isNew() ? null : quarantine.keptFiles());
     advanceTo(Quarantine.Step.REJOINING);
   }
@@ -314,7 +344,7 @@ public abstract class ManagedReplica
   }
 
   /** Deletes a replica that is no longer placed on this node and is not a voter. */
-  void delete() throws IOException {
+  private void delete() throws IOException {
     // Write the marker first, so that files left by a crash are not mistaken for a corrupt replica.
     Quarantine.Mark mark =
         new Quarantine.Mark(Quarantine.Step.REJOINING, "it is not wanted here", true);
@@ -393,7 +423,7 @@ public abstract class ManagedReplica
    * Starts an empty replica, which receives its membership and data from the leader. Resumes an
    * earlier attempt that was interrupted by a crash.
    */
-  void startLearner() throws IOException {
+  private void startLearner() throws IOException {
     removeGroup();
     arrival = mark();
     problem.clear();
@@ -407,7 +437,7 @@ public abstract class ManagedReplica
   }
 
   /** Restarts the replica after a possibly transient failure, such as a full disk. */
-  void restart() {
+  private void restart() {
     if (problem.text() == null) {
       logger
           .atWarn()

@@ -116,18 +116,25 @@ public final class ShardMaintenance implements AutoCloseable {
                   replica,
                   shard,
                   new LeadershipDriver(
-                      replica, shard, shared.peers(), () -> isPreferred(replica), handOvers),
+                      replica,
+                      member -> shared.peers().replica(member, shard.number()).raftState(),
+                      shard::writeEmptyEntry,
+                      () -> isPreferred(replica),
+                      handOvers,
+                      shared.timer()::nanoTime),
                   new MaxAgeTask(shard, shared.clockMillis()),
                   new SplitDriver(replica, new Splitter(shard, shards)),
                   new ReplicaDriver(
                       shared.selfId(),
                       replica,
-                      () -> placement(replica),
+                      replica.voters,
+                      wanted,
                       shared
                           .timer()
                           .tasks()
                           .register("replica-moves", shard.number())
-                          .withTimeout(FILE_TIMEOUT)));
+                          .withTimeout(FILE_TIMEOUT),
+                      shared.timer()::nanoTime));
             });
   }
 
@@ -144,7 +151,7 @@ public final class ShardMaintenance implements AutoCloseable {
         "leadership",
         LeadershipController.PERIOD_MILLIS,
         STEP_TIMEOUT,
-        once(parts -> parts.leadership.check()));
+        once(ShardMaintenance::checkLeadership));
     repeat("shard-maintenance", PERIOD_MILLIS, STEP_TIMEOUT, once(this::maintain));
     repeat("removal", PERIOD_MILLIS, STEP_TIMEOUT, this::remove);
     repeat(
@@ -187,6 +194,19 @@ public final class ShardMaintenance implements AutoCloseable {
           .log("leadership of some shards was not transferred; they will elect a new leader");
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
+    }
+  }
+
+  /** See {@link LeadershipDriver#servingVoters}. */
+  public List<String> servingVoters(int shard) {
+    return byShard.get(shard).leadership.servingVoters();
+  }
+
+  private static void checkLeadership(Parts parts) throws TimeoutException {
+    try {
+      parts.leadership.check();
+    } finally {
+      parts.shard.probeLeader();
     }
   }
 

@@ -1,32 +1,54 @@
 package org.raftbroker.raft.ratis;
 
 import java.io.IOException;
+import java.util.Collection;
+import java.util.List;
 import java.util.Map;
 import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.protocol.RaftPeerId;
+import org.raftbroker.cluster.address.AddressBook;
+import org.raftbroker.config.Address;
 import org.raftbroker.raft.rpc.ConnectionPool;
 import org.raftbroker.raft.rpc.RpcConnection;
 import org.raftbroker.tls.NodeCredentials;
 
 /** Calls to the Raft ports of other nodes. Thread-safe; blocks. */
 record PeerCalls(
-    RaftPeers peers, NodeCredentials credentials, Map<RaftPeerId, ConnectionPool> pools) {
+    AddressBook addresses, NodeCredentials credentials, Map<RaftPeerId, ConnectionPool> pools) {
   ConnectionPool pool(RaftPeerId id) {
     return pools.computeIfAbsent(
         id, absent -> new ConnectionPool(id.toString(), () -> connect(id)));
   }
 
   private RpcConnection connect(RaftPeerId id) throws IOException {
-    RaftPeer peer = peers.get(id);
-    if (peer == null) {
+    Address address = addresses.raftAddresses().get(id.toString());
+    if (address == null) {
       throw new IOException("the address of " + id + " is unknown");
     }
-    return RpcConnection.open(id.toString(), peer.getAddress(), credentials);
+    return RpcConnection.open(id.toString(), addresses.endpoint(address).toString(), credentials);
   }
 
   /** Makes an idempotent call. A rejection is thrown as an {@link IOException}. */
   byte[] ask(RaftPeerId id, RaftMethod method, byte[] request, long timeoutMillis)
       throws IOException {
     return pool(id).call(method.number, request, timeoutMillis);
+  }
+
+  /** Records the addresses in a Raft configuration. */
+  void addVoters(Collection<RaftPeer> voters) {
+    voters.forEach(voter -> addresses.addVoter(voter.getId().toString(), voter.getAddress()));
+  }
+
+  /** Returns the known peers with the given IDs, sorted by ID. */
+  List<RaftPeer> peers(Collection<String> ids) {
+    return addresses.raftAddresses().entrySet().stream()
+        .filter(known -> ids.contains(known.getKey()))
+        .map(
+            known ->
+                RaftPeer.newBuilder()
+                    .setId(known.getKey())
+                    .setAddress(known.getValue().toString())
+                    .build())
+        .toList();
   }
 }

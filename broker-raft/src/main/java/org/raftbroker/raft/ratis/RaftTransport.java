@@ -119,7 +119,7 @@ final class RaftTransport implements RaftServerRpc {
 
   @Override
   public void addRaftPeers(Collection<RaftPeer> peers) {
-    settings.calls.peers().learnUnknown(peers);
+    settings.calls.addVoters(peers);
   }
 
   @Override

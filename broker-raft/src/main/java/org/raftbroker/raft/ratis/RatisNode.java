@@ -26,6 +26,7 @@ import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.RaftServerConfigKeys;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.cluster.address.AddressBook;
 import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.cluster.replica.RaftMembership;
 import org.raftbroker.message.HashRange;
@@ -72,7 +73,7 @@ public final class RatisNode implements AutoCloseable {
 
   private final DataDirectory data;
   private final BootstrapRecord bootstrap;
-  private final RaftPeers peers;
+  private final AddressBook addresses;
   private final AtomicReference<@Nullable ClusterMap> wanted = new AtomicReference<>();
   private final RaftServer server;
   private final Scheduler timer;
@@ -94,15 +95,13 @@ public final class RatisNode implements AutoCloseable {
   /**
    * The node's configuration.
    *
-   * @param raftAddressById Raft addresses of the initial members and of this node, as {@code
-   *     host:port}
    * @param shards the initial shard count
    */
   public record Settings(
       String cluster,
       NodeCredentials credentials,
       String selfId,
-      SortedMap<String, String> raftAddressById,
+      AddressBook addresses,
       String bindHost,
       int bindPort,
       int shards,
@@ -131,10 +130,10 @@ public final class RatisNode implements AutoCloseable {
     this.timer = scheduler.fork("commit-timer", 1);
     this.diskReads = scheduler.fork("disk-reads", Scheduler.READ_THREADS);
     this.bootstrap = data.bootstrap();
-    this.peers = new RaftPeers(settings.raftAddressById);
-    peers.learnUnknown(bootstrap.raftAddressById());
+    this.addresses = settings.addresses;
+    bootstrap.raftAddressById().forEach(addresses::addVoter);
     Layout layout = bootstrap.layout(settings.shards);
-    PeerCalls calls = new PeerCalls(peers, settings.credentials, new ConcurrentHashMap<>());
+    PeerCalls calls = new PeerCalls(addresses, settings.credentials, new ConcurrentHashMap<>());
     RaftProperties properties = RaftSettings.of(settings.raft, layout.count(), data.raft());
     this.server = newServer(settings, calls, properties);
 
@@ -233,7 +232,7 @@ public final class RatisNode implements AutoCloseable {
 
     @Override
     public void start(int child, Map<String, String> voters) {
-      peers.learnUnknown(voters);
+      voters.forEach(addresses::addVoter);
       shards.prepare(child + 1);
       replicas.get(child).start(listener);
     }
@@ -418,7 +417,6 @@ public final class RatisNode implements AutoCloseable {
 
   /** Starts reconciling the replicas with the given map. Thread-safe; does not block. */
   public void follow(ClusterMap map) {
-    peers.learn(map);
     wanted.set(map);
     shards.extendTo(map.placements().size());
   }
@@ -432,6 +430,11 @@ public final class RatisNode implements AutoCloseable {
   public @Nullable Set<String> settledVoters(int shard) {
     RaftMembership group = replicas.get(shard).queryGroup();
     return group == null || group.isChanging() ? null : Set.copyOf(group.voters());
+  }
+
+  /** Returns the serving voters of a shard that this node leads; otherwise an empty list. */
+  public List<String> servingVoters(int shard) {
+    return maintenance.servingVoters(shard);
   }
 
   public ReplicatedShards shards() {

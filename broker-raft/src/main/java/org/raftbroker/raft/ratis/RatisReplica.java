@@ -28,7 +28,7 @@ final class RatisReplica extends ManagedReplica {
   private static final Logger logger = LoggerFactory.getLogger(RatisReplica.class);
 
   final RaftGroupHandle group;
-  final RaftPeers peers;
+  private final PeerCalls calls;
   final RatisLog log;
   final Progress progress;
   final TermRecord term;
@@ -47,7 +47,7 @@ final class RatisReplica extends ManagedReplica {
       Executor responses) {
     super(host, group.shard, group, voters, group.id.getUuid().toString());
     this.group = group;
-    this.peers = voters.calls().peers();
+    this.calls = voters.calls();
     this.progress = new Progress(responses);
     this.log = new RatisLog(this, stampMillis, responses);
     this.term = new TermRecord(data.termFile(number));
@@ -80,7 +80,7 @@ final class RatisReplica extends ManagedReplica {
     // Delete Ratis' lock file, because after a failed start Ratis holds the lock until the process
     // exits. This is safe, because the data directory's lock excludes other processes.
     Files.deleteIfExists(logDirectory.resolve("in_use.lock"));
-    group.add(peers.of(initialVoters));
+    group.add(calls.peers(initialVoters));
     logger.atInfo().addKeyValue("shard", number).log("replica started");
     // Fsync the log directories, because Ratis does not.
     DurableFiles.sync(logDirectory.resolve("current"));
@@ -110,7 +110,8 @@ final class RatisReplica extends ManagedReplica {
         extent.subjects(),
         why == null ? lagReason() : why,
         extent.archive(),
-        extent.isPruning());
+        extent.isPruning(),
+        group.voters());
   }
 
   /** Returns the index of the last entry in the store, or -1 if there is none. */

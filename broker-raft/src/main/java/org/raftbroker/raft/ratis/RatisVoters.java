@@ -55,9 +55,9 @@ record RatisVoters(
   @Override
   public @Nullable RaftMembership describe() {
     String leader = Objects.requireNonNullElse(local.leaderId(), lastLeader.get());
-    Set<RaftPeer> inOrder = new LinkedHashSet<>(calls.peers().of(List.of(leader)));
-    inOrder.addAll(calls.peers().of(likely.get()));
-    inOrder.addAll(calls.peers().all());
+    Set<RaftPeer> inOrder = new LinkedHashSet<>(calls.peers(List.of(leader)));
+    inOrder.addAll(calls.peers(likely.get()));
+    inOrder.addAll(calls.peers(calls.addresses().raftAddresses().keySet()));
     for (RaftPeer peer : inOrder) {
       try {
         return describe(peer.getId());
@@ -77,7 +77,7 @@ record RatisVoters(
         GroupInfoReplyProto.parseFrom(
             calls.ask(leader, RaftMethod.DESCRIBE, request, QUESTION_MILLIS));
     List<RaftPeer> voters = ProtoUtils.toRaftPeers(info.getConf().getPeersList());
-    calls.peers().learnUnknown(voters);
+    calls.addVoters(voters);
     lastLeader.set(leader.toString());
     return new RaftMembership(
         leader.toString(),
@@ -105,7 +105,7 @@ record RatisVoters(
 
   @Override
   public Map<String, String> addresses(List<String> memberIds) {
-    return calls.peers().of(memberIds).stream()
+    return calls.peers(memberIds).stream()
         .collect(Collectors.toMap(peer -> peer.getId().toString(), RaftPeer::getAddress));
   }
 
@@ -123,8 +123,8 @@ record RatisVoters(
     RaftPeerId leader = RaftPeerId.valueOf(group.leaderId());
     var arguments =
         SetConfigurationRequest.Arguments.newBuilder()
-            .setServersInCurrentConf(calls.peers().of(group.voters()))
-            .setServersInNewConf(calls.peers().of(memberIds))
+            .setServersInCurrentConf(calls.peers(group.voters()))
+            .setServersInNewConf(calls.peers(memberIds))
             .setMode(mode)
             .build();
     var request =

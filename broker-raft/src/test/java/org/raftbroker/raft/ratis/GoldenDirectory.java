@@ -21,6 +21,9 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import java.util.zip.GZIPInputStream;
 import java.util.zip.GZIPOutputStream;
+import org.raftbroker.cluster.address.AddressBook;
+import org.raftbroker.cluster.address.Member;
+import org.raftbroker.config.Address;
 import org.raftbroker.localservers.PortBlock;
 import org.raftbroker.raft.ApplyListener;
 import org.raftbroker.raft.CommitObserver;
@@ -57,13 +60,15 @@ final class GoldenDirectory implements CommitObserver, AutoCloseable {
     int port = PortBlock.onePort();
     ForwardingPeers alone =
         (member, number, submissions) -> CompletableFuture.failedFuture(new IOException("alone"));
+    Address address = new Address("127.0.0.1", port);
     ratis =
         new RatisNode(
             new RatisNode.Settings(
                 "golden",
                 new NodeCredentials("golden", "n1", null),
                 "n1",
-                new TreeMap<>(Map.of("n1", "127.0.0.1:" + port)),
+                new AddressBook(
+                    new Member("n1", address, address, address), List.of(), System::nanoTime),
                 "127.0.0.1",
                 port,
                 1,

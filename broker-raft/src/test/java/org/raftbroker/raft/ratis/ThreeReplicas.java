@@ -13,6 +13,7 @@ import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -25,8 +26,11 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.cluster.address.AddressBook;
+import org.raftbroker.cluster.address.Member;
 import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.cluster.metadata.ClusterMember;
+import org.raftbroker.config.Address;
 import org.raftbroker.localservers.PortBlock;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
@@ -112,12 +116,13 @@ final class ThreeReplicas implements AutoCloseable {
     addressById.forEach(
         (id, address) ->
             members.put(
-                id, new ClusterMember(id, "", address, "", "", ClusterMember.State.ACTIVE)));
+                id,
+                new ClusterMember(id, address, address, address, "", ClusterMember.State.ACTIVE)));
     map =
-        ClusterMap.of(3, placements.size(), members.values())
+        ClusterMap.of(placements.get(0).size(), placements.size(), members.values())
             .withPlacements(placements)
             .withId(ClusterId.of(FIRST_DISKS));
-    running().forEach(node -> node.ratis.follow(map));
+    running().forEach(node -> node.follow(map));
   }
 
   /** Commits the split of a range, regardless of which replicas are up. */
@@ -132,10 +137,9 @@ final class ThreeReplicas implements AutoCloseable {
     }
   }
 
-  private SortedMap<String, String> firstMembersAnd(String id) {
-    SortedMap<String, String> addresses = new TreeMap<>(addressById);
-    addresses.keySet().removeIf(other -> !IDS.contains(other) && !other.equals(id));
-    return addresses;
+  private Member member(String id) {
+    Address address = Address.parse(Objects.requireNonNull(addressById.get(id)));
+    return new Member(id, address, address, address);
   }
 
   /** Waits until exactly these nodes have a voting replica of a shard. */
@@ -234,6 +238,7 @@ final class ThreeReplicas implements AutoCloseable {
     final String id;
     final RocksStores stores = new RocksStores(StoreConfig.DEFAULT, shards);
     final RatisNode ratis;
+    private final AddressBook addresses;
     final ConcurrentLinkedQueue<Long> appliedIds = new ConcurrentLinkedQueue<>();
     final AtomicInteger skipsAhead = new AtomicInteger();
 
@@ -269,13 +274,16 @@ final class ThreeReplicas implements AutoCloseable {
               return node(member).shard(shard).local();
             }
           };
+      this.addresses =
+          new AddressBook(
+              member(id), IDS.stream().map(ThreeReplicas.this::member).toList(), System::nanoTime);
       this.ratis =
           new RatisNode(
               new RatisNode.Settings(
                   "test",
                   new NodeCredentials("test", id, null),
                   id,
-                  firstMembersAnd(id),
+                  addresses,
                   "127.0.0.1",
                   Integer.parseInt(address.substring(address.indexOf(':') + 1)),
                   shards,
@@ -301,8 +309,13 @@ final class ThreeReplicas implements AutoCloseable {
         ratis.belongsTo(ClusterMap.of(3, shards, List.of()).withId(ClusterId.of(FIRST_DISKS)));
       }
       if (map != null) {
-        ratis.follow(map);
+        follow(map);
       }
+    }
+
+    void follow(ClusterMap newer) {
+      addresses.follow(newer.members().values().stream().map(Member::of).toList());
+      ratis.follow(newer);
     }
 
     ReplicatedShard shard(int number) {

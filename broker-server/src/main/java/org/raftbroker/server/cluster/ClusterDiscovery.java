@@ -1,5 +1,6 @@
 package org.raftbroker.server.cluster;
 
+import java.net.InetAddress;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
@@ -12,11 +13,13 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.bootstrap.Bootstrap.Discovery;
 import org.raftbroker.proto.cluster.BootstrapResponse;
 import org.raftbroker.server.membership.Membership;
+import org.raftbroker.server.membership.PeerProber;
 import org.raftbroker.server.peer.PeerConnections;
 import org.raftbroker.time.Scheduler;
 import org.raftbroker.tls.NodeCredentials;
@@ -32,7 +35,6 @@ import org.slf4j.LoggerFactory;
  */
 public final class ClusterDiscovery {
   private static final Logger log = LoggerFactory.getLogger(ClusterDiscovery.class);
-  private static final Duration ANNOUNCE_PERIOD = Duration.ofMillis(500);
 
   /**
    * The number of discovery rounds before bootstrapping (at least 3 s in total). This is a count
@@ -53,7 +55,6 @@ public final class ClusterDiscovery {
   private final AtomicInteger searchesLeft;
 
   // Confined to the announcement task.
-  private int turn;
   private boolean hadForeignNodes;
 
   public ClusterDiscovery(
@@ -68,8 +69,22 @@ public final class ClusterDiscovery {
     this.searchesLeft = new AtomicInteger(initialMembers.size() == 1 ? SEARCHES_ALONE : SEARCHES);
   }
 
-  public void start(Scheduler maintenance) {
-    maintenance.repeat("cluster-discovery", Duration.ZERO, ANNOUNCE_PERIOD, this::announce);
+  /** Starts probing the other nodes, which announces this node to them. */
+  public void start(Scheduler maintenance, Executor lookups) {
+    PeerProber prober =
+        new PeerProber(
+            membership,
+            peers::probe,
+            host -> InetAddress.getByName(host).getHostAddress(),
+            lookups);
+    maintenance.repeat(
+        "cluster-discovery",
+        Duration.ZERO,
+        PeerProber.PERIOD,
+        () -> {
+          prober.step();
+          logForeignNodes();
+        });
   }
 
   /** Skips the wait for announcements, on a development node that never has other members. */
@@ -77,23 +92,7 @@ public final class ClusterDiscovery {
     searchesLeft.set(0);
   }
 
-  /**
-   * Announces this node to all initial members. Also announces it to the other members in
-   * round-robin order, because their configurations may differ.
-   */
-  private void announce() {
-    if (own.clusterId().get().isEmpty()) {
-      return;
-    }
-    Set<String> receivers = new TreeSet<>(initialMembers);
-    List<String> known = peers.peers();
-    if (!known.isEmpty()) {
-      receivers.add(known.get(Math.floorMod(turn++, known.size())));
-    }
-    receivers.remove(own.id());
-    for (String receiver : receivers) {
-      var unused = peers.announce(receiver); // ignore failures: membership tracks liveness
-    }
+  private void logForeignNodes() {
     List<String> foreign = own.foreignNodes();
     if (!foreign.isEmpty() && !hadForeignNodes) {
       log.atError().addKeyValue("problem", foreign.get(0)).log("nodes have different cluster IDs");

@@ -7,6 +7,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import org.raftbroker.cluster.address.Member;
 import org.raftbroker.proto.cluster.AwaitMapRequest;
 import org.raftbroker.proto.cluster.BootstrapRequest;
 import org.raftbroker.proto.cluster.BootstrapResponse;
@@ -18,7 +19,6 @@ import org.raftbroker.proto.cluster.MapVersion;
 import org.raftbroker.proto.cluster.ReadClockRequest;
 import org.raftbroker.proto.cluster.RecoveryPlan;
 import org.raftbroker.proto.cluster.ScheduleRecoveryResponse;
-import org.raftbroker.server.membership.Member;
 
 /**
  * Serves cluster metadata requests from other nodes. Runs on event loops and never blocks. Callers

@@ -60,7 +60,8 @@ public final class CurrentMap {
     return current.version > 0;
   }
 
-  void offer(long version, ClusterMap map) {
+  /** Adopts a map, unless its version is already known. */
+  public void offer(long version, ClusterMap map) {
     Versioned known = new Versioned(version, map);
     synchronized (this) {
       if (version <= current.version) {

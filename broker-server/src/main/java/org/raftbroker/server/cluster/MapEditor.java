@@ -1,20 +1,24 @@
 package org.raftbroker.server.cluster;
 
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 import java.util.function.UnaryOperator;
 import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.cluster.metadata.Levels;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Reason;
-import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.command.Command;
+import org.raftbroker.raft.command.Command.SingleCommand;
 
 /**
  * Updates the cluster map from any node, with a compare-and-swap that is retried on conflict.
  * Thread-safe and non-blocking.
+ *
+ * @param submit submits a command to the shard that stores the map
  */
-public record MapEditor(CurrentMap current, Shard shard) {
+public record MapEditor(
+    CurrentMap current, Function<SingleCommand, CompletableFuture<Long>> submit) {
   private static final int MAX_ATTEMPTS = 20;
 
   /** How long to wait for another node's change to reach this node. */
@@ -42,8 +46,8 @@ public record MapEditor(CurrentMap current, Shard shard) {
     }
     // Write the map even if it is unchanged, because only a successful write proves that the change
     // was applied to the latest version.
-    return shard
-        .submit(Command.replaceClusterMap(before.version(), changed.encode()))
+    return submit
+        .apply(Command.replaceClusterMap(before.version(), changed.encode()))
         .thenCompose(
             version -> {
               if (version != 0) {

@@ -1,6 +1,7 @@
 package org.raftbroker.server.cluster;
 
 import java.time.Duration;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -12,10 +13,7 @@ import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.cluster.metadata.ClusterMember;
 import org.raftbroker.cluster.placement.ClusterChange;
 import org.raftbroker.cluster.placement.PlacementController;
-import org.raftbroker.message.BrokerException;
-import org.raftbroker.server.membership.MemberView;
 import org.raftbroker.server.membership.Membership;
-import org.raftbroker.server.membership.Presence;
 import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -72,8 +70,10 @@ public final class PlacementDriver {
     ClusterMap next =
         before.version() == 0
             ? before.map()
-            : controller.next(withoutDepartedMembers(before.map()));
+            : controller.next(
+                withoutScaledAway(before.map()), membership.addresses().unreachable().keySet());
     if (before.version() > 0 && next.equals(before.map())) {
+      requireNoHeldDeparture(next);
       return;
     }
     // Skip the update if the map was modified concurrently. The next round uses the new map.
@@ -87,27 +87,27 @@ public final class PlacementDriver {
   }
 
   /**
-   * Removes members that left the cluster deliberately. Failed members keep their replicas, because
-   * they may only be slow, and removing the replicas would reduce the durability of new messages.
+   * Removes the members whose pods were scaled away, as far as the replication factor allows. No
+   * other observation removes a member.
    */
-  private ClusterMap withoutDepartedMembers(ClusterMap map) {
+  private ClusterMap withoutScaledAway(ClusterMap map) {
     ClusterMap changed = map;
-    for (MemberView view : membership.members()) {
-      ClusterMember member = changed.member(view.id());
-      if (view.presence() == Presence.LEFT
-          && member != null
-          && member.state() != ClusterMember.State.LEAVING) {
-        try {
-          changed = ClusterChange.remove(changed, view.id());
-        } catch (BrokerException lastOne) {
-          log.atWarn()
-              .addKeyValue("member", view.id())
-              .addKeyValue("why", lastOne.getMessage())
-              .log("cannot remove a member that left");
-        }
+    for (String id : membership.scaledAway()) {
+      if (changed.member(id) != null && ClusterChange.canSpare(changed, id)) {
+        changed = ClusterChange.remove(changed, id);
       }
     }
     return changed;
+  }
+
+  /** Fails with the remedy if the replication factor holds up a member's departure. */
+  private void requireNoHeldDeparture(ClusterMap map) {
+    List<String> scaledAway = membership.scaledAway();
+    for (ClusterMember member : map.members().values()) {
+      if (member.state() != ClusterMember.State.ACTIVE || scaledAway.contains(member.id())) {
+        ClusterChange.requireSpare(map, member.id());
+      }
+    }
   }
 
   private static void logChanges(ClusterMap before, ClusterMap after) {

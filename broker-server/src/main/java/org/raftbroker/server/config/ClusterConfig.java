@@ -8,11 +8,11 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.raftbroker.cluster.address.Member;
 import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.config.Address;
 import org.raftbroker.config.ConfigSection;
 import org.raftbroker.message.Layout;
-import org.raftbroker.server.membership.Member;
 
 /**
  * The settings that must be the same on all nodes of a cluster. YAML section {@code cluster}.

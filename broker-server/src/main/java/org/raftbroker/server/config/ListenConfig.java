@@ -6,9 +6,9 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.cluster.address.Member;
 import org.raftbroker.config.Address;
 import org.raftbroker.config.ConfigSection;
-import org.raftbroker.server.membership.Member;
 
 /**
  * The addresses to listen on. YAML section {@code listen}. By default, they are the advertised

@@ -7,9 +7,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import org.raftbroker.cluster.address.Member;
 import org.raftbroker.config.Address;
 import org.raftbroker.config.ConfigSection;
-import org.raftbroker.server.membership.Member;
 
 /**
  * This node's identity and data directory. YAML section {@code node}. A node that {@code

@@ -6,12 +6,16 @@ import io.grpc.CallOptions;
 import io.grpc.MethodDescriptor;
 import io.grpc.StatusRuntimeException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.StringJoiner;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import org.raftbroker.cluster.health.ClusterHealth;
+import org.raftbroker.cluster.health.ClusterView;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.proto.FetchRequest;
@@ -21,6 +25,7 @@ import org.raftbroker.proto.admin.Action;
 import org.raftbroker.proto.admin.AdminGrpc;
 import org.raftbroker.proto.admin.CheckAccessRequest;
 import org.raftbroker.proto.admin.CheckAccessResponse;
+import org.raftbroker.proto.admin.ClusterDescription;
 import org.raftbroker.proto.admin.DeadLetter;
 import org.raftbroker.proto.admin.DeadLetterRequest;
 import org.raftbroker.proto.admin.DescribeClusterRequest;
@@ -125,28 +130,36 @@ record Api(LocalNodeClient node, OtherNodes others) {
     AdminGrpc.AdminBlockingStub admin = node.admin();
     DescribeNodeRequest question = DescribeNodeRequest.getDefaultInstance();
     NodeDescription own = admin.describeNode(question);
-    return "{\"node\":%s,\"cluster\":%s,\"nodes\":%s}"
-        .formatted(
-            Json.write(own),
-            Json.write(admin.describeCluster(DescribeClusterRequest.getDefaultInstance())),
-            askAll(own, AdminGrpc.getDescribeNodeMethod(), question, own));
+    ClusterDescription map = admin.describeCluster(DescribeClusterRequest.getDefaultInstance());
+    Map<String, Optional<NodeDescription>> nodes =
+        askAll(own, AdminGrpc.getDescribeNodeMethod(), question, own);
+    List<ClusterView.MemberView> members = new ArrayList<>();
+    for (Member member : own.getMembersList()) {
+      NodeDescription response = nodes.getOrDefault(member.getId(), Optional.empty()).orElse(null);
+      members.add(
+          new ClusterView.MemberView(member, response, "no response to " + own.getNodeId(), ""));
+    }
+    List<String> problems = ClusterHealth.problems(new ClusterView(own.getCluster(), members, map));
+    return "{\"node\":%s,\"cluster\":%s,\"nodes\":%s,\"problems\":%s}"
+        .formatted(Json.write(own), Json.write(map), json(nodes), Json.write(problems));
   }
 
   private String subscriptions(Exchange request) throws Rejection {
     AdminGrpc.AdminBlockingStub admin = node.admin();
     var question = ListSubscriptionsRequest.newBuilder().setLimit(count(request, "limit")).build();
-    return askAll(
-        admin.describeNode(DescribeNodeRequest.getDefaultInstance()),
-        AdminGrpc.getListSubscriptionsMethod(),
-        question,
-        admin.listSubscriptions(question));
+    return json(
+        askAll(
+            admin.describeNode(DescribeNodeRequest.getDefaultInstance()),
+            AdminGrpc.getListSubscriptionsMethod(),
+            question,
+            admin.listSubscriptions(question)));
   }
 
   /**
-   * Returns the responses of all live members, keyed by ID, with null for a member that does not
+   * Returns the responses of all live members, keyed by ID; empty for a member that does not
    * respond.
    */
-  private <Q, A extends Message> String askAll(
+  private <Q, A extends Message> Map<String, Optional<A>> askAll(
       NodeDescription own, MethodDescriptor<Q, A> method, Q question, A ownResponse) {
     Map<String, CompletableFuture<A>> responses = new TreeMap<>();
     CallOptions options =
@@ -157,12 +170,20 @@ record Api(LocalNodeClient node, OtherNodes others) {
         responses.put(member.getId(), others.ask(member.getId(), method, question, options));
       }
     }
+    Map<String, Optional<A>> received = new TreeMap<>();
+    responses.forEach(
+        (id, response) ->
+            received.put(
+                id,
+                response.thenApply(Optional::of).exceptionally(silent -> Optional.empty()).join()));
+    return received;
+  }
+
+  private static <A extends Message> String json(Map<String, Optional<A>> responses) {
     StringJoiner json = new StringJoiner(",", "{", "}");
     responses.forEach(
-        (id, response) -> {
-          String value = response.thenApply(Json::write).exceptionally(silent -> "null").join();
-          json.add(Json.write(id) + ":" + value);
-        });
+        (id, response) ->
+            json.add(Json.write(id) + ":" + response.map(Json::write).orElse("null")));
     return json.toString();
   }
 

@@ -5,6 +5,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -16,20 +17,23 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
-import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.cluster.address.AddressBook;
+import org.raftbroker.cluster.address.Member;
+import org.raftbroker.cluster.address.Reachability;
 import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * This node's view of the cluster members and their liveness. Several sources report their
- * observations; reports may repeat or contradict each other. After each report, the old view is
- * compared with the new one, and listeners receive each difference once.
+ * This node's view of the cluster members and their liveness. The sources' reports are hints: they
+ * may be late, wrong or about another cluster. Addresses come from the {@link AddressBook}, and a
+ * member that responds to this node's probes is up, whatever a source says. After each report,
+ * listeners receive each difference once.
  *
  * <p>Membership does not determine the voters; the Raft log does. A member that is down remains a
- * voter. Only {@link Presence#LEFT} means that it will not return.
+ * voter.
  *
  * <p>Thread-safe. Reading never blocks. Listeners are called on the reporting thread, under the
  * lock that keeps changes in order.
@@ -45,58 +49,41 @@ public final class Membership implements AutoCloseable {
 
   private static final Duration FORGET_PERIOD = Duration.ofMinutes(1);
 
-  /**
-   * Maximum number of contacts to remember. A single reachable contact is enough to get the cluster
-   * map.
-   */
-  private static final int MAX_CONTACTS = 64;
-
-  private final Member self;
-  private final Map<String, Member> listedById;
+  private final AddressBook addresses;
   private final Presence unseen;
   private final InstantSource clock;
   private final List<MemberSource> sources;
   private final List<Consumer<MemberChange>> listeners = new CopyOnWriteArrayList<>();
 
-  // The state reported by the sources, keyed by member ID. Guarded by this, as are the next three
-  // fields.
-  private final Map<String, Sighting> sightingById = new HashMap<>();
-  private final Map<String, Member> contactById = new HashMap<>();
-  private Map<String, Member> mappedById = Map.of();
+  // Guarded by this.
+  private final Map<String, Presence> reportedById = new HashMap<>();
+  private final Map<String, Instant> changedAtById = new HashMap<>();
+  private Set<String> mappedIds = Set.of();
   private Set<String> scaledAway = Set.of();
 
   private volatile SortedMap<String, MemberView> viewById;
 
-  private record Sighting(MemberView view, Instant since) {}
-
   /**
    * Creates the membership; {@link #start} starts the sources.
    *
-   * @param listed the members in the configuration, which are always listed, even before a source
-   *     reports them
-   * @param unseen the presence of members that no source has seen
+   * @param unseen the presence of a member until a source or a probe provides evidence
    * @param sources the membership sources, in startup order
    */
   public Membership(
-      Member self,
-      Collection<Member> listed,
-      Presence unseen,
-      InstantSource clock,
-      List<MemberSource> sources) {
-    this.self = self;
-    this.listedById = byId(listed);
+      AddressBook addresses, Presence unseen, InstantSource clock, List<MemberSource> sources) {
+    this.addresses = addresses;
     this.unseen = unseen;
     this.clock = clock;
     this.sources = List.copyOf(sources);
     this.viewById = views();
   }
 
-  private static Map<String, Member> byId(Collection<Member> members) {
-    return members.stream().collect(Collectors.toUnmodifiableMap(Member::id, Function.identity()));
+  public AddressBook addresses() {
+    return addresses;
   }
 
   public Member self() {
-    return self;
+    return addresses.self();
   }
 
   /** Returns all known members sorted by ID, including this node, which is up. */
@@ -113,9 +100,9 @@ public final class Membership implements AutoCloseable {
   /**
    * Registers a listener for every change from now on.
    *
-   * @param listener called on the membership source's thread, one change at a time, in the order in
-   *     which the changes happened. Must not block, and may only read from the membership. {@link
-   *     #members} already includes the change, and possibly later ones
+   * @param listener called on the reporting thread, one change at a time, in the order in which the
+   *     changes happened. Must not block, and may only read from the membership. {@link #members}
+   *     already includes the change, and possibly later ones
    */
   public void watch(Consumer<MemberChange> listener) {
     listeners.add(listener);
@@ -155,35 +142,14 @@ public final class Membership implements AutoCloseable {
       presentIds.add(member.id());
       note(member, Presence.UP);
     }
-    for (Sighting sighting : List.copyOf(sightingById.values())) {
-      if (!presentIds.contains(sighting.view.id())) {
-        note(sighting.view.member(), Presence.FAILED);
-      }
-    }
+    reportedById.replaceAll(
+        (id, known) -> known == Presence.UP && !presentIds.contains(id) ? Presence.FAILED : known);
     update();
   }
 
   private void note(Member member, Presence presence) {
-    Sighting known = sightingById.get(member.id());
-    boolean isNews =
-        known == null
-            || known.view.presence().yieldsTo(presence)
-            || (presence == Presence.UP && !known.view.member().equals(member));
-    if (isNews) {
-      sightingById.put(
-          member.id(), new Sighting(new MemberView(member, presence), clock.instant()));
-    }
-  }
-
-  /**
-   * Reports a node that has announced itself. The report is used only until the cluster map is
-   * known.
-   */
-  public synchronized void reportContact(Member member) {
-    if (mappedById.isEmpty() && contactById.size() < MAX_CONTACTS) {
-      contactById.put(member.id(), member);
-      update();
-    }
+    addresses.hint(member);
+    reportedById.merge(member.id(), presence, (known, news) -> known.yieldsTo(news) ? news : known);
   }
 
   /**
@@ -207,65 +173,74 @@ public final class Membership implements AutoCloseable {
 
   /** Reports the members that the cluster map lists now. */
   public synchronized void reportMapped(Collection<Member> members) {
-    mappedById = byId(members);
-    contactById.clear();
+    mappedIds = members.stream().map(Member::id).collect(Collectors.toSet());
+    addresses.follow(members);
     update();
   }
 
-  /**
-   * Reports members that were removed by a scale-down. Members that are still up are skipped,
-   * because a deleted pod may still be running.
-   */
+  /** Reports the members whose pods were removed by a scale-down. */
   public synchronized void reportScaledAway(Set<String> ids) {
     scaledAway = Set.copyOf(ids);
-    update();
+  }
+
+  /**
+   * Returns the members that were scaled away, the highest ordinal first. Omits members that still
+   * respond, because a deleted pod may still be running.
+   */
+  public synchronized List<String> scaledAway() {
+    return scaledAway.stream()
+        .filter(id -> addresses.reachability(id) != Reachability.REACHABLE)
+        .sorted(
+            Comparator.comparingInt(String::length)
+                .thenComparing(Comparator.naturalOrder())
+                .reversed())
+        .toList();
   }
 
   /** Removes members that have been absent for longer than {@link #FORGET_AFTER}. */
   public synchronized void forget() {
     Instant since = clock.instant().minus(FORGET_AFTER);
-    sightingById
-        .values()
-        .removeIf(
-            old ->
-                old.view.presence() != Presence.UP
-                    && old.since.isBefore(since)
-                    && !listedById.containsKey(old.view.id())
-                    && !mappedById.containsKey(old.view.id()));
+    for (MemberView view : members()) {
+      if (view.presence() != Presence.UP
+          && changedAtById.getOrDefault(view.id(), since).isBefore(since)) {
+        addresses.forget(view.id());
+      }
+    }
     update();
   }
 
-  /**
-   * Builds the merged view of all members. Observed state takes precedence over the cluster map,
-   * and the map over the configuration.
-   */
   private SortedMap<String, MemberView> views() {
     SortedMap<String, MemberView> views = new TreeMap<>();
-    contactById.forEach((id, member) -> views.put(id, new MemberView(member, unseen)));
-    listedById.forEach((id, member) -> views.put(id, new MemberView(member, unseen)));
-    mappedById.forEach((id, member) -> views.put(id, new MemberView(member, unseen)));
-    for (Sighting sighting : sightingById.values()) {
-      MemberView seen = sighting.view;
-      Member mapped = mappedById.get(seen.id());
-      // For a member that is not up, prefer the address in the cluster map, because the member may
-      // have moved since it was last seen.
-      views.put(
-          seen.id(),
-          mapped == null || seen.presence() == Presence.UP
-              ? seen
-              : new MemberView(mapped, seen.presence()));
-    }
-    for (String id : scaledAway) {
-      views.computeIfPresent(
-          id,
-          (known, view) ->
-              view.presence().isDown() ? new MemberView(view.member(), Presence.LEFT) : view);
-    }
-    views.put(self.id(), new MemberView(self, Presence.UP));
+    addresses
+        .peers()
+        .forEach(peer -> views.put(peer.id(), new MemberView(peer, presence(peer.id()))));
+    views.put(self().id(), new MemberView(self(), Presence.UP));
     return views;
   }
 
-  private void update() {
+  /**
+   * Combines the evidence. Probes decide whether a member is up, and sources explain why it is not.
+   */
+  private Presence presence(String id) {
+    Presence reported = reportedById.getOrDefault(id, unseen);
+    Presence observed =
+        switch (addresses.reachability(id)) {
+          case REACHABLE -> Presence.UP;
+          case UNKNOWN, SUSPECT -> reported;
+          case UNREACHABLE -> reported == Presence.UP ? Presence.FAILED : reported;
+        };
+    if (observed == Presence.UP || mappedIds.isEmpty()) {
+      return observed;
+    }
+    // Once the cluster map is known, it alone decides who has left.
+    if (!mappedIds.contains(id)) {
+      return Presence.LEFT;
+    }
+    return observed == Presence.LEFT ? Presence.STOPPED : observed;
+  }
+
+  /** Recomputes the view, which is necessary after a probe has changed the address book. */
+  synchronized void update() {
     SortedMap<String, MemberView> before = viewById;
     SortedMap<String, MemberView> now = views();
     viewById = now;
@@ -274,9 +249,12 @@ public final class Membership implements AutoCloseable {
     for (String id : ids) {
       MemberChange change = MemberChange.between(before.get(id), now.get(id));
       if (change != null) {
+        changedAtById.put(id, clock.instant());
         tell(change);
       }
     }
+    changedAtById.keySet().retainAll(now.keySet());
+    reportedById.keySet().retainAll(now.keySet());
   }
 
   private void tell(MemberChange change) {

@@ -9,7 +9,7 @@ public enum Presence {
   FAILED("failed"),
   /** Shut down gracefully and is expected back, for example after a restart or an upgrade. */
   STOPPED("stopped"),
-  /** Left deliberately and permanently. Only such a member may be removed from the cluster. */
+  /** Down, and not in the cluster map. Until the map is known: reported as having left. */
   LEFT("left");
 
   private final String text;

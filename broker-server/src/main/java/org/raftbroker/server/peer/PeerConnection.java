@@ -18,9 +18,11 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.cluster.address.Member;
+import org.raftbroker.config.Address;
+import org.raftbroker.proto.cluster.ClusterGrpc;
 import org.raftbroker.proto.peer.PeerGrpc;
 import org.raftbroker.raft.command.Submission;
-import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.server.transport.PortTls;
 import org.raftbroker.storage.Outcome;
@@ -44,6 +46,7 @@ final class PeerConnection {
   private static final long KEEP_ALIVE_TIMEOUT_SECONDS = 3;
 
   private final Member peer;
+  private final Address endpoint;
   private final PeerCredentials credentials;
   private final PeerConfig config;
   private final EventLoops loops;
@@ -58,14 +61,21 @@ final class PeerConnection {
   /** Leader probes use their own stream, so that they do not queue behind large submissions. */
   private record StreamKey(int shard, boolean isProbe) {}
 
-  PeerConnection(Member peer, PeerCredentials credentials, PeerConfig config, EventLoops loops) {
+  PeerConnection(
+      Member peer,
+      Address endpoint,
+      PeerCredentials credentials,
+      PeerConfig config,
+      EventLoops loops) {
     this.peer = peer;
+    this.endpoint = endpoint;
     this.credentials = credentials;
     this.config = config;
     this.loops = loops;
     this.channel =
         loops
-            .connect(PortTls.toPeer(credentials.node(), peer.id(), peer.grpc()))
+            .connect(PortTls.toPeer(credentials.node(), peer.id(), endpoint))
+            .overrideAuthority(peer.grpc().toString())
             .disableRetry()
             .maxInboundMessageSize(MAX_RESPONSE_BYTES)
             .withOption(ChannelOption.CONNECT_TIMEOUT_MILLIS, CONNECT_TIMEOUT_MILLIS)
@@ -77,6 +87,10 @@ final class PeerConnection {
   /** Returns whether this connection uses the member's current address. */
   boolean hasAddressOf(Member member) {
     return peer.grpc().equals(member.grpc());
+  }
+
+  boolean connectsTo(Address other) {
+    return endpoint.equals(other);
   }
 
   CompletableFuture<List<Outcome>> forward(int shard, List<Submission> submissions) {
@@ -113,6 +127,10 @@ final class PeerConnection {
         @Override
         public void start(Listener<A> listener, Metadata headers) {
           credentials.addTo(headers); // per call, because the cluster ID may have become known
+          // The bootstrap response identifies the callee, which gives a better error message.
+          if (!method.equals(ClusterGrpc.getBootstrapMethod())) {
+            headers.put(PeerCredentials.CALLEE, peer.id());
+          }
           super.start(listener, headers);
         }
       };

@@ -10,7 +10,12 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.cluster.address.AddressBook;
+import org.raftbroker.cluster.address.Member;
+import org.raftbroker.cluster.address.Reachability;
+import org.raftbroker.config.Address;
 import org.raftbroker.engine.queue.dispatch.Link;
 import org.raftbroker.engine.queue.dispatch.RemoteDispatchers;
 import org.raftbroker.proto.BroadcastResponse;
@@ -30,7 +35,6 @@ import org.raftbroker.proto.peer.PeerGrpc;
 import org.raftbroker.raft.Peers;
 import org.raftbroker.raft.ShardQueries;
 import org.raftbroker.raft.command.Submission;
-import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.MemberChange;
 import org.raftbroker.server.membership.MemberView;
 import org.raftbroker.server.membership.Membership;
@@ -49,6 +53,9 @@ public final class PeerConnections implements Peers, RemoteDispatchers {
    */
   private static final Duration AWAIT_MAP_TIMEOUT = Duration.ofSeconds(8);
 
+  /** The timeout for a probe, which may include a TLS handshake with a busy node. */
+  private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(3);
+
   private final Membership membership;
   private final PeerCredentials credentials;
   private final PeerConfig config;
@@ -66,15 +73,18 @@ public final class PeerConnections implements Peers, RemoteDispatchers {
     membership.watch(this::onChange);
   }
 
-  /**
-   * Closes the connection to a member whose address has changed. The next call connects to the new
-   * address.
-   */
   private void onChange(MemberChange change) {
-    PeerConnection known = connectionById.get(change.now().id());
-    if (known != null
-        && !known.hasAddressOf(change.now().member())
-        && connectionById.remove(change.now().id(), known)) {
+    closeIf(
+        change.now().id(),
+        known ->
+            change.kind() == MemberChange.Kind.FORGOTTEN
+                || !known.hasAddressOf(change.now().member()));
+  }
+
+  /** Closes an outdated connection. The next call connects to the member's current address. */
+  private void closeIf(String memberId, Predicate<PeerConnection> isOutdated) {
+    PeerConnection known = connectionById.get(memberId);
+    if (known != null && isOutdated.test(known) && connectionById.remove(memberId, known)) {
       known.close();
     }
   }
@@ -168,13 +178,35 @@ public final class PeerConnections implements Peers, RemoteDispatchers {
         RESPONSE_TIMEOUT);
   }
 
-  /** Notifies a member that this node has cluster data, and sends this node's addresses. */
-  public CompletableFuture<BootstrapResponse> announce(String memberId) {
-    return ask(
-        memberId,
-        ClusterGrpc.getBootstrapMethod(),
-        BootstrapRequest.newBuilder().putAllMember(membership.self().toTexts()).build(),
-        RESPONSE_TIMEOUT);
+  /**
+   * Asks the node at a member's current or alternative address for its identity. If this node has
+   * cluster data, also sends its own addresses.
+   */
+  public CompletableFuture<BootstrapResponse> probe(Member target) {
+    BootstrapRequest.Builder request = BootstrapRequest.newBuilder();
+    if (!credentials.node().clusterId().get().isEmpty()) {
+      request.putAllMember(membership.self().toTexts());
+    }
+    CallOptions options = CallOptions.DEFAULT.withDeadlineAfter(PROBE_TIMEOUT);
+    Member current = membership.member(target.id());
+    if (current == null || !current.grpc().equals(target.grpc())) {
+      PeerConnection trial = connect(target);
+      return trial
+          .ask(ClusterGrpc.getBootstrapMethod(), request.build(), options)
+          .whenComplete((response, failure) -> trial.close());
+    }
+    AddressBook addresses = membership.addresses();
+    boolean works = addresses.reachability(target.id()) == Reachability.REACHABLE;
+    Address endpoint = addresses.endpoint(target.grpc());
+    closeIf(
+        target.id(),
+        known -> !known.hasAddressOf(target) || (!works && !known.connectsTo(endpoint)));
+    return ask(target.id(), ClusterGrpc.getBootstrapMethod(), request.build(), options);
+  }
+
+  /** Returns why a member is unreachable, or null if it is not known to be. */
+  public @Nullable String outage(String memberId) {
+    return membership.addresses().unreachable().get(memberId);
   }
 
   /**
@@ -234,9 +266,11 @@ public final class PeerConnections implements Peers, RemoteDispatchers {
       return closed ? null : known;
     }
     Member member = membership.member(memberId);
-    return member == null
-        ? null
-        : connectionById.computeIfAbsent(
-            memberId, id -> new PeerConnection(member, credentials, config, loops));
+    return member == null ? null : connectionById.computeIfAbsent(memberId, id -> connect(member));
+  }
+
+  private PeerConnection connect(Member member) {
+    return new PeerConnection(
+        member, membership.addresses().endpoint(member.grpc()), credentials, config, loops);
   }
 }

@@ -19,6 +19,10 @@ import org.raftbroker.tls.NodeCredentials;
 public record PeerCredentials(
     NodeCredentials node, int shards, boolean archive, BooleanSupplier archiveMayDiffer) {
   public static final Metadata.Key<String> NAME = key("raftbroker-node");
+
+  /** The intended receiver, whose address may now belong to another member. Optional. */
+  static final Metadata.Key<String> CALLEE = key("raftbroker-callee");
+
   private static final Metadata.Key<String> CLUSTER_ID = key("raftbroker-cluster-id");
   private static final Metadata.Key<String> SHARDS = key("raftbroker-shards");
   private static final Metadata.Key<String> ARCHIVE = key("raftbroker-archive");
@@ -52,6 +56,10 @@ public record PeerCredentials(
     String clusterId = Objects.requireNonNullElse(headers.get(CLUSTER_ID), "");
     if (node.isForeign(clusterId)) {
       return node.foreignNodeMessage(callerId, clusterId);
+    }
+    String callee = headers.get(CALLEE);
+    if (callee != null && !callee.equals(node.id())) {
+      return "the call is for node %s, but this is node %s".formatted(callee, node.id());
     }
     if (!Integer.toString(shards).equals(headers.get(SHARDS))) {
       return differs("cluster.shards", shards, headers.get(SHARDS));

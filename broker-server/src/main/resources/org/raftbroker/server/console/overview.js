@@ -118,12 +118,8 @@ export class Overview {
     const silence = silenceOf(overview.nodes);
     setText(this.silence, silence);
     show(this.silence, silence !== "");
-    // Nodes older than 1.2 report only the messages.
-    const describe = (node) => node.conditions?.length
-      ? node.conditions.map(({type, message}) => `${message} (${type})`) : node.problems ?? [];
-    const problems = nodes.flatMap((each) => describe(each).map((problem) => `${each.nodeId}: ${problem}`));
-    setText(this.problems, problems.sort().join("\n"));
-    show(this.problems, problems.length > 0);
+    setText(this.problems, overview.problems.join("\n"));
+    show(this.problems, overview.problems.length > 0);
     this.set("Nodes", `${up} of ${expected}`, up < expected ? "not all are up" : "all are up", up < expected ? "bad" : "good");
     this.set("Shards", `${led} of ${shards.length}`, unknown ? "some have no leader" : "all have a leader", unknown ? "bad" : "good");
     this.set("Published", now.published === undefined ? "–" : `${brief(now.published)}/s`, now.errors ? `${brief(now.errors)}/s rejected` : "cluster-wide", now.errors ? "warn" : "");

@@ -38,7 +38,7 @@ class CurrentPolicyTest {
   void policyWithUnknownFieldDeniesAllAccess(@TempDir Path directory) throws Exception {
     try (TestShard replica = new TestShard(directory)) {
       MapEditor editor =
-          new MapEditor(new CurrentMap(ClusterMap.of(1, 1, List.of())), replica.shard);
+          new MapEditor(new CurrentMap(ClusterMap.of(1, 1, List.of())), replica.shard::submit);
       CurrentPolicy policy = new CurrentPolicy(editor);
       editor.change(map -> map.withAccessPolicy(with(KNOWN).toByteString())).join();
       assertThat(policy.get().stored()).isEqualTo(with(KNOWN));

@@ -6,6 +6,8 @@ import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -13,7 +15,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.cluster.metadata.ClusterMember;
 import org.raftbroker.engine.TestShard;
-import org.raftbroker.raft.Shard;
+import org.raftbroker.raft.command.Command.SingleCommand;
 
 /** Restarts a node whose cluster map predates the replacement of its disk. */
 class ClusterJoinTest {
@@ -27,7 +29,7 @@ class ClusterJoinTest {
   @BeforeEach
   void replaceDisk(@TempDir Path directory) throws Exception {
     replica = new TestShard(directory);
-    MapEditor others = new MapEditor(new CurrentMap(STALE), replica.shard);
+    MapEditor others = new MapEditor(new CurrentMap(STALE), replica.shard::submit);
     others.change(map -> map).join();
     current.offer(others.current().get().version(), STALE);
     others.change(map -> map.withMember(member("new"))).join();
@@ -57,13 +59,11 @@ class ClusterJoinTest {
   @SuppressWarnings("NullAway") // a disk with data needs no discovery
   private ClusterJoin restartWith(String diskId) throws Exception {
     // The latest map arrives only after the node has tried to write.
-    Shard shard =
-        proxy(
-            Shard.class,
-            (self, method, args) -> {
-              current.offer(latest.version(), latest.map());
-              return method.invoke(replica.shard, args);
-            });
+    Function<SingleCommand, CompletableFuture<Long>> submit =
+        command -> {
+          current.offer(latest.version(), latest.map());
+          return replica.shard.submit(command);
+        };
     ClusterJoin.Disk disk =
         proxy(
             ClusterJoin.Disk.class,
@@ -73,7 +73,7 @@ class ClusterJoinTest {
                   case "clusterId" -> STALE.id();
                   default -> false;
                 });
-    MapEditor editor = new MapEditor(current, shard);
+    MapEditor editor = new MapEditor(current, submit);
     ZoneRecorder zone = new ZoneRecorder(member(diskId), "", null, editor);
     ClusterJoin join = new ClusterJoin(disk, member(diskId), zone, null, null, editor);
     join.step();

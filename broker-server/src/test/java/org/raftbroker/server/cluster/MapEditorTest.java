@@ -27,14 +27,14 @@ class MapEditorTest {
   void updatesLatestMapEvenIfChangeIsANoOpOnStaleMap(@TempDir Path directory) throws Exception {
     try (TestShard replica = new TestShard(directory)) {
       CurrentMap elsewhere = new CurrentMap(WITH);
-      MapEditor others = new MapEditor(elsewhere, replica.shard);
+      MapEditor others = new MapEditor(elsewhere, replica.shard::submit);
       others.change(map -> map).get(10, TimeUnit.SECONDS);
       CurrentMap here = new CurrentMap(WITHOUT);
       here.offer(elsewhere.get().version(), WITH);
       others.change(map -> WITHOUT).get(10, TimeUnit.SECONDS);
 
       CompletableFuture<ClusterMap> added =
-          new MapEditor(here, replica.shard).change(map -> map.withMember(RETURNING));
+          new MapEditor(here, replica.shard::submit).change(map -> map.withMember(RETURNING));
       here.offer(elsewhere.get().version(), WITHOUT);
 
       assertThat(added.get(10, TimeUnit.SECONDS)).isEqualTo(WITH);
@@ -47,7 +47,9 @@ class MapEditorTest {
     try (TestShard replica = new TestShard(directory)) {
       CurrentMap finalized = new CurrentMap(WITHOUT.withLevels(new Levels(1, 99, 0, 0)));
 
-      assertThat(new MapEditor(finalized, replica.shard).change(map -> map.withMember(RETURNING)))
+      assertThat(
+              new MapEditor(finalized, replica.shard::submit)
+                  .change(map -> map.withMember(RETURNING)))
           .failsWithin(10, TimeUnit.SECONDS)
           .withThrowableThat()
           .withMessageContaining("the cluster has feature level 99");

@@ -27,7 +27,7 @@ class ZoneRecorderTest {
   @BeforeEach
   void register(@TempDir Path directory) throws Exception {
     replica = new TestShard(directory);
-    editor = new MapEditor(new CurrentMap(KNOWN), replica.shard);
+    editor = new MapEditor(new CurrentMap(KNOWN), replica.shard::submit);
     editor.change(map -> map).get(10, TimeUnit.SECONDS);
   }
 

@@ -15,10 +15,10 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.cluster.address.Member;
 import org.raftbroker.config.Address;
 import org.raftbroker.config.Units;
 import org.raftbroker.server.config.ComposeFile.Service;
-import org.raftbroker.server.membership.Member;
 
 /**
  * Checks {@code docker/compose.yaml} for errors that would otherwise stay unnoticed. Does not

@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
+import org.raftbroker.cluster.address.Member;
 import org.raftbroker.cluster.health.NodeHealth;
 import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.config.Address;
@@ -49,7 +50,6 @@ import org.raftbroker.server.grpc.admin.StorageAdmin;
 import org.raftbroker.server.grpc.broker.BrokerService;
 import org.raftbroker.server.grpc.broker.MessageTracer;
 import org.raftbroker.server.grpc.call.LimitsConfig;
-import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.StaticMembership;
 import org.raftbroker.server.peer.PeerBroadcast;
 import org.raftbroker.server.peer.PeerConfig;
@@ -105,9 +105,11 @@ public final class TestNode implements AutoCloseable {
     }
     Member self = members.stream().filter(m -> m.id().equals(id)).findFirst().orElseThrow();
     this.port = self.grpc().port();
+    var credentials =
+        new PeerCredentials(new NodeCredentials(CREDENTIALS.node().cluster(), id, null), 1, false);
     var membership = StaticMembership.of(self, members);
     var shards = TestShard.combine(replicas);
-    this.peers = new PeerConnections(membership, CREDENTIALS, peerConfig, loops);
+    this.peers = new PeerConnections(membership, credentials, peerConfig, loops);
     this.delivery =
         new CursorDelivery(
             shards,
@@ -138,7 +140,7 @@ public final class TestNode implements AutoCloseable {
         new PeerService(
             applying(shards), shards.all(), shards, broadcast, dispatchers, matches, loops);
     var map = new CurrentMap(ClusterMap.of(1, SHARDS, List.of()));
-    var editor = new MapEditor(map, shards.get(CurrentMap.SHARD));
+    var editor = new MapEditor(map, shards.get(CurrentMap.SHARD)::submit);
     var policy = new CurrentPolicy(editor);
     var quotas = new Quotas(policy::get, System::nanoTime);
     InstantSource clock = InstantSource.system();
@@ -181,7 +183,7 @@ public final class TestNode implements AutoCloseable {
                 ClockReading::getDefaultInstance,
                 new ClusterService.RecoveryCalls(
                     DiskReport::getDefaultInstance, plan -> {}, Runnable::run)),
-            CREDENTIALS,
+            credentials,
             new Access(false, policy, new Tokens(List.of(), clock), clock),
             requests);
     try {

@@ -10,6 +10,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
+import org.raftbroker.cluster.address.Member;
 
 /** The tests that every provider with dynamic members must pass. Each provider has a subclass. */
 @Execution(ExecutionMode.CONCURRENT)

@@ -1,6 +1,7 @@
 package org.raftbroker.server.membership;
 
 import java.io.IOException;
+import org.raftbroker.cluster.address.Member;
 
 /**
  * The members of one cluster in a test, which all use the same provider. Closing it stops all

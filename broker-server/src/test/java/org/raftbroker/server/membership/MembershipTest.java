@@ -9,6 +9,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
+import org.raftbroker.cluster.address.AddressBook;
+import org.raftbroker.cluster.address.Member;
 import org.raftbroker.config.Address;
 
 final class MembershipTest {
@@ -18,8 +20,7 @@ final class MembershipTest {
   private final List<String> changes = new ArrayList<>();
   private final Membership membership =
       new Membership(
-          SELF,
-          List.of(member("n1", 1), SELF, member("n3", 1)),
+          new AddressBook(SELF, List.of(member("n1", 1), SELF, member("n3", 1)), System::nanoTime),
           Presence.UNSEEN,
           () -> now,
           List.of());
@@ -51,14 +52,15 @@ final class MembershipTest {
   }
 
   @Test
-  void reportsAddressChangesOnlyForLiveMembers() {
-    membership.report(member("n1", 1), Presence.UP);
+  void reportsAnAddressChangeOnceItIsVerified() {
     membership.report(member("n1", 2), Presence.UP);
-    membership.report(member("n1", 2), Presence.STOPPED);
-    membership.report(member("n1", 1), Presence.STOPPED);
+    assertThat(membership.member("n1")).isEqualTo(member("n1", 1));
 
-    assertThat(changes).containsExactly("n1 JOINED up", "n1 UPDATED up", "n1 DOWN stopped");
-    assertThat(membership.members().get(0).member()).isEqualTo(member("n1", 2));
+    membership.addresses().responded(member("n1", 2), member("n1", 2), true);
+    membership.update();
+
+    assertThat(changes).containsExactly("n1 JOINED up", "n1 UPDATED up");
+    assertThat(membership.member("n1")).isEqualTo(member("n1", 2));
   }
 
   @Test
@@ -115,45 +117,27 @@ final class MembershipTest {
   }
 
   @Test
-  void mapSuppliesAddressesOfUnreachableMembersAndKeepsThemListed() {
-    membership.report(member("n7", 1), Presence.UP);
-    membership.reportMapped(List.of(member("n7", 2), member("n8", 2)));
-    assertThat(membership.members())
-        .contains(
-            new MemberView(member("n7", 1), Presence.UP),
-            new MemberView(member("n8", 2), Presence.UNSEEN));
-    membership.report(member("n7", 1), Presence.FAILED);
+  void onlyTheMapDecidesWhoHasLeft() {
+    membership.report(member("n7", 1), Presence.LEFT);
+    membership.reportMapped(List.of(SELF, member("n3", 1), member("n7", 2)));
+
     now = now.plus(Duration.ofDays(2));
     membership.forget();
 
-    assertThat(membership.members()).contains(new MemberView(member("n7", 2), Presence.FAILED));
-    membership.reportMapped(List.of(member("n7", 3)));
-    assertThat(changes)
-        .containsExactly(
-            "n7 JOINED up",
-            "n8 DOWN not seen yet",
-            "n7 DOWN failed",
-            "n7 UPDATED failed",
-            "n8 FORGOTTEN not seen yet");
+    assertThat(membership.members())
+        .contains(
+            new MemberView(member("n1", 1), Presence.LEFT),
+            new MemberView(member("n7", 2), Presence.STOPPED));
+    assertThat(membership.scaledAway()).isEmpty();
   }
 
   @Test
-  void marksScaledDownMemberAsLeftUnlessStillUp() {
-    membership.report(member("n1", 1), Presence.UP);
-    membership.report(member("n3", 1), Presence.STOPPED);
-    membership.reportScaledAway(Set.of("n1", "n3"));
-    membership.report(member("n1", 1), Presence.FAILED);
-    membership.reportScaledAway(Set.of("n3"));
-    membership.report(member("n3", 1), Presence.UP);
+  void listsScaledAwayMembersUnlessTheyStillRespond() {
+    membership.addresses().responded(member("n1", 1), member("n1", 1), true);
 
-    assertThat(changes)
-        .containsExactly(
-            "n1 JOINED up",
-            "n3 DOWN stopped",
-            "n3 LEFT left",
-            "n1 LEFT left",
-            "n1 DOWN failed",
-            "n3 JOINED up");
+    membership.reportScaledAway(Set.of("n1", "n3", "n10"));
+
+    assertThat(membership.scaledAway()).containsExactly("n10", "n3");
   }
 
   @Test

@@ -16,13 +16,13 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.raftbroker.cluster.address.Member;
 import org.raftbroker.config.Address;
 import org.raftbroker.engine.TestShard;
 import org.raftbroker.engine.subscription.Lag;
 import org.raftbroker.proto.admin.Activity;
 import org.raftbroker.proto.admin.DurationBucket;
 import org.raftbroker.raft.ReplicaStatus;
-import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
 import org.raftbroker.server.membership.StaticMembership;
@@ -191,7 +191,8 @@ class BrokerMetricsTest {
                 3,
                 null,
                 new ArchiveState(new Incarnation(1, 7), true, 90, 12, 13, 3_000, false),
-                false);
+                false,
+                List.of("n1"));
     damaged.status =
         () ->
             new ReplicaStatus(
@@ -206,7 +207,8 @@ class BrokerMetricsTest {
                 0,
                 "damaged",
                 ArchiveState.NONE,
-                false);
+                false,
+                List.of());
     metrics.watch(TestShard.combine(shards));
 
     assertThat(lines("broker_archive_backlog_messages{"))

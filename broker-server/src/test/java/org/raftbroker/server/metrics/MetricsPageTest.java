@@ -14,6 +14,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.cluster.address.Member;
 import org.raftbroker.cluster.health.NodeHealth;
 import org.raftbroker.config.Address;
 import org.raftbroker.engine.TestShard;
@@ -25,7 +26,6 @@ import org.raftbroker.proto.log.LogGroupSettings;
 import org.raftbroker.proto.peer.GetGroupQuery;
 import org.raftbroker.proto.peer.GroupRequest;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
-import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.StaticMembership;
 
 /** {@code docs/reference/metrics.md} must explain every metric of the broker, and no others. */

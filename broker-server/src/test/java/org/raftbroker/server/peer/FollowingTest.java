@@ -20,6 +20,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
+import org.raftbroker.cluster.address.Member;
 import org.raftbroker.engine.TestShard;
 import org.raftbroker.engine.subscription.EventLoop;
 import org.raftbroker.engine.subscription.ReceivingClient;
@@ -33,7 +34,6 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.SubjectBounds;
 import org.raftbroker.server.grpc.TestNode;
-import org.raftbroker.server.membership.Member;
 import org.raftbroker.storage.KnownSubject;
 import org.raftbroker.storage.MessageRange;
 

@@ -20,6 +20,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.cluster.address.Member;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.BroadcastResponse;
@@ -29,7 +30,6 @@ import org.raftbroker.proto.SubscribeRequest;
 import org.raftbroker.raft.command.Command.AppendBatch;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.server.grpc.TestNode;
-import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
 import org.raftbroker.server.membership.StaticMembership;
@@ -177,6 +177,22 @@ final class PeerConnectionsTest {
     here.peers.close();
     assertThatThrownBy(() -> get(here.peers.forward("n2", 0, List.of(submission("a")))))
         .hasMessageContaining("stopping");
+  }
+
+  @Test
+  void rejectsACallThatIsMeantForThePreviousOwnerOfTheAddress() throws Exception {
+    start("n2", PeerConfig.DEFAULT);
+    Member previous = new Member("n3", second.grpc(), second.raft(), second.http());
+    PeerConnections peers =
+        new PeerConnections(
+            StaticMembership.of(first, List.of(previous)),
+            TestNode.CREDENTIALS,
+            PeerConfig.DEFAULT,
+            here.loops);
+
+    assertThatThrownBy(() -> get(peers.forward("n3", 0, List.of(submission("a")))))
+        .hasMessageContaining("is for node n3, but this is node n2");
+    peers.close();
   }
 
   @Test

@@ -14,8 +14,9 @@ enum Plane {
       return Simulation.run(seed, trace);
     }
     World world = new World(seed, trace);
-    try {
+    try (ErrorLog log = new ErrorLog()) {
       new ControlPlaneSimulation(world).run();
+      Violation.unless(log.errors.isEmpty(), "an error is logged", log.errors);
       return new Simulation.Result(seed, world.digest(), null);
     } catch (Violation | RuntimeException e) {
       return new Simulation.Result(seed, world.digest(), e);

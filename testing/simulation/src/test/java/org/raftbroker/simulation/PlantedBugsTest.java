@@ -8,6 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import javax.tools.ToolProvider;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
@@ -26,9 +27,52 @@ final class PlantedBugsTest {
   private static final String CLUSTER = "broker-cluster/src/main/java/org/raftbroker/cluster/";
   private static final String REPLICAS = CLUSTER + "replica/ReplicaController";
 
+  private static final String DRIVERS = "broker-raft/src/main/java/org/raftbroker/raft/control/";
+  private static final String MEMBERSHIP =
+      "broker-server/src/main/java/org/raftbroker/server/membership/Membership";
+
   enum Bug {
+    GOSSIP_LEAVE_REMOVES(
+        MEMBERSHIP,
+        "return scaledAway.stream()",
+        "return reportedById.keySet().stream().filter(id -> reportedById.get(id) == Presence.LEFT)",
+        "gossip removes a member"),
+    DRAIN_LOWERS_REDUNDANCY(
+        CLUSTER + "metadata/ClusterMap",
+        "Math.max(placement.size(), replicas())",
+        "placement.size()",
+        "drops below its replication factor"),
+    SILENT_UNDER_REPLICATION(
+        CLUSTER + "health/NodeHealth",
+        "serving.size() < map.replicas()",
+        "false",
+        "an under-replicated cluster reports no problem"),
+    ONLY_THE_MAP_HAS_ADDRESSES(
+        CLUSTER + "address/AddressEntry",
+        "verified, mapped, configured",
+        "mapped, verified, configured",
+        "does not converge"),
+    DISK_IS_NOT_VERIFIED(
+        CLUSTER + "address/AddressEntry",
+        "!hasExpectedDisk(responder)",
+        "false",
+        "a stranger is taken for a member"),
+    LEADERSHIP_WITHOUT_CONTACT(
+        DRIVERS + "LeadershipDriver",
+        "isCandidate && hasContact",
+        "isCandidate",
+        "a node that is cut off"),
+    QUORUM_OF_THE_PLACEMENT(
+        CLUSTER + "health/ClusterHealth",
+        "voters = shard.voters()",
+        "voters = shard.wanted()",
+        "a quorum is reported as lost"),
+
     EARLY_VOTER_REMOVAL(
-        REPLICAS, "!report.isCatchingUp()", "true", "before its replacement has caught up"),
+        CLUSTER + "leadership/ShardHealth",
+        "!report.isCatchingUp()",
+        "true",
+        "before its replacement has caught up"),
     DELETION_WITHOUT_A_LEADER(
         REPLICAS, "mayBeRemoved && isRemoved()", "mayBeRemoved", "the last good copy is deleted"),
     DEPOSED_LEADER_IS_TRUSTED(
@@ -179,7 +223,10 @@ final class PlantedBugsTest {
         new BuggyClasses(directory)
             .loadClass(FirstFailure.class.getName())
             .getConstructor(boolean.class, String.class, long.class)
-            .newInstance(bug.source.startsWith(CLUSTER), bug.failure, bug.firstSeed);
+            .newInstance(
+                Stream.of(CLUSTER, DRIVERS, MEMBERSHIP).anyMatch(bug.source::startsWith),
+                bug.failure,
+                bug.firstSeed);
 
     assertThat(String.valueOf(((Supplier<?>) search).get())).containsPattern(bug.failure);
   }

@@ -9,7 +9,6 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
-import org.raftbroker.cluster.health.Condition;
 import org.raftbroker.cluster.health.NodeHealth;
 import org.raftbroker.engine.queue.GroupService;
 import org.raftbroker.engine.quota.Quotas;
@@ -90,24 +89,17 @@ public record AdminService(
   }
 
   private NodeDescription describe() {
-    NodeHealth now = health.get();
     NodeDescription.Builder node =
-        NodeDescription.newBuilder()
+        health
+            .get()
+            .toProto()
             .setCluster(build.cluster())
             .setNodeId(membership.self().id())
             .setVersion(build.version())
             .setStartedAtMillis(build.startedAt().toEpochMilli())
-            .setReady(now.isReady())
             .setSubscriptions(delivery.subscriptions())
             .setActivity(activity.get())
             .setSpareDiskBytes(spareDiskBytes.getAsLong());
-    for (Condition condition : now.conditions()) {
-      node.addProblems(condition.message())
-          .addConditionsBuilder()
-          .setType(condition.type().name())
-          .setMessage(condition.message())
-          .setBlocksReadiness(condition.type().blocksReadiness());
-    }
     for (MemberView view : membership.members()) {
       node.addMembers(
           org.raftbroker.proto.admin.Member.newBuilder()
@@ -188,6 +180,7 @@ public record AdminService(
         .setArchiveBacklogBytes(status.archive().backlogBytes())
         .setArchivedIndex(status.archive().archivedIndex())
         .setPruning(status.isPruning())
+        .addAllVoters(status.voters())
         .build();
   }
 

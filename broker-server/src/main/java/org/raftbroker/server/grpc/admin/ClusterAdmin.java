@@ -109,6 +109,11 @@ public record ClusterAdmin(CurrentMap current, MapEditor editor, PeerConnections
       case REMOVE -> ClusterChange.remove(map, request.getRemove());
       case MOVE -> {
         MoveReplica move = request.getMove();
+        String outage = peers.outage(move.getToMemberId());
+        if (outage != null) {
+          throw new BrokerException(
+              Reason.MOVE_REFUSED, outage + "; start it, or choose another member");
+        }
         yield ClusterChange.move(
             map, move.getShard(), move.getFromMemberId(), move.getToMemberId());
       }

@@ -1,9 +1,9 @@
 package org.raftbroker.server.grpc.broker;
 
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.cluster.address.Member;
 import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
-import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.Membership;
 
 /** Provides the leader hint, which lets clients publish without a forwarding hop. Thread-safe. */

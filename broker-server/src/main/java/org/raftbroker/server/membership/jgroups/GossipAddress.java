@@ -7,7 +7,7 @@ import java.util.Map;
 import java.util.Optional;
 import org.jgroups.util.ExtendedUUID;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.server.membership.Member;
+import org.raftbroker.cluster.address.Member;
 
 /**
  * A member's address in JGroups: a random ID, generated at each process start, with the member's

@@ -18,7 +18,7 @@ import org.jgroups.Receiver;
 import org.jgroups.View;
 import org.jgroups.util.ExtendedUUID;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.server.membership.Member;
+import org.raftbroker.cluster.address.Member;
 import org.raftbroker.server.membership.MemberSource;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;

@@ -27,7 +27,7 @@ import tools.jackson.databind.JsonNode;
 /**
  * Polls the API server every two seconds for the pods and desired replica count of this node's
  * StatefulSet. The pods serve as gossip contacts, and members whose pods were removed by a
- * scale-down are reported as having left. A member's ID is its pod name.
+ * scale-down are reported for removal. A member's ID is its pod name.
  *
  * <p>While the API server is unreachable, the contacts remain unchanged and no further departures
  * are reported.

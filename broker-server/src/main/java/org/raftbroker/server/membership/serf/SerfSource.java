@@ -8,7 +8,7 @@ import java.util.Optional;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.msgpack.core.MessagePackException;
-import org.raftbroker.server.membership.Member;
+import org.raftbroker.cluster.address.Member;
 import org.raftbroker.server.membership.MemberSource;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.time.Scheduler;
@@ -16,12 +16,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Polls this node's Serf agent every second and reports its members. Serf monitors agents: if an
- * agent fails, its broker is considered failed too. Serf does not detect a crash of the broker
- * alone.
+ * Polls this node's Serf agent every second and reports its members. Serf monitors agents rather
+ * than brokers, so its reports are only hints.
  *
- * <p>While the agent is unreachable, the last known state is kept. When the agent returns, this
- * node announces itself again.
+ * <p>While the agent is unreachable, the last known state is kept. An agent loses this node's tags
+ * when it restarts or reloads its configuration, so they are set again whenever they are missing.
  */
 public final class SerfSource implements MemberSource {
   private static final Logger log = LoggerFactory.getLogger(SerfSource.class);
@@ -67,7 +66,11 @@ public final class SerfSource implements MemberSource {
         open.setTags(tags, List.of(SerfTags.STATE));
         log.atInfo().addKeyValue("agent", config.rpc()).log("connected to the Serf agent");
       }
-      view.onMembers(open.members());
+      List<SerfMember> agents = open.members();
+      if (!isClosed && agents.stream().noneMatch(agent -> SerfTags.advertises(agent, tags))) {
+        open.setTags(tags, List.of(SerfTags.STATE));
+      }
+      view.onMembers(agents);
       hasListed = true;
     } catch (IOException | MessagePackException e) {
       disconnect();

@@ -4,7 +4,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;
 import java.util.Optional;
-import org.raftbroker.server.membership.Member;
+import org.raftbroker.cluster.address.Member;
 
 /** Converts between a member and its Serf agent tags. */
 final class SerfTags {
@@ -57,5 +57,10 @@ final class SerfTags {
    */
   static Optional<Member> member(String cluster, Map<String, String> tags) {
     return cluster.equals(tags.get(CLUSTER)) ? Member.of(tags) : Optional.empty();
+  }
+
+  /** Returns whether an agent announces a running member with the given tags. */
+  static boolean advertises(SerfMember agent, Map<String, String> tags) {
+    return agent.status().equals("alive") && agent.tags().entrySet().containsAll(tags.entrySet());
   }
 }

@@ -4,7 +4,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import org.raftbroker.server.membership.Member;
+import org.raftbroker.cluster.address.Member;
 import org.raftbroker.server.membership.MemberView;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;

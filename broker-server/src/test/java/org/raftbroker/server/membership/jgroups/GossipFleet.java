@@ -12,10 +12,11 @@ import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Objects;
 import org.jgroups.JChannel;
+import org.raftbroker.cluster.address.AddressBook;
+import org.raftbroker.cluster.address.Member;
 import org.raftbroker.config.Address;
 import org.raftbroker.localservers.PortBlock;
 import org.raftbroker.server.membership.Fleet;
-import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
 import org.raftbroker.time.SystemScheduler;
@@ -86,7 +87,10 @@ final class GossipFleet implements Fleet {
 
   static Membership membership(Member member, JGroupsSource source) {
     return new Membership(
-        member, List.of(), Presence.UNSEEN, InstantSource.system(), List.of(source));
+        new AddressBook(member, List.of(), System::nanoTime),
+        Presence.UNSEEN,
+        InstantSource.system(),
+        List.of(source));
   }
 
   static JGroupsSource source(Member member, Address bind, List<Address> contacts, String cluster) {

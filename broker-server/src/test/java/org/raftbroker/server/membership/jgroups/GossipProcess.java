@@ -2,8 +2,8 @@ package org.raftbroker.server.membership.jgroups;
 
 import java.io.IOException;
 import java.util.List;
+import org.raftbroker.cluster.address.Member;
 import org.raftbroker.config.Address;
-import org.raftbroker.server.membership.Member;
 import org.raftbroker.time.SystemScheduler;
 
 /**

@@ -19,8 +19,9 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.cluster.address.AddressBook;
+import org.raftbroker.cluster.address.Member;
 import org.raftbroker.config.Address;
-import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
 import org.raftbroker.server.membership.RecordedChanges;
@@ -36,7 +37,11 @@ class KubernetesSourceTest {
   @TempDir Path directory;
 
   private final Membership membership =
-      new Membership(member(0), List.of(), Presence.UNSEEN, InstantSource.system(), List.of());
+      new Membership(
+          new AddressBook(member(0), List.of(), System::nanoTime),
+          Presence.UNSEEN,
+          InstantSource.system(),
+          List.of());
   private final AtomicLong nanos = new AtomicLong();
   private SmallApiServer api;
   private KubernetesSource source;
@@ -90,7 +95,9 @@ class KubernetesSourceTest {
 
   private String presences() {
     return membership.members().stream()
-        .map(view -> view.presence().toString())
+        .map(
+            view ->
+                membership.scaledAway().contains(view.id()) ? "gone" : view.presence().toString())
         .collect(Collectors.joining(" "));
   }
 
@@ -130,8 +137,8 @@ class KubernetesSourceTest {
     pollAfter(GONE_AFTER.minusSeconds(1));
     assertThat(presences()).isEqualTo("up up up stopped stopped");
     pollAfter(Duration.ofSeconds(1));
-    assertThat(presences()).isEqualTo("up up up left left");
-    changes.expect("b-4 DOWN stopped", "b-3 DOWN stopped", "b-3 LEFT left", "b-4 LEFT left");
+    assertThat(presences()).isEqualTo("up up up gone gone");
+    changes.expect("b-4 DOWN stopped", "b-3 DOWN stopped");
   }
 
   @Test
@@ -155,8 +162,8 @@ class KubernetesSourceTest {
     poll();
     membership.report(member(3), Presence.UP);
 
-    assertThat(presences()).isEqualTo("up up up up left");
-    changes.expect("b-3 DOWN stopped", "b-3 JOINED up");
+    assertThat(presences()).isEqualTo("up up up up gone");
+    changes.expect("b-3 JOINED up");
   }
 
   @Test
@@ -205,7 +212,7 @@ class KubernetesSourceTest {
     poll();
     assertThat(presences()).isEqualTo("up up up stopped stopped");
     pollAfter(GONE_AFTER);
-    assertThat(presences()).isEqualTo("up up up left left");
+    assertThat(presences()).isEqualTo("up up up gone gone");
   }
 
   @Test

@@ -10,9 +10,10 @@ import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.cluster.address.AddressBook;
+import org.raftbroker.cluster.address.Member;
 import org.raftbroker.config.Address;
 import org.raftbroker.localservers.PortBlock;
-import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
 import org.raftbroker.server.membership.jgroups.JGroupsConfig;
@@ -76,6 +77,9 @@ class PodContactsTest {
             new JGroupsConfig(List.of(), Duration.ofSeconds(3)),
             () -> pods.contacts(gossip.port()));
     return new Membership(
-        self, List.of(), Presence.UNSEEN, InstantSource.system(), List.of(pods, peers));
+        new AddressBook(self, List.of(), System::nanoTime),
+        Presence.UNSEEN,
+        InstantSource.system(),
+        List.of(pods, peers));
   }
 }

@@ -8,10 +8,11 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.cluster.address.AddressBook;
+import org.raftbroker.cluster.address.Member;
 import org.raftbroker.config.Address;
 import org.raftbroker.config.Secret;
 import org.raftbroker.server.membership.Fleet;
-import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
 import org.raftbroker.time.SystemScheduler;
@@ -64,8 +65,7 @@ final class SerfFleet implements Fleet {
 
   Membership membership(Member member, String authKey) {
     return new Membership(
-        member,
-        List.of(),
+        new AddressBook(member, List.of(), System::nanoTime),
         Presence.UNSEEN,
         InstantSource.system(),
         List.of(

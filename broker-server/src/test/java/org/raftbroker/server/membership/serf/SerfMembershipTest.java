@@ -6,15 +6,16 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.cluster.address.Member;
 import org.raftbroker.config.Address;
 import org.raftbroker.server.membership.DynamicMembershipTest;
 import org.raftbroker.server.membership.Fleet;
-import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.MemberView;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
@@ -36,16 +37,33 @@ final class SerfMembershipTest extends DynamicMembershipTest {
   }
 
   @Test
-  void memberLeavesWhenItsAgentLeaves() throws Exception {
+  void memberIsOnlyDownWhileItsAgentHasLeft() throws Exception {
+    Member two = serf().member("n2");
+    Membership here = serf().start(serf().member("n1"));
+    serf().start(two);
+    awaitUp(here, two);
+
+    here.reportMapped(List.of(here.self(), two));
+    SerfProgram.run(
+        "leave", "-rpc-addr=" + serf().agent("n2").rpc(), "-rpc-auth=" + SerfAgent.AUTH_KEY);
+
+    awaitPresence(here, "n2", Presence.STOPPED);
+  }
+
+  @Test
+  void restoresTagsThatTheAgentHasLost() throws Exception {
     Member two = serf().member("n2");
     Membership here = serf().start(serf().member("n1"));
     serf().start(two);
     awaitUp(here, two);
 
     SerfProgram.run(
-        "leave", "-rpc-addr=" + serf().agent("n2").rpc(), "-rpc-auth=" + SerfAgent.AUTH_KEY);
+        "tags",
+        "-delete=cluster",
+        "-rpc-addr=" + serf().agent("n2").rpc(),
+        "-rpc-auth=" + SerfAgent.AUTH_KEY);
 
-    awaitPresence(here, "n2", Presence.LEFT);
+    awaitUp(serf().start(serf().member("n3")), two);
   }
 
   @Test

@@ -2,6 +2,7 @@ package org.raftbroker.simulation.control;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.Set;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.raftbroker.cluster.metadata.ClusterMap;
@@ -11,6 +12,8 @@ import org.raftbroker.cluster.replica.ReplicaState;
 import org.raftbroker.cluster.upgrade.Upgrade;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.FeatureLevel;
+import org.raftbroker.server.membership.MemberView;
+import org.raftbroker.server.membership.Presence;
 import org.raftbroker.simulation.Violation;
 import org.raftbroker.simulation.World;
 
@@ -25,14 +28,16 @@ public final class ControlPlaneSimulation {
   /** Exceeds the longest backoff of a preferred leader. */
   private static final Duration CONVERGENCE_TIMEOUT = Duration.ofMinutes(20);
 
-  private static final Duration MAX_UNREPORTED_STALL = Duration.ofSeconds(80);
   private static final int MAX_NODES = 7;
   private static final int MAX_SHARDS = 4;
 
+  /** Events that stop the whole cluster, and so leave little time for anything else. */
+  private static final Set<Event> RARE = Set.of(Event.LOST_INITIAL_DISKS, Event.ALL_NEW_ADDRESSES);
+
   private final World world;
   private final ModelCluster cluster;
-  private List<String> pendingWork = List.of();
-  private long explainedMillis;
+  private final HealthChecker health;
+  private int addressChanges;
 
   // Only a quorum that faults have destroyed may be recovered. Otherwise a recovery would hide
   // controller bugs.
@@ -41,6 +46,13 @@ public final class ControlPlaneSimulation {
   private enum Event {
     CRASH,
     PARTITION,
+    ONE_WAY_PARTITION,
+    DNS_OUTAGE,
+    NEW_ADDRESS,
+    ALL_NEW_ADDRESSES,
+    REPLACED_DISK_RETURNS,
+    SCALE_DOWN,
+    DRAIN_BY_OLD_VERSION,
     LOST_DISK,
     LOST_INITIAL_DISKS,
     SLOW_DISK,
@@ -64,19 +76,18 @@ public final class ControlPlaneSimulation {
   public ControlPlaneSimulation(World world) {
     this.world = world;
     this.cluster = new ModelCluster(world);
+    this.health = new HealthChecker(cluster);
   }
 
   /** Runs the simulation. Throws a {@link Violation} if an invariant does not hold. */
   public void run() {
-    tick();
+    repeat(ModelCluster.TICK, cluster::tick);
+    world.after(ModelCluster.TICK.dividedBy(2), () -> repeat(Duration.ofSeconds(2), health::check));
     // Each seed omits some event types, so that the others combine more often (Groce et al., Swarm
     // Testing, 2012).
     List<Event> events =
         Stream.of(Event.values())
-            .filter(
-                event ->
-                    event == Event.JOIN
-                        || world.chance(event == Event.LOST_INITIAL_DISKS ? 0.1 : 0.6))
+            .filter(event -> event == Event.JOIN || world.chance(RARE.contains(event) ? 0.1 : 0.6))
             .toList();
     while (world.nanos() < FAULT_PHASE.toNanos()) {
       world.run(world.between(0, world.chance(0.5) ? 2_000 : 15_000));
@@ -94,24 +105,16 @@ public final class ControlPlaneSimulation {
     }
     boolean converges = world.runUntil(CONVERGENCE_TIMEOUT, this::hasConverged);
     Violation.unless(
-        converges, "the cluster does not converge", pendingWork, cluster.map.placements());
+        converges,
+        "the cluster does not converge",
+        cluster.pendingWork(),
+        health.problems,
+        cluster.map.placements());
   }
 
-  private void tick() {
-    cluster.tick();
-    List<String> before = pendingWork;
-    pendingWork = cluster.pendingWork();
-    if (pendingWork.isEmpty()
-        || !pendingWork.equals(before)
-        || cluster.nodes.stream().anyMatch(ModelNode::reportsProblem)
-        || cluster.groups.stream().anyMatch(group -> group.leader == null)) {
-      explainedMillis = world.millis();
-    }
-    Violation.unless(
-        world.millis() - explainedMillis < MAX_UNREPORTED_STALL.toMillis(),
-        "a stuck cluster reports no problem",
-        pendingWork);
-    world.after(ModelCluster.TICK, this::tick);
+  private void repeat(Duration period, Runnable task) {
+    task.run();
+    world.after(period, () -> repeat(period, task));
   }
 
   private boolean hasConverged() {
@@ -120,8 +123,17 @@ public final class ControlPlaneSimulation {
         && map.levels().level() == FeatureLevel.supported()
         && cluster.groups.stream()
             .allMatch(group -> group.replica(map.placement(group.shard).get(0)).leads())
-        && cluster.nodes.stream().noneMatch(ModelNode::reportsProblem)
-        && Rebalance.next(map, 1, shard -> true).equals(map);
+        && health.problems.isEmpty()
+        && map.activeMembers().stream().map(cluster::node).allMatch(this::seesAllMembers)
+        && Rebalance.next(map, 1, Set.of(), shard -> Set.copyOf(map.placement(shard))).equals(map);
+  }
+
+  private boolean seesAllMembers(ModelNode node) {
+    return node.process.membership.members().stream()
+        .filter(view -> view.presence() == Presence.UP)
+        .map(MemberView::id)
+        .toList()
+        .containsAll(cluster.map.activeMembers());
   }
 
   private boolean hasLostQuorum() {
@@ -134,6 +146,27 @@ public final class ControlPlaneSimulation {
     switch (event) {
       case CRASH -> crash(node);
       case PARTITION -> temporarily(() -> node.isIsolated = true, () -> node.isIsolated = false);
+      case ONE_WAY_PARTITION -> {
+        double share = world.anyOf(List.of(0.5, 1.0));
+        List<ModelNode> targets =
+            cluster.nodes.stream().filter(other -> world.chance(share)).toList();
+        temporarily(() -> node.blocked.addAll(targets), node.blocked::clear);
+      }
+      case DNS_OUTAGE ->
+          temporarily(
+              () -> cluster.network.isDnsDown = true, () -> cluster.network.isDnsDown = false);
+      case NEW_ADDRESS -> changeAddress(node);
+      case ALL_NEW_ADDRESSES -> cluster.nodes.forEach(this::changeAddress);
+      case REPLACED_DISK_RETURNS ->
+          temporarily(
+              () -> cluster.network.runsReplacedDisk = true,
+              () -> cluster.network.runsReplacedDisk = false);
+      case SCALE_DOWN -> {
+        crash(node);
+        temporarily(
+            () -> cluster.scaledAway.add(node.id), () -> cluster.scaledAway.remove(node.id));
+      }
+      case DRAIN_BY_OLD_VERSION -> drainUnchecked(node.id);
       case LOST_DISK -> loseDisk(node);
       case LOST_INITIAL_DISKS -> cluster.initialMembers.forEach(id -> loseDisk(cluster.node(id)));
       case SLOW_DISK ->
@@ -183,6 +216,26 @@ public final class ControlPlaneSimulation {
 
   private void crash(ModelNode node) {
     temporarily(() -> node.isUp = false, node::restart);
+  }
+
+  /** Restarts a node with a new IP address, and possibly a new host name. */
+  private void changeAddress(ModelNode node) {
+    crash(node);
+    node.ip = "10.0.1." + ++addressChanges;
+    if (world.chance(0.7)) {
+      node.host = node.id + "-" + addressChanges;
+    }
+  }
+
+  /** Drains a member as versions before 1.3 do, regardless of the replication factor. */
+  private void drainUnchecked(String id) {
+    temporarily(
+        () ->
+            command(
+                map -> ClusterChange.drain(map.withReplicas(1), id).withReplicas(map.replicas())),
+        () ->
+            cluster.changeMap(
+                map -> map.member(id) == null ? map : ClusterChange.activate(map, id)));
   }
 
   private void upgrade(ModelNode node) {

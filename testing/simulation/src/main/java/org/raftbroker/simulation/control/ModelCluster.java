@@ -5,14 +5,18 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.function.UnaryOperator;
+import org.raftbroker.cluster.address.Member;
 import org.raftbroker.cluster.leadership.LeadershipController;
 import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.cluster.metadata.Levels;
 import org.raftbroker.cluster.placement.Placement;
 import org.raftbroker.cluster.replica.ReplicaState;
+import org.raftbroker.config.Address;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Layout;
 import org.raftbroker.simulation.Violation;
@@ -27,17 +31,24 @@ final class ModelCluster {
   final List<ModelNode> nodes = new ArrayList<>();
   final List<ModelGroup> groups = new ArrayList<>();
   final SortedMap<Integer, Split> splits = new TreeMap<>();
+  final Set<String> scaledAway = new TreeSet<>();
+  final ModelNetwork network;
   final int entriesPerTick;
   private final int zones;
   private final ClusterMap initialMap;
   private String id = "";
   ClusterMap map;
+  long mapVersion;
+
+  // The reconciliation rounds that have yet to start in this tick.
+  private final List<ModelReplica> due = new ArrayList<>();
 
   /** A committed split entry. */
   record Split(int parent, long index, List<String> voters) {}
 
   ModelCluster(World world) {
     this.world = world;
+    this.network = new ModelNetwork(this);
     this.entriesPerTick = world.anyOf(List.of(1, 10, 60));
     this.zones = 1 + world.random.nextInt(3);
     int level = FeatureLevel.supported() - world.random.nextInt(2);
@@ -70,16 +81,41 @@ final class ModelCluster {
     groups.forEach(ModelGroup::tick);
     List<ModelNode> running = nodes.stream().filter(node -> node.isUp).toList();
     running.forEach(ModelNode::tick);
-    List<Runnable> actions = new ArrayList<>();
+
     for (ModelNode node : running) {
       for (ModelReplica replica : node.replicas()) {
         if (!node.isStalled() && world.chance(0.4)) {
-          actions.add(replica.reconcile());
+          due.add(replica);
         }
       }
     }
-    Collections.shuffle(actions, world.random);
-    actions.forEach(Runnable::run);
+    Collections.shuffle(due, world.random);
+    reconcileDue();
+  }
+
+  /**
+   * Runs the remaining rounds. Reentrant, so that they can overtake a round that waits for a
+   * response.
+   */
+  void reconcileDue() {
+    while (!due.isEmpty()) {
+      due.remove(0).reconcile();
+    }
+  }
+
+  /** Checks an invariant from inside a background task, which would catch the {@link Violation}. */
+  void check(boolean holds, String promise, Object detail) {
+    if (!holds) {
+      world.after(Duration.ZERO, () -> Violation.unless(false, promise, detail));
+    }
+  }
+
+  /** Returns {@code cluster.members}, which nobody updates when a node moves. */
+  List<Member> configuredMembers() {
+    return initialMembers.stream()
+        .map(name -> new Address(name, 1))
+        .map(address -> new Member(address.host(), address, address, address))
+        .toList();
   }
 
   void changeMap(UnaryOperator<ClusterMap> change) {
@@ -93,6 +129,7 @@ final class ModelCluster {
             member);
       }
       map = next;
+      mapVersion++;
     }
   }
 
@@ -116,6 +153,7 @@ final class ModelCluster {
   private void reset(String clusterId, ClusterMap first) {
     id = clusterId;
     map = first;
+    mapVersion++;
     groups.clear();
     splits.clear();
   }
@@ -169,8 +207,12 @@ final class ModelCluster {
       for (ModelNode node : nodes) {
         boolean isPlaced = map.isPlacedOn(group.shard, node.id);
         ModelReplica replica = node.replica(group.shard);
+        // A removed replica that its node cannot delete yet does not hold up the cluster.
+        boolean isLeftOver =
+            !isPlaced && !map.activeMembers().contains(node.id) && node.isImpaired();
         if (group.isVoter(node.id) != isPlaced
-            || replica.state != (isPlaced ? ReplicaState.VOTER : ReplicaState.ABSENT)) {
+            || (!isLeftOver
+                && replica.state != (isPlaced ? ReplicaState.VOTER : ReplicaState.ABSENT))) {
           work.add(replica + " is " + replica.state + " with voters " + group.nextVoters);
         }
       }

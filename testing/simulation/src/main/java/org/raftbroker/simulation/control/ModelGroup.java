@@ -70,7 +70,11 @@ final class ModelGroup {
 
   private boolean isConnected(ModelReplica replica) {
     String id = replica.node.id;
-    return replica.responds() && (isVoter(id) || id.equals(learner)) && !forgotten.contains(id);
+    return leader != null
+        && replica.responds()
+        && leader.node.reaches(replica.node)
+        && (isVoter(id) || id.equals(learner))
+        && !forgotten.contains(id);
   }
 
   @Nullable RaftMembership describe() {
@@ -106,19 +110,30 @@ final class ModelGroup {
     promoteLearner();
   }
 
-  /** Elects the most up-to-date replica of a random quorum. */
+  /**
+   * Elects a random candidate, if it is the most up-to-date replica of a quorum that it reaches.
+   */
   private void elect() {
     List<ModelReplica> electors =
-        connected().stream()
-            .filter(replica -> !replica.node.isStalled() && world.chance(0.8))
+        cluster.nodes.stream()
+            .filter(node -> isVoter(node.id) && !node.isStalled() && world.chance(0.8))
+            .map(node -> node.replica(shard))
+            .filter(ModelReplica::responds)
             .toList();
-    if (hasQuorum(electors::contains)) {
-      long lastIndex =
-          electors.stream().mapToLong(replica -> replica.lastIndex).max().orElseThrow();
-      Violation.unless(lastIndex == committedIndex, "a committed entry is lost", shard);
-      setLeader(
-          world.anyOf(
-              electors.stream().filter(replica -> replica.lastIndex == lastIndex).toList()));
+    List<ModelReplica> winners =
+        electors.stream()
+            .filter(
+                candidate ->
+                    hasQuorum(
+                        voter ->
+                            electors.contains(voter)
+                                && candidate.canAsk(voter)
+                                && voter.lastIndex <= candidate.lastIndex))
+            .toList();
+    if (!winners.isEmpty()) {
+      ModelReplica winner = world.anyOf(winners);
+      Violation.unless(winner.lastIndex == committedIndex, "a committed entry is lost", shard);
+      setLeader(winner);
     }
   }
 
@@ -130,7 +145,7 @@ final class ModelGroup {
   }
 
   /**
-   * Returns whether the successor took over. Like Ratis, the model rejects a transfer during a
+   * Returns whether the leader stepped down. Like Ratis, the model rejects a transfer during a
    * membership change or a stall.
    */
   boolean transfer(String id) {
@@ -140,7 +155,11 @@ final class ModelGroup {
             && !leader.node.isStalled()
             && isConnected(replica(id))
             && replica(id).lastIndex == committedIndex;
-    if (succeeds) {
+    if (succeeds && !hasQuorum(replica(id)::canAsk)) {
+      // The successor's new term deposes the leader, but the successor gets too few votes.
+      replica(id).loseElection();
+      setLeader(null);
+    } else if (succeeds) {
       setLeader(replica(id));
     }
     return succeeds;
@@ -158,7 +177,7 @@ final class ModelGroup {
   }
 
   private void promoteLearner() {
-    if (learner == null || !replica(learner).responds()) {
+    if (learner == null || !isConnected(replica(learner))) {
       learner = null;
       return;
     }
@@ -172,10 +191,12 @@ final class ModelGroup {
     }
   }
 
-  void retain(RaftMembership expected, List<String> kept) {
-    if (isStable() && voters.equals(expected.voters())) {
+  boolean retain(RaftMembership expected, List<String> kept) {
+    boolean succeeds = isStable() && voters.equals(expected.voters());
+    if (succeeds) {
       change(kept);
     }
+    return succeeds;
   }
 
   private void change(List<String> next) {

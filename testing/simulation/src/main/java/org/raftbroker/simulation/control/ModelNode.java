@@ -2,21 +2,23 @@ package org.raftbroker.simulation.control;
 
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.bootstrap.Bootstrap;
 import org.raftbroker.cluster.clock.ClockVote;
 import org.raftbroker.cluster.clock.ClusterTime;
+import org.raftbroker.cluster.health.Condition;
+import org.raftbroker.cluster.health.ObservedNode;
 import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.cluster.metadata.ClusterMember;
 import org.raftbroker.cluster.metadata.Levels;
-import org.raftbroker.cluster.placement.PlacementController;
-import org.raftbroker.cluster.replica.RaftMembership;
 import org.raftbroker.cluster.replica.ReplicaState;
 import org.raftbroker.cluster.upgrade.Upgrade;
 import org.raftbroker.proto.cluster.BootstrapResponse;
@@ -38,11 +40,16 @@ final class ModelNode {
   private final World world;
   private final String zone;
   private final List<ModelReplica> replicas = new ArrayList<>();
-  private final PlacementController placement;
 
   // The environment.
   boolean isUp = true;
   boolean isIsolated;
+  String host;
+  String ip;
+
+  /** The nodes to which this node cannot connect, although they can connect to it. */
+  final Set<ModelNode> blocked = new HashSet<>();
+
   long freeBytes = AMPLE_BYTES;
   long diskMillis;
   long clockErrorMillis;
@@ -54,10 +61,11 @@ final class ModelNode {
   private int disk;
   private Map<String, String> firstDisks = Map.of();
   private ClusterTime time;
+  private @Nullable ClusterMap storedMap;
 
   // The process.
   boolean isRegistered;
-  private @Nullable ClusterMap map;
+  ModelProcess process;
 
   ModelNode(ModelCluster cluster, String id, String zone, int supportedLevel) {
     this.cluster = cluster;
@@ -66,13 +74,9 @@ final class ModelNode {
     this.zone = zone;
     this.supportedLevel = supportedLevel;
     this.time = ClusterTime.of(world.nanos(), world.millis());
-    this.placement =
-        new PlacementController(
-            1 + world.random.nextInt(2),
-            shard -> {
-              RaftMembership group = cluster.groups.get(shard).describe();
-              return group == null || group.isChanging() ? null : Set.copyOf(group.voters());
-            });
+    this.host = id;
+    this.ip = "10.0.0." + id.substring(1);
+    this.process = new ModelProcess(this);
   }
 
   ModelReplica replica(int shard) {
@@ -90,16 +94,31 @@ final class ModelNode {
     return isUp && !isIsolated;
   }
 
+  boolean hasLinkTo(ModelNode other) {
+    return isReachable() && other.isReachable() && !blocked.contains(other);
+  }
+
+  /** Returns whether a call arrives, which needs both a link and the right address. */
+  boolean reaches(ModelNode other) {
+    return other == this ? isReachable() : hasLinkTo(other) && process.finds(other);
+  }
+
+  boolean isImpaired() {
+    return isStalled() || !cluster.nodes.stream().allMatch(this::reaches);
+  }
+
+  boolean leadsMap() {
+    return isRegistered && replica(0).leads();
+  }
+
   boolean isStalled() {
     return diskMillis >= STALL_MILLIS;
   }
 
-  boolean isDiskHealthy() {
-    return diskMillis == 0 && freeBytes >= ModelReplica.BYTES / 2;
-  }
-
   ClusterMember member() {
-    return new ClusterMember(id, "", "", "", id + "-disk" + disk, ClusterMember.State.ACTIVE)
+    String address = host + ":1";
+    return new ClusterMember(
+            id, address, address, address, id + "-disk" + disk, ClusterMember.State.ACTIVE)
         .withZone(zone)
         .withMemoryBytes(1L << 30)
         .withProgram("", supportedLevel);
@@ -108,12 +127,14 @@ final class ModelNode {
   void restart() {
     isUp = true;
     isRegistered = false;
-    map = null;
+    process = new ModelProcess(this);
+    if (storedMap != null && storedMap.id().equals(clusterId) && replica(0).isOnDisk()) {
+      process.addresses.recall(ModelProcess.members(storedMap));
+    }
     clockErrorMillis = 0;
     time =
         ClusterTime.of(world.nanos(), world.millis())
             .restartFrom(time.millis(), time.offsetMillis());
-    placement.reset();
     replicas.forEach(ModelReplica::restartProcess);
   }
 
@@ -127,7 +148,8 @@ final class ModelNode {
   }
 
   @Nullable ClusterMap mapToFollow() {
-    return map == null || clusterId.isEmpty() || !map.id().equals(clusterId)
+    ClusterMap map = process.map.map();
+    return clusterId.isEmpty() || !map.id().equals(clusterId)
         ? null
         : map.withShards(cluster.layout());
   }
@@ -164,11 +186,12 @@ final class ModelNode {
           }
         });
     replicas().forEach(ModelReplica::checkLeadership);
-    if (!isRegistered || !replica(0).leads()) {
-      placement.reset();
-    } else if (world.chance(0.25)) {
-      cluster.changeMap(latest -> placement.next(latest.withShards(cluster.layout())));
-      cluster.changeMap(this::upgrade);
+    if (leadsMap() && world.chance(0.25)) {
+      cluster.changeMap(latest -> upgrade(latest.withShards(cluster.layout())));
+    }
+    if (world.chance(0.25)) {
+      cluster.network.gossip(this);
+      process.step();
     }
   }
 
@@ -196,15 +219,25 @@ final class ModelNode {
   }
 
   private void watchMap() {
-    if (cluster.isWritable()) {
-      if (!isRegistered
-          && supportedLevel >= cluster.map.levels().target()
-          && !(clusterId.isEmpty() && cluster.map.id().isEmpty())) {
-        cluster.changeMap(latest -> Bootstrap.register(latest, member(), clusterId));
-        clusterId = cluster.map.id();
-        isRegistered = true;
-      }
-      map = cluster.map;
+    ModelReplica keeper = replica(0);
+    if (cluster.isWritable() && keeper.state == ReplicaState.VOTER && keeper.hearsLeader()) {
+      storedMap = cluster.map;
+      process.map.offer(cluster.mapVersion, cluster.map);
+    } else {
+      cluster.nodes.stream()
+          .filter(this::reaches)
+          .map(other -> other.process.map.get())
+          .forEach(known -> process.map.offer(known.version(), known.map()));
+    }
+    if (!isRegistered
+        && cluster.isWritable()
+        && keeper.reachesLeader()
+        && supportedLevel >= cluster.map.levels().target()
+        && !(clusterId.isEmpty() && cluster.map.id().isEmpty())) {
+      cluster.changeMap(latest -> Bootstrap.register(latest, member(), clusterId));
+      clusterId = cluster.map.id();
+      isRegistered = true;
+      process.map.offer(cluster.mapVersion, cluster.map);
     }
   }
 
@@ -236,10 +269,11 @@ final class ModelNode {
     }
   }
 
-  private BootstrapResponse bootstrapResponse() {
+  BootstrapResponse bootstrapResponse() {
     return BootstrapResponse.newBuilder()
         .setMemberId(id)
-        .setDisk(member().disk())
+        .setDisk(process.addresses.self().disk())
+        .putAllMember(process.addresses.self().toTexts())
         .addAllFirstMembers(cluster.initialMembers)
         .setBootstrapped(isDecided)
         .setJoining(isDecided && clusterId.isEmpty())
@@ -247,11 +281,20 @@ final class ModelNode {
         .build();
   }
 
-  /** Returns whether the node would fail {@code brokerctl cluster --check}. */
-  boolean reportsProblem() {
-    return !isReachable()
-        || !isRegistered
-        || diskMillis > 0
-        || replicas().stream().anyMatch(replica -> replica.problem != null);
+  ObservedNode observe() {
+    List<Condition> reported = new ArrayList<>();
+    if (!isRegistered || process.map.map().member(id) == null) {
+      reported.add(new Condition(Condition.Type.NOT_JOINED, "not registered"));
+    }
+    Stream.concat(
+            process.tasks.problems().stream(),
+            replicas().stream().flatMap(replica -> replica.taskProblems().stream()))
+        .forEach(problem -> reported.add(new Condition(Condition.Type.TASK_FAILING, problem)));
+    return new ObservedNode(
+        reported,
+        replicas().stream().map(ModelReplica::observe).toList(),
+        mapToFollow(),
+        process.addresses.unreachable(),
+        false);
   }
 }

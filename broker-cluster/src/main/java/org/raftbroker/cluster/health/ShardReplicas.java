@@ -1,13 +1,11 @@
-package org.raftbroker.cli.cluster;
+package org.raftbroker.cluster.health;
 
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.cli.framework.Quantity;
 import org.raftbroker.proto.admin.Replica;
 
 /**
@@ -18,56 +16,63 @@ import org.raftbroker.proto.admin.Replica;
  * @param replicas the replicas that the members reported, in member order
  * @param responding IDs of the members that responded
  */
-record ShardReplicas(
+public record ShardReplicas(
     int number, List<String> wanted, List<Placed> replicas, Set<String> responding) {
   private static final Set<Replica.Role> VOTING =
       Set.of(Replica.Role.LEADER, Replica.Role.FOLLOWER, Replica.Role.CANDIDATE);
 
-  record Placed(String memberId, Replica replica) {}
+  public record Placed(String memberId, Replica replica) {}
 
   /**
    * A replica that is being added. Its lag is measured in log entries, and is null if the replica
    * does not exist yet.
    */
-  record Arrival(String memberId, @Nullable Long behind) {
-    private String text() {
-      return "%s (%s)"
-          .formatted(
-              memberId, behind == null ? "not created yet" : Quantity.entries(behind) + " behind");
-    }
-  }
+  public record Arrival(String memberId, @Nullable Long behind) {}
 
-  ShardReplicas {
+  public ShardReplicas {
     wanted = List.copyOf(wanted);
     replicas = List.copyOf(replicas);
     responding = Set.copyOf(responding);
   }
 
-  Optional<Placed> at(String memberId) {
+  public Optional<Placed> at(String memberId) {
     return replicas.stream().filter(placed -> placed.memberId().equals(memberId)).findFirst();
   }
 
   /** Returns whether the member has a voting replica. */
-  boolean votes(String memberId) {
+  public boolean votes(String memberId) {
     return at(memberId).filter(placed -> VOTING.contains(placed.replica().getRole())).isPresent();
   }
 
   /** Returns the leader. If several replicas claim to lead, the one with the highest term wins. */
-  Optional<Placed> leader() {
+  public Optional<Placed> leader() {
     return replicas.stream()
         .filter(placed -> placed.replica().getRole() == Replica.Role.LEADER)
         .max(Comparator.comparingLong(placed -> placed.replica().getTerm()));
   }
 
+  /**
+   * Returns the voters according to the most up-to-date replica. Falls back to the placement if no
+   * replica reports its voters.
+   */
+  List<String> voters() {
+    return replicas.stream()
+        .map(Placed::replica)
+        .filter(replica -> replica.getVotersCount() > 0)
+        .max(Comparator.comparingLong(Replica::getCommitIndex))
+        .<List<String>>map(Replica::getVotersList)
+        .orElse(wanted);
+  }
+
   /** Returns the number of committed log entries that the replica has not applied yet. */
-  long lag(Placed placed) {
+  public long lag(Placed placed) {
     long committed =
         replicas.stream().mapToLong(other -> other.replica().getCommitIndex()).max().orElse(0);
     return Math.max(0, committed - placed.replica().getAppliedIndex());
   }
 
   /** Returns the replicas that are assigned to reachable members but are not voters yet. */
-  List<Arrival> arriving() {
+  public List<Arrival> arriving() {
     List<Arrival> arriving = new ArrayList<>();
     for (String id : wanted) {
       Placed placed = at(id).orElse(null);
@@ -87,13 +92,13 @@ record ShardReplicas(
    * Returns the IDs of members that still host a replica but are no longer assigned to the shard;
    * empty if the placement is unknown.
    */
-  List<String> leaving() {
+  public List<String> leaving() {
     return wanted.isEmpty()
         ? List.of()
         : replicas.stream().map(Placed::memberId).filter(id -> !wanted.contains(id)).toList();
   }
 
-  boolean isMoving() {
+  public boolean isMoving() {
     return !arriving().isEmpty() || !leaving().isEmpty();
   }
 
@@ -105,15 +110,5 @@ record ShardReplicas(
   boolean hasStartedMoving() {
     return !leaving().isEmpty()
         || arriving().stream().anyMatch(arrival -> arrival.behind() != null);
-  }
-
-  /** Returns the moves as text, such as {@code shard 4 moves n1 -> n5 (1200 entries behind)}. */
-  String moves() {
-    String from = String.join(", ", leaving());
-    String to = arriving().stream().map(Arrival::text).collect(Collectors.joining(", "));
-    if (from.isEmpty()) {
-      return "shard " + number + " is being added to " + to;
-    }
-    return "shard " + number + (to.isEmpty() ? " leaves " + from : " moves " + from + " -> " + to);
   }
 }

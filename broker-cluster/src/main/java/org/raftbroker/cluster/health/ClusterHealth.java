@@ -1,34 +1,34 @@
-package org.raftbroker.cli.cluster;
+package org.raftbroker.cluster.health;
 
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
-import org.raftbroker.cli.cluster.ClusterView.MemberView;
-import org.raftbroker.cli.cluster.ShardReplicas.Arrival;
-import org.raftbroker.cli.cluster.ShardReplicas.Placed;
-import org.raftbroker.cli.framework.Quantity;
-import org.raftbroker.proto.admin.ClusterMember;
+import org.raftbroker.cluster.health.ClusterView.MemberView;
+import org.raftbroker.cluster.health.ShardReplicas.Arrival;
+import org.raftbroker.cluster.health.ShardReplicas.Placed;
 import org.raftbroker.proto.admin.Member;
+import org.raftbroker.proto.admin.NodeDescription;
 import org.raftbroker.proto.admin.Replica;
 
 /**
- * Detects and describes cluster problems that need an operator's attention. Has no side effects.
+ * Combines the {@link NodeHealth} of all members with the problems that only a view of the whole
+ * cluster reveals. Has no side effects.
  */
-final class ClusterProblems {
+public final class ClusterHealth {
   /**
    * The replication lag, in log entries, that is reported as a problem. It corresponds to about one
    * second of writes at full load.
    */
-  static final long LARGE_LAG = 10_000;
+  public static final long LARGE_LAG = 10_000;
 
-  private ClusterProblems() {}
+  private ClusterHealth() {}
 
-  static List<String> of(ClusterView view) {
+  /** Returns a message for each problem; empty if the cluster is healthy. */
+  public static List<String> problems(ClusterView view) {
     List<String> problems = new ArrayList<>();
     ofClusterIds(view, problems);
     ofMembers(view, problems);
@@ -63,7 +63,8 @@ final class ClusterProblems {
     Set<String> memberLists = new TreeSet<>();
     for (MemberView member : view.members()) {
       String id = member.member().getId();
-      if (member.left()) {
+      // Older versions report a member as having left when only its Serf agent has.
+      if (member.left() && !(view.isPlaced() && view.isActive(id))) {
         continue;
       }
       if (member.description() == null) {
@@ -73,12 +74,10 @@ final class ClusterProblems {
       // A member must be ready only if it hosts or is assigned replicas, so new and drained members
       // are exempt.
       boolean needed = !view.isPlaced() || !view.wantedAt(id).isEmpty();
-      String why = String.join("; ", member.description().getProblemsList());
+      String why = conditions(view, member.description());
       if (!member.description().getReady() && needed) {
         problems.add("member " + id + " is not ready" + (why.isEmpty() ? "" : ": " + why));
-      } else if (!why.isEmpty()
-          && (member.description().getReady()
-              || view.membership(id).equals(Optional.of(ClusterMember.State.ACTIVE)))) {
+      } else if (!why.isEmpty() && (member.description().getReady() || view.isActive(id))) {
         problems.add("member " + id + ": " + why);
       }
       if (!member.description().getNodeId().equals(id)) {
@@ -96,22 +95,39 @@ final class ClusterProblems {
     if (versions.size() > 1) {
       problems.add("members run different versions: " + String.join(", ", versions));
     }
-    if (memberLists.size() > 1) {
+    if (!view.isPlaced() && memberLists.size() > 1) {
       problems.add("members have different member lists: " + String.join(" | ", memberLists));
     }
     List<MemberView> staying = view.members().stream().filter(m -> !m.left()).toList();
     long up = staying.stream().filter(MemberView::up).count();
-    // Check for a cluster-wide majority only if the placement is unknown. Otherwise, quorum is
+    // Check for a cluster-wide majority only if no voters are known. Otherwise, quorum is
     // checked per shard, because not every member hosts every shard.
-    if (!view.isPlaced() && up <= staying.size() / 2) {
+    if (view.shards().stream().allMatch(shard -> shard.voters().isEmpty())
+        && up <= staying.size() / 2) {
       problems.add("only " + up + " of " + staying.size() + " members are responding: no quorum");
     }
+  }
+
+  private static String conditions(ClusterView view, NodeDescription node) {
+    if (node.getConditionsCount() == 0) {
+      return String.join("; ", node.getProblemsList()); // versions before 1.2 report no types
+    }
+    // Report a member that is down once, rather than once per peer.
+    boolean isAnyDown =
+        view.members().stream()
+            .anyMatch(member -> !member.up() && view.isActive(member.member().getId()));
+    return node.getConditionsList().stream()
+        .filter(
+            condition ->
+                !isAnyDown || !condition.getType().equals(Condition.Type.PEER_UNREACHABLE.name()))
+        .map(condition -> condition.getMessage() + " (" + condition.getType() + ")")
+        .collect(Collectors.joining("; "));
   }
 
   private static void ofSilentMember(ClusterView view, MemberView member, List<String> problems) {
     String id = member.member().getId();
     List<Integer> missing = view.wantedAt(id);
-    boolean active = view.membership(id).equals(Optional.of(ClusterMember.State.ACTIVE));
+    boolean active = view.isActive(id);
     if (view.isPlaced() && missing.isEmpty() && !active) {
       return; // not a problem: the member was drained or removed, then stopped on purpose
     }
@@ -149,12 +165,15 @@ final class ClusterProblems {
   }
 
   private static void ofMajority(ShardReplicas shard, List<String> problems) {
-    List<String> wanted = shard.wanted();
-    long responding = wanted.stream().filter(shard.responding()::contains).count();
-    if (!wanted.isEmpty() && responding <= wanted.size() / 2) {
+    List<String> voters = shard.voters();
+    long responding = voters.stream().filter(shard.responding()::contains).count();
+    // A leader proves a quorum, even if the observer cannot reach all of its followers.
+    boolean hasLeader =
+        shard.replicas().stream().anyMatch(placed -> !placed.replica().getLeaderId().isEmpty());
+    if (!hasLeader && !voters.isEmpty() && responding <= voters.size() / 2) {
       problems.add(
-          "shard %s: only %s of its %s can be reached: no quorum"
-              .formatted(shard.number(), responding, Quantity.count(wanted.size(), "replica")));
+          "shard %s: only %s of its %s replica%s can be reached: no quorum"
+              .formatted(shard.number(), responding, voters.size(), voters.size() == 1 ? "" : "s"));
     }
   }
 

@@ -1,14 +1,15 @@
-package org.raftbroker.server.membership;
+package org.raftbroker.cluster.address;
 
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.cluster.metadata.ClusterMember;
 import org.raftbroker.config.Address;
 
 /**
- * A cluster node, as reported by the membership provider. Its ID is unique and never changes.
+ * A node's identity and advertised addresses. Its ID is unique and never changes.
  *
  * @param gossip the address for gossip between members; null if the node does not use gossip
  * @param disk identifies the node's data directory, so that a node that returns without its data is
@@ -35,6 +36,16 @@ public record Member(
   /** Creates a member without gossip and with an unknown disk. */
   public Member(String id, Address grpc, Address raft, Address http) {
     this(id, grpc, raft, http, null, "");
+  }
+
+  public static Member of(ClusterMember mapped) {
+    return new Member(
+        mapped.id(),
+        Address.parse(mapped.grpc()),
+        Address.parse(mapped.raft()),
+        Address.parse(mapped.http()),
+        null,
+        mapped.disk());
   }
 
   public Member withDisk(String newDisk) {

@@ -1,4 +1,4 @@
-package org.raftbroker.cli.cluster;
+package org.raftbroker.cluster.health;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -7,7 +7,7 @@ import org.junit.jupiter.api.Test;
 import org.raftbroker.proto.admin.Member;
 import org.raftbroker.proto.admin.NodeDescription;
 
-final class ClusterProblemsTest {
+final class ClusterHealthTest {
   @Test
   void reportsDifferentClusterIds() {
     var view =
@@ -16,7 +16,7 @@ final class ClusterProblemsTest {
             List.of(member("n1", "a"), member("n2", "b"), member("n3", "b"), member("n4", "")),
             null);
 
-    assertThat(ClusterProblems.of(view))
+    assertThat(ClusterHealth.problems(view))
         .containsExactly("members have different cluster IDs: {a=[n1], b=[n2, n3]}");
   }
 

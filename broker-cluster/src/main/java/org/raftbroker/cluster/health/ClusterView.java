@@ -1,4 +1,4 @@
-package org.raftbroker.cli.cluster;
+package org.raftbroker.cluster.health;
 
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -11,8 +11,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.cli.cluster.ShardReplicas.Placed;
-import org.raftbroker.cli.framework.Quantity;
+import org.raftbroker.cluster.health.ShardReplicas.Placed;
 import org.raftbroker.proto.admin.ClusterDescription;
 import org.raftbroker.proto.admin.ClusterMember;
 import org.raftbroker.proto.admin.Member;
@@ -36,12 +35,12 @@ public record ClusterView(
    */
   public record MemberView(
       Member member, @Nullable NodeDescription description, String problem, String clusterId) {
-    boolean up() {
+    public boolean up() {
       return description != null;
     }
 
     /** Returns whether the member has left permanently. */
-    boolean left() {
+    public boolean left() {
       return member.getState() == Member.State.LEFT;
     }
   }
@@ -78,7 +77,7 @@ public record ClusterView(
     return shards;
   }
 
-  Optional<ShardReplicas> shard(int number) {
+  public Optional<ShardReplicas> shard(int number) {
     return shards().stream().filter(shard -> shard.number() == number).findFirst();
   }
 
@@ -86,7 +85,7 @@ public record ClusterView(
    * Returns whether the cluster has an archive. This is inferred from the presence of archived
    * messages or an archive backlog.
    */
-  boolean archived() {
+  public boolean archived() {
     return shards().stream()
         .flatMap(shard -> shard.replicas().stream())
         .map(Placed::replica)
@@ -94,21 +93,25 @@ public record ClusterView(
             replica -> replica.getArchivedIndex() >= 0 || replica.getArchiveBacklogMessages() > 0);
   }
 
-  Optional<MemberView> member(String id) {
+  public Optional<MemberView> member(String id) {
     return members.stream().filter(view -> view.member().getId().equals(id)).findFirst();
   }
 
-  boolean isUp(String memberId) {
+  public boolean isUp(String memberId) {
     return member(memberId).filter(MemberView::up).isPresent();
   }
 
   /** Returns the member's state in the map; empty if the map does not list it. */
-  Optional<ClusterMember.State> membership(String memberId) {
+  public Optional<ClusterMember.State> membership(String memberId) {
     return inMap(memberId).map(ClusterMember::getState);
   }
 
+  public boolean isActive(String memberId) {
+    return membership(memberId).equals(Optional.of(ClusterMember.State.ACTIVE));
+  }
+
   /** Returns the version that the member last ran; empty if it is unknown. */
-  String lastVersion(String memberId) {
+  public String lastVersion(String memberId) {
     return inMap(memberId).map(ClusterMember::getVersion).orElse("");
   }
 
@@ -139,7 +142,7 @@ public record ClusterView(
   }
 
   /** Returns the shards assigned to the given member, in ascending order. */
-  List<Integer> wantedAt(String memberId) {
+  public List<Integer> wantedAt(String memberId) {
     return shards().stream()
         .filter(shard -> shard.wanted().contains(memberId))
         .map(ShardReplicas::number)
@@ -147,27 +150,11 @@ public record ClusterView(
   }
 
   /** Returns the shards whose replicas are moving. */
-  List<ShardReplicas> moving() {
+  public List<ShardReplicas> moving() {
     return shards().stream().filter(ShardReplicas::isMoving).toList();
   }
 
-  /**
-   * Returns the progress of the rebalance, for example {@code shard 4 moves n1 -> n5 (1200 entries
-   * behind); 3 shards to go}; empty if nothing is left to do.
-   */
-  String rebalance() {
-    List<String> parts = new ArrayList<>();
-    moving().forEach(shard -> parts.add(shard.moves()));
-    if (map != null && map.getMisplacedCount() > 0) {
-      parts.add(Quantity.count(map.getMisplacedCount(), "shard") + " to go");
-    }
-    if (map != null && map.getPaused()) {
-      parts.add("paused");
-    }
-    return String.join("; ", parts);
-  }
-
-  int count(MemberView view, Replica.Role role) {
+  public int count(MemberView view, Replica.Role role) {
     return view.description == null
         ? 0
         : (int)

@@ -1,0 +1,80 @@
+package org.raftbroker.server.membership;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.net.UnknownHostException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import org.raftbroker.cluster.address.Member;
+import org.raftbroker.cluster.address.Reachability;
+import org.raftbroker.config.Address;
+import org.raftbroker.proto.cluster.BootstrapResponse;
+
+final class PeerProberTest {
+  private static final Member PEER = member("n2");
+
+  private final Membership membership = StaticMembership.of(member("n1"), List.of(PEER));
+  private final Map<String, String> dns = new HashMap<>();
+
+  @Test
+  void followsDnsAndKeepsTheLastAddressDuringAnOutage() {
+    PeerProber prober = prober(Runnable::run);
+    dns.put("n2", "10.0.0.1");
+    prober.step();
+    dns.put("n2", "10.0.0.2");
+    prober.step();
+
+    dns.clear();
+    prober.step();
+
+    assertThat(membership.addresses().endpoint(PEER.raft())).isEqualTo(new Address("10.0.0.2", 2));
+  }
+
+  @Test
+  void hungLookupsNeitherAccumulateNorDelayProbes() {
+    List<Runnable> hung = new ArrayList<>();
+    PeerProber prober = prober(hung::add);
+
+    prober.step();
+    prober.step();
+
+    assertThat(hung).hasSize(2);
+    assertThat(membership.addresses().reachability("n2")).isEqualTo(Reachability.REACHABLE);
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void gossipCannotHideAMemberThatResponds(Presence reported) {
+    prober(Runnable::run).step();
+
+    membership.report(PEER, reported);
+
+    assertThat(membership.members()).contains(new MemberView(PEER, Presence.UP));
+  }
+
+  private PeerProber prober(Executor lookups) {
+    return new PeerProber(
+        membership,
+        target ->
+            CompletableFuture.completedFuture(
+                BootstrapResponse.newBuilder()
+                    .setMemberId(target.id())
+                    .setBootstrapped(true)
+                    .build()),
+        host ->
+            Optional.ofNullable(dns.get(host)).orElseThrow(() -> new UnknownHostException(host)),
+        lookups);
+  }
+
+  private static Member member(String id) {
+    return new Member(id, new Address(id, 1), new Address(id, 2), new Address(id, 3));
+  }
+}
