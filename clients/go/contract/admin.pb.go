@@ -741,8 +741,7 @@ type Member struct {
 	GrpcAddress string `protobuf:"bytes,2,opt,name=grpc_address,json=grpcAddress,proto3" json:"grpc_address,omitempty"`
 	RaftAddress string `protobuf:"bytes,3,opt,name=raft_address,json=raftAddress,proto3" json:"raft_address,omitempty"`
 	HttpAddress string `protobuf:"bytes,4,opt,name=http_address,json=httpAddress,proto3" json:"http_address,omitempty"`
-	// The state as seen by the responding node. Static membership has no failure detection, so it reports all members as
-	// UP.
+	// The state as seen by the responding node, which probes every member.
 	State Member_State `protobuf:"varint,5,opt,name=state,proto3,enum=broker.admin.Member_State" json:"state,omitempty"`
 	// Why the member is down: "failed" (became unreachable unexpectedly), "stopped" (shut down gracefully) or "not seen
 	// yet" (no contact since the responding node started).
@@ -843,7 +842,9 @@ type Replica struct {
 	// The log index up to which everything is archived; -1 if nothing is archived.
 	ArchivedIndex int64 `protobuf:"varint,13,opt,name=archived_index,json=archivedIndex,proto3" json:"archived_index,omitempty"`
 	// True after a split, until the replica has deleted the subjects that now belong to the other shard.
-	Pruning       bool `protobuf:"varint,14,opt,name=pruning,proto3" json:"pruning,omitempty"`
+	Pruning bool `protobuf:"varint,14,opt,name=pruning,proto3" json:"pruning,omitempty"`
+	// The member IDs of the voters that this replica knows. Empty if the node is older than release 1.3.
+	Voters        []string `protobuf:"bytes,15,rep,name=voters,proto3" json:"voters,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -974,6 +975,13 @@ func (x *Replica) GetPruning() bool {
 		return x.Pruning
 	}
 	return false
+}
+
+func (x *Replica) GetVoters() []string {
+	if x != nil {
+		return x.Voters
+	}
+	return nil
 }
 
 type ListSubscriptionsRequest struct {
@@ -6799,7 +6807,7 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\x11STATE_UNSPECIFIED\x10\x00\x12\x06\n" +
 	"\x02UP\x10\x01\x12\b\n" +
 	"\x04DOWN\x10\x02\x12\b\n" +
-	"\x04LEFT\x10\x03\"\xe8\x04\n" +
+	"\x04LEFT\x10\x03\"\x80\x05\n" +
 	"\aReplica\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\x05R\x05shard\x12.\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x1a.broker.admin.Replica.RoleR\x04role\x12\x1b\n" +
@@ -6816,7 +6824,8 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\x18archive_backlog_messages\x18\v \x01(\x03R\x16archiveBacklogMessages\x122\n" +
 	"\x15archive_backlog_bytes\x18\f \x01(\x03R\x13archiveBacklogBytes\x12%\n" +
 	"\x0earchived_index\x18\r \x01(\x03R\rarchivedIndex\x12\x18\n" +
-	"\apruning\x18\x0e \x01(\bR\apruning\"q\n" +
+	"\apruning\x18\x0e \x01(\bR\apruning\x12\x16\n" +
+	"\x06voters\x18\x0f \x03(\tR\x06voters\"q\n" +
 	"\x04Role\x12\x14\n" +
 	"\x10ROLE_UNSPECIFIED\x10\x00\x12\n" +
 	"\n" +

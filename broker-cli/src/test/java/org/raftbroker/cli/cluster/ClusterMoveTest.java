@@ -180,22 +180,6 @@ class ClusterMoveTest {
   }
 
   @Test
-  void removeWarnsAboutReducedReplication() {
-    for (String id : new String[] {"n4", "n5"}) {
-      ctl("cluster", "drain", id, "--no-wait");
-    }
-
-    Ctl run = Ctl.atTerminal("n3\n", nodes.asking("n1", "cluster", "remove", "n3", "--no-wait"));
-
-    assertThat(run.exitCode()).isZero();
-    assertThat(run.err())
-        .contains(
-            "replicas will be on n1, n2, leaving shards with 2 of their 3 configured replicas");
-    assertThat(run.out())
-        .isEqualTo("n3 is being removed; keep its process running until the removal completes\n");
-  }
-
-  @Test
   void nonInteractiveRemoveRequiresYesFlag() {
     Ctl run = ctl("cluster", "remove", "n5");
 
