@@ -95,6 +95,7 @@ public final class BrokerNode {
   private static final Logger log = LoggerFactory.getLogger(BrokerNode.class);
 
   private static final Duration READINESS_PERIOD = Duration.ofMillis(500);
+  private static final Duration RAFT_PORTS_PERIOD = Duration.ofSeconds(5);
   private static final Duration HURRIED_PERIOD = Duration.ofMillis(20);
 
   /**
@@ -139,7 +140,7 @@ public final class BrokerNode {
    * Runs the periodic checks. Each check has its own thread, because it may block on disk or
    * network I/O.
    */
-  private final Scheduler maintenance = scheduler.fork("maintenance", 12);
+  private final Scheduler maintenance = scheduler.fork("maintenance", 13);
 
   private final Scheduler lookups = scheduler.fork("dns", 4);
   private final Int32Limit int32Limit = new Int32Limit();
@@ -469,6 +470,7 @@ public final class BrokerNode {
     membership.start(maintenance);
     controlPlane.start(maintenance, lookups);
     security.start(maintenance);
+    maintenance.repeat("raft-ports", RAFT_PORTS_PERIOD, RAFT_PORTS_PERIOD, ratis::checkPeerPorts);
     maintenance.repeat("readiness", Duration.ZERO, READINESS_PERIOD, this::checkReadiness);
     scheduler.every(READINESS_PERIOD, READINESS_PERIOD, scheduler.tasks()::logProblems);
     started = true;
@@ -575,6 +577,10 @@ public final class BrokerNode {
           Condition.Type.ARCHIVE_DISABLED,
           "the cluster uses Cassandra and PostgreSQL; restart this node with archive.enabled");
     }
+    membership
+        .addresses()
+        .duplicates()
+        .forEach(node -> add(all, Condition.Type.DUPLICATE_NODE, node));
     own.foreignNodes().forEach(node -> add(all, Condition.Type.FOREIGN_NODE, node));
     scheduler.tasks().problems().forEach(problem -> add(all, Condition.Type.TASK_FAILING, problem));
     return all;

@@ -151,7 +151,7 @@ final class ControlPlane {
         new ClusterService(
             () -> bootstrapResponse(self),
             map,
-            membership.addresses()::hint,
+            membership.addresses()::announced,
             clock::reading,
             new ClusterService.RecoveryCalls(
                 () ->

@@ -65,7 +65,10 @@ interface MoveGoal {
       List<String> wanted = replicas.wanted();
       if (!wanted.contains(toId) || wanted.contains(fromId)) {
         throw changed(
-            "another command has placed shard " + shard + " on " + String.join(", ", wanted));
+            "rebalancing or another command has placed shard "
+                + shard
+                + " on "
+                + String.join(", ", wanted));
       }
       if (!replicas.votes(toId)) {
         return "shard " + shard + " has no voting replica on " + toId + " yet";

@@ -8,6 +8,7 @@ import org.raftbroker.cluster.health.ClusterView;
 import org.raftbroker.cluster.health.Condition;
 import org.raftbroker.cluster.health.ShardReplicas;
 import org.raftbroker.proto.admin.ClusterDescription;
+import org.raftbroker.proto.admin.NodeCondition;
 
 /** Describes the replica moves in progress. */
 final class MoveReport {
@@ -30,17 +31,28 @@ final class MoveReport {
     return String.join("; ", parts);
   }
 
-  /** Names the members that moves may have to wait for; empty if there are none. */
+  /** Describes the problems that can hold up a move; empty if there are none. */
   static String blockers(ClusterView view) {
+    List<String> down =
+        view.members().stream()
+            .filter(member -> !member.up())
+            .map(member -> member.member().getId())
+            .filter(view::isActive)
+            .toList();
     List<String> parts = new ArrayList<>();
+    down.forEach(
+        id ->
+            parts.add(id + " is down, and moves that need it wait until it is started or removed"));
     for (ClusterView.MemberView member : view.members()) {
-      String id = member.member().getId();
-      if (member.description() != null) {
-        member.description().getConditionsList().stream()
-            .filter(condition -> condition.getType().equals(Condition.Type.TASK_FAILING.name()))
-            .forEach(condition -> parts.add(id + ": " + condition.getMessage()));
-      } else if (view.isActive(id)) {
-        parts.add("waiting for " + id + ", which is down (start it or remove it)");
+      if (member.description() == null) {
+        continue;
+      }
+      for (NodeCondition condition : member.description().getConditionsList()) {
+        String type = condition.getType();
+        if (type.equals(Condition.Type.TASK_FAILING.name())
+            || (down.isEmpty() && type.equals(Condition.Type.PEER_UNREACHABLE.name()))) {
+          parts.add(member.member().getId() + ": " + condition.getMessage());
+        }
       }
     }
     return String.join("; ", parts);

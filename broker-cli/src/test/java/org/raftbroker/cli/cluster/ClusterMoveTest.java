@@ -77,6 +77,13 @@ class ClusterMoveTest {
   }
 
   @Test
+  void drainNamesAMemberThatIsDown() {
+    nodes.stop("n2");
+
+    assertThat(ctl("cluster", "drain", "n1", "--wait-timeout", "0").err()).contains("n2 is down");
+  }
+
+  @Test
   void drainIsRetriedUntilAServerAcceptsIt() {
     nodes.node("n1").rejectNext(1);
 
@@ -282,7 +289,7 @@ class ClusterMoveTest {
 
       assertThat(ended.exitCode()).isEqualTo(ExitCode.REJECTED);
       assertThat(ended.err())
-          .contains("MOVE_CHANGED another command has placed shard 0 on n4, n2, n3");
+          .contains("MOVE_CHANGED rebalancing or another command has placed shard 0 on n4, n2, n3");
     }
   }
 

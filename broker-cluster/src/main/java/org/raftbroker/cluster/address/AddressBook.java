@@ -1,5 +1,6 @@
 package org.raftbroker.cluster.address;
 
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
@@ -83,6 +84,34 @@ public final class AddressBook {
     }
   }
 
+  /** Records the addresses that a running node has sent about itself. */
+  public synchronized void announced(Member member) {
+    AddressEntry entry = entries.get(member.id());
+    if (entry == null) {
+      hint(member);
+    } else {
+      entry.announced(member, nanoClock.getAsLong());
+    }
+  }
+
+  /**
+   * Returns a message for each node that runs a copy of a member's disk. Its address is not adopted
+   * even if the member fails, because the copy lacks entries that the member has acknowledged.
+   */
+  public synchronized List<String> duplicates() {
+    List<String> messages = new ArrayList<>();
+    entries.forEach(
+        (id, entry) -> {
+          Address copy = entry.duplicate(nanoClock.getAsLong());
+          if (copy != null) {
+            messages.add(
+                "the node at %s runs a copy of the disk of %s; stop it, and empty its node.dataDir"
+                    .formatted(copy, id));
+          }
+        });
+    return messages;
+  }
+
   private void update(Member member, Consumer<AddressEntry> change) {
     if (!member.id().equals(self.id())) {
       change.accept(entries.computeIfAbsent(member.id(), id -> new AddressEntry(null)));
@@ -157,10 +186,16 @@ public final class AddressBook {
   }
 
   /**
-   * Records a successful DNS lookup. The result never expires, so that a DNS outage is harmless.
+   * Records a successful DNS lookup. An IP address never expires, and is not replaced while a
+   * member responds there, so that DNS outages and wrong responses are harmless.
    */
   public synchronized void resolved(String host, String ip) {
-    ipByHost.put(host, ip);
+    String known = ipByHost.putIfAbsent(host, ip);
+    if (known != null
+        && !known.equals(ip)
+        && entries.values().stream().noneMatch(entry -> entry.respondsAt(host))) {
+      ipByHost.put(host, ip);
+    }
   }
 
   /** Returns the address to connect to: the host's last known IP address, if there is one. */

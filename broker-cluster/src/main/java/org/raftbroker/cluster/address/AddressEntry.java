@@ -20,6 +20,9 @@ final class AddressEntry {
   /** Bounds the probes per member. A running member repeats its own hint, so none is lost. */
   private static final int MAX_HINTS = 4;
 
+  /** How long a second node with the same identity is remembered after its last announcement. */
+  private static final Duration DUPLICATE_LIFETIME = Duration.ofSeconds(30);
+
   // Newest first.
   private final Deque<Member> hints = new ArrayDeque<>();
   private final @Nullable Member configured;
@@ -31,13 +34,19 @@ final class AddressEntry {
   private String error = "";
   private long failingSinceNanos;
 
+  // Another address from which the member has announced itself. It is a duplicate, rather than the
+  // member's new address, if the verified address responds afterwards.
+  private @Nullable Address otherAddress;
+  private long otherAnnouncedNanos;
+  private boolean isDuplicate;
+
   AddressEntry(@Nullable Member configured) {
     this.configured = configured;
   }
 
   /** Returns the addresses in use. */
   Member current() {
-    return candidates().findFirst().orElseThrow();
+    return verified != null ? verified : candidates().findFirst().orElseThrow();
   }
 
   /** Returns all known addresses, the most trusted first. */
@@ -69,6 +78,24 @@ final class AddressEntry {
         hints.removeLast();
       }
     }
+  }
+
+  void announced(Member member, long nanos) {
+    hint(member);
+    if (verified != null && verified.disk().equals(member.disk()) && !isCurrent(member)) {
+      isDuplicate = member.grpc().equals(duplicate(nanos));
+      otherAddress = member.grpc();
+      otherAnnouncedNanos = nanos;
+    }
+  }
+
+  /**
+   * Returns the address of a node that runs a copy of the member's disk, or null if there is none.
+   */
+  @Nullable Address duplicate(long nanos) {
+    return isDuplicate && nanos - otherAnnouncedNanos < DUPLICATE_LIFETIME.toNanos()
+        ? otherAddress
+        : null;
   }
 
   /** Expects a member's disk from now on, and treats its addresses as a hint. */
@@ -112,9 +139,15 @@ final class AddressEntry {
       return;
     }
     if (!responder.grpc().equals(target.grpc())) {
-      hint(responder); // it was reached under an alias
-    } else if (hasClusterId && (isCurrent(target) || !isConfirmed())) {
+      // The member was reached under an alias, so its advertised address must be verified.
+      hint(responder);
+      verified = isCurrent(target) ? null : verified;
+    } else if (verified != null && isCurrent(target)) {
       verified = responder;
+      isDuplicate = otherAddress != null;
+    } else if (hasClusterId && !isConfirmed() && !target.grpc().equals(duplicate(nanos))) {
+      verified = responder;
+      otherAddress = null;
     }
     if (isCurrent(target)) {
       reachability = Reachability.REACHABLE;
@@ -152,5 +185,9 @@ final class AddressEntry {
 
   String error() {
     return error;
+  }
+
+  boolean respondsAt(String host) {
+    return reachability == Reachability.REACHABLE && current().grpc().host().equals(host);
   }
 }

@@ -7,9 +7,11 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.health.ClusterView.MemberView;
 import org.raftbroker.cluster.health.ShardReplicas.Arrival;
 import org.raftbroker.cluster.health.ShardReplicas.Placed;
+import org.raftbroker.proto.admin.ClusterDescription;
 import org.raftbroker.proto.admin.Member;
 import org.raftbroker.proto.admin.NodeDescription;
 import org.raftbroker.proto.admin.Replica;
@@ -36,6 +38,7 @@ public final class ClusterHealth {
     boolean moving = view.shards().stream().anyMatch(ShardReplicas::hasStartedMoving);
     for (ShardReplicas shard : view.shards()) {
       ofMajority(shard, problems);
+      ofShortPlacement(view.map(), shard, problems);
       ofReplicas(shard, problems);
       if (!moving) {
         ofMissingReplicas(shard, problems);
@@ -80,10 +83,7 @@ public final class ClusterHealth {
       } else if (!why.isEmpty() && (member.description().getReady() || view.isActive(id))) {
         problems.add("member " + id + ": " + why);
       }
-      if (!member.description().getNodeId().equals(id)) {
-        problems.add(
-            "the address of member " + id + " belongs to node " + member.description().getNodeId());
-      }
+
       versions.add(member.description().getVersion());
       memberLists.add(
           member.description().getMembersList().stream()
@@ -161,6 +161,19 @@ public final class ClusterHealth {
       if (lag > LARGE_LAG && !arriving.contains(placed.memberId())) {
         problems.add(where + " is " + lag + " entries behind");
       }
+    }
+  }
+
+  /** Reports under-replication for a leader older than 1.3, which has no such condition. */
+  private static void ofShortPlacement(
+      @Nullable ClusterDescription map, ShardReplicas shard, List<String> problems) {
+    boolean hasOldLeader =
+        shard.leader().filter(leader -> leader.replica().getVotersCount() == 0).isPresent();
+    int placed = shard.wanted().size();
+    if (hasOldLeader && map != null && placed > 0 && placed < map.getReplicas()) {
+      problems.add(
+          "shard %s has %s of %s replicas; add or activate a member"
+              .formatted(shard.number(), placed, map.getReplicas()));
     }
   }
 

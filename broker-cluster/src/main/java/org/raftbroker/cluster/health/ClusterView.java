@@ -35,6 +35,14 @@ public record ClusterView(
    */
   public record MemberView(
       Member member, @Nullable NodeDescription description, String problem, String clusterId) {
+    /** Treats a member as down if another node has taken over its address. */
+    public MemberView {
+      if (description != null && !description.getNodeId().equals(member.getId())) {
+        problem = "its address belongs to node " + description.getNodeId();
+        description = null;
+      }
+    }
+
     public boolean up() {
       return description != null;
     }

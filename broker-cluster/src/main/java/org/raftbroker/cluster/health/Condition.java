@@ -21,6 +21,7 @@ public record Condition(Type type, String message) {
     ARCHIVE_DEGRADED(false),
     UPGRADE(false),
     FOREIGN_NODE(false),
+    DUPLICATE_NODE(false),
     TASK_FAILING(false);
 
     private final boolean blocksReadiness;
@@ -38,7 +39,10 @@ public record Condition(Type type, String message) {
      * peer.
      */
     boolean isRestricted() {
-      return this == PEER_UNREACHABLE || this == FOREIGN_NODE || this == TASK_FAILING;
+      return this == PEER_UNREACHABLE
+          || this == FOREIGN_NODE
+          || this == DUPLICATE_NODE
+          || this == TASK_FAILING;
     }
   }
 }

@@ -25,7 +25,8 @@ public final class LeadershipController {
 
   /**
    * How long a replica that had to step down, or failed to take over, must be healthy before it
-   * requests leadership again. This backoff doubles each time.
+   * requests leadership again. This backoff doubles each time, until the replica has led for {@link
+   * #MAX_BACKOFF_MILLIS}.
    */
   private static final long FIRST_BACKOFF_MILLIS = 10_000;
 
@@ -47,6 +48,7 @@ public final class LeadershipController {
   private static final long SUSPEND_AFTER_MILLIS = 1_500;
 
   private long healthyMillis;
+  private long leadingMillis;
   private long backoffMillis = FOLLOW_MILLIS;
   private boolean hasYielded;
   private boolean hasRequested;
@@ -86,6 +88,7 @@ public final class LeadershipController {
           Math.max(FIRST_BACKOFF_MILLIS, Math.min(2 * backoffMillis, MAX_BACKOFF_MILLIS));
     }
     stalledMillis = 0;
+    leadingMillis = 0;
     sinceTransferMillis += PERIOD_MILLIS;
     healthyMillis = isHealthy ? healthyMillis + PERIOD_MILLIS : 0;
     // A new leader serves only after applying all committed entries, and a new replica may have a
@@ -101,6 +104,10 @@ public final class LeadershipController {
   public Optional<HandOver> lead(ShardHealth health, boolean isStalled, Transfer last) {
     healthyMillis = 0;
     hasRequested = false;
+    leadingMillis += PERIOD_MILLIS;
+    if (leadingMillis >= MAX_BACKOFF_MILLIS) {
+      backoffMillis = FOLLOW_MILLIS;
+    }
     if (!isStalled) {
       stalledMillis = 0;
     }

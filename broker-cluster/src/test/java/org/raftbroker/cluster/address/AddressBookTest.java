@@ -75,6 +75,38 @@ final class AddressBookTest {
   }
 
   @Test
+  void reportsAndNeverAdoptsACopyThatRunsBesideTheMember() {
+    book.responded(OLD, OLD, true);
+    book.announced(MOVED);
+    assertThat(book.duplicates()).isEmpty();
+    book.responded(OLD, OLD, true);
+
+    for (int i = 0; i < 100; i++) {
+      nanos += Duration.ofSeconds(1).toNanos();
+      book.failed(OLD, "timeout");
+      book.announced(MOVED);
+      book.responded(MOVED, MOVED, true);
+    }
+
+    assertThat(book.peers()).containsExactly(OLD);
+    assertThat(book.duplicates()).singleElement().asString().contains("new:1", "n2");
+    nanos += Duration.ofMinutes(1).toNanos();
+    assertThat(book.duplicates()).isEmpty();
+  }
+
+  @Test
+  void adoptsANewNameAlthoughTheOldNameStillWorks() {
+    book.responded(OLD, OLD, true);
+    book.announced(MOVED);
+
+    book.responded(OLD, MOVED, true);
+    book.probeTargets("n2").forEach(target -> book.responded(target, MOVED, true));
+
+    assertThat(book.peers()).containsExactly(MOVED);
+    assertThat(book.duplicates()).isEmpty();
+  }
+
+  @Test
   void boundsTheHints() {
     for (int i = 0; i < 2_000; i++) {
       book.hint(member("n2", "host" + i, "disk"));

@@ -4,8 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.raftbroker.proto.admin.ClusterDescription;
 import org.raftbroker.proto.admin.Member;
 import org.raftbroker.proto.admin.NodeDescription;
+import org.raftbroker.proto.admin.Replica;
 
 final class ClusterHealthTest {
   @Test
@@ -18,6 +20,31 @@ final class ClusterHealthTest {
 
     assertThat(ClusterHealth.problems(view))
         .containsExactly("members have different cluster IDs: {a=[n1], b=[n2, n3]}");
+  }
+
+  @Test
+  void reportsUnderReplicationOfAnOlderVersion() {
+    var map = ClusterDescription.newBuilder().setVersion(1).setReplicas(3);
+    map.addShardsBuilder().addReplicas("n1");
+
+    assertThat(ClusterHealth.problems(new ClusterView("c", List.of(leaderAt("n1")), map.build())))
+        .containsExactly("shard 0 has 1 of 3 replicas; add or activate a member");
+  }
+
+  @Test
+  void doesNotCountAReplacementAsThePreviousOwnerOfItsAddress() {
+    var view = new ClusterView("c", List.of(leaderAt("n1"), leaderAt("n3")), null);
+
+    assertThat(view.shards().get(0).replicas()).hasSize(1);
+    assertThat(ClusterHealth.problems(view))
+        .contains("member n3 is down: its address belongs to node n1");
+  }
+
+  /** Returns the response of the leader n1, at the given member's address. */
+  private static ClusterView.MemberView leaderAt(String id) {
+    var node = NodeDescription.newBuilder().setNodeId("n1").setReady(true);
+    node.addReplicasBuilder().setRole(Replica.Role.LEADER).setLeaderId("n1");
+    return new ClusterView.MemberView(Member.newBuilder().setId(id).build(), node.build(), "", "");
   }
 
   private static ClusterView.MemberView member(String id, String clusterId) {

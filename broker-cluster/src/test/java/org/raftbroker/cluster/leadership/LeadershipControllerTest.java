@@ -2,6 +2,7 @@ package org.raftbroker.cluster.leadership;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -23,16 +24,32 @@ final class LeadershipControllerTest {
 
   @Test
   void doesNotBackOffAfterASuccessfulTakeover() {
-    Health healthy = new Health(100, 1, false, 0, true, false, false);
+
     millisUntilRequest();
     controller.follow(false, true, 0, 0);
 
-    controller.lead(
-        new ShardHealth("n1", healthy, 0, Map.of(), 3),
-        false,
-        LeadershipController.Transfer.FINISHED);
+    lead(Duration.ofSeconds(1));
 
     assertThat(millisUntilRequest()).isEqualTo(2_000);
+  }
+
+  @Test
+  void forgetsFailuresAfterLeadingForALongTime() {
+    millisUntilRequest();
+    controller.follow(false, true, 0, 0);
+    millisUntilRequest();
+
+    lead(Duration.ofHours(1));
+
+    assertThat(millisUntilRequest()).isEqualTo(2_000);
+  }
+
+  private void lead(Duration time) {
+    var health =
+        new ShardHealth("n1", new Health(100, 1, false, 0, true, false, false), 0, Map.of(), 3);
+    for (long millis = 0; millis < time.toMillis(); millis += LeadershipController.PERIOD_MILLIS) {
+      controller.lead(health, false, LeadershipController.Transfer.FINISHED);
+    }
   }
 
   private long millisUntilRequest() {

@@ -20,7 +20,7 @@ record PeerCalls(
         id, absent -> new ConnectionPool(id.toString(), () -> connect(id)));
   }
 
-  private RpcConnection connect(RaftPeerId id) throws IOException {
+  RpcConnection connect(RaftPeerId id) throws IOException {
     Address address = addresses.raftAddresses().get(id.toString());
     if (address == null) {
       throw new IOException("the address of " + id + " is unknown");

@@ -27,6 +27,8 @@ import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.RaftServerConfigKeys;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.address.AddressBook;
+import org.raftbroker.cluster.address.Member;
+import org.raftbroker.cluster.address.Reachability;
 import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.cluster.replica.RaftMembership;
 import org.raftbroker.message.HashRange;
@@ -74,6 +76,7 @@ public final class RatisNode implements AutoCloseable {
   private final DataDirectory data;
   private final BootstrapRecord bootstrap;
   private final AddressBook addresses;
+  private final PeerCalls calls;
   private final AtomicReference<@Nullable ClusterMap> wanted = new AtomicReference<>();
   private final RaftServer server;
   private final Scheduler timer;
@@ -133,9 +136,9 @@ public final class RatisNode implements AutoCloseable {
     this.addresses = settings.addresses;
     bootstrap.raftAddressById().forEach(addresses::addVoter);
     Layout layout = bootstrap.layout(settings.shards);
-    PeerCalls calls = new PeerCalls(addresses, settings.credentials, new ConcurrentHashMap<>());
+    this.calls = new PeerCalls(addresses, settings.credentials, new ConcurrentHashMap<>());
     RaftProperties properties = RaftSettings.of(settings.raft, layout.count(), data.raft());
-    this.server = newServer(settings, calls, properties);
+    this.server = newServer(settings, properties);
 
     long electionMillis = settings.raft.electionTimeout().toMillis();
     ReplicatedShard.Context shared =
@@ -271,8 +274,7 @@ public final class RatisNode implements AutoCloseable {
         : HealthReport.newBuilder().setReplicaBytes(replica.copyBytes()).build();
   }
 
-  private RaftServer newServer(Settings settings, PeerCalls calls, RaftProperties properties)
-      throws IOException {
+  private RaftServer newServer(Settings settings, RaftProperties properties) throws IOException {
     CatchUpThrottle pace = new CatchUpThrottle(settings.raft.catchUpBytesPerSecond());
     var snapshots =
         new SnapshotReservations<RaftGroupId>(data.diskMonitor()::freeBytes, System::nanoTime);
@@ -430,6 +432,28 @@ public final class RatisNode implements AutoCloseable {
   public @Nullable Set<String> settledVoters(int shard) {
     RaftMembership group = replicas.get(shard).queryGroup();
     return group == null || group.isChanging() ? null : Set.copyOf(group.voters());
+  }
+
+  /**
+   * Connects to the Raft port of each reachable member. Followers do not call each other, so a
+   * blocked port would otherwise go unnoticed until an election fails. Blocks.
+   */
+  public void checkPeerPorts() throws IOException {
+    ClusterMap map = wanted.get();
+    for (Member peer : addresses.peers()) {
+      if (map != null
+          && map.member(peer.id()) != null
+          && addresses.reachability(peer.id()) == Reachability.REACHABLE) {
+        try {
+          calls.connect(RaftPeerId.valueOf(peer.id())).close();
+        } catch (IOException e) {
+          throw new IOException(
+              "the Raft port of %s is unreachable at %s: %s"
+                  .formatted(peer.id(), peer.raft(), e.getMessage()),
+              e);
+        }
+      }
+    }
   }
 
   /** Returns the serving voters of a shard that this node leads; otherwise an empty list. */

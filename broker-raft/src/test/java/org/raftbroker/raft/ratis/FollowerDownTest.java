@@ -1,12 +1,14 @@
 package org.raftbroker.raft.ratis;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.lang.management.ManagementFactory;
 import java.lang.management.ThreadMXBean;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -37,6 +39,22 @@ class FollowerDownTest {
       Thread.sleep(3_000); // the measurement interval
 
       assertThat(Duration.ofNanos(senderNanos() - begun)).isLessThan(Duration.ofMillis(75));
+    }
+  }
+
+  @Test
+  void reportsAMemberThatRespondsOnlyOnItsGrpcPort() throws Exception {
+    try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, RaftConfig.DEFAULT)) {
+      cluster.place(List.of(ThreeReplicas.IDS));
+      ThreeReplicas.Node node = cluster.node("n1");
+      var peer = node.addresses.probeTargets("n2").get(0);
+      node.addresses.responded(peer, peer, true);
+      node.ratis.checkPeerPorts();
+
+      cluster.stop("n2");
+
+      assertThatThrownBy(node.ratis::checkPeerPorts)
+          .hasMessageContaining("the Raft port of n2 is unreachable");
     }
   }
 

@@ -238,7 +238,7 @@ final class ThreeReplicas implements AutoCloseable {
     final String id;
     final RocksStores stores = new RocksStores(StoreConfig.DEFAULT, shards);
     final RatisNode ratis;
-    private final AddressBook addresses;
+    final AddressBook addresses;
     final ConcurrentLinkedQueue<Long> appliedIds = new ConcurrentLinkedQueue<>();
     final AtomicInteger skipsAhead = new AtomicInteger();
 

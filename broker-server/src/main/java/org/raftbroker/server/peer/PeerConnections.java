@@ -12,9 +12,7 @@ import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.cluster.address.AddressBook;
 import org.raftbroker.cluster.address.Member;
-import org.raftbroker.cluster.address.Reachability;
 import org.raftbroker.config.Address;
 import org.raftbroker.engine.queue.dispatch.Link;
 import org.raftbroker.engine.queue.dispatch.RemoteDispatchers;
@@ -195,12 +193,8 @@ public final class PeerConnections implements Peers, RemoteDispatchers {
           .ask(ClusterGrpc.getBootstrapMethod(), request.build(), options)
           .whenComplete((response, failure) -> trial.close());
     }
-    AddressBook addresses = membership.addresses();
-    boolean works = addresses.reachability(target.id()) == Reachability.REACHABLE;
-    Address endpoint = addresses.endpoint(target.grpc());
-    closeIf(
-        target.id(),
-        known -> !known.hasAddressOf(target) || (!works && !known.connectsTo(endpoint)));
+    Address endpoint = membership.addresses().endpoint(target.grpc());
+    closeIf(target.id(), known -> !known.hasAddressOf(target) || !known.connectsTo(endpoint));
     return ask(target.id(), ClusterGrpc.getBootstrapMethod(), request.build(), options);
   }
 

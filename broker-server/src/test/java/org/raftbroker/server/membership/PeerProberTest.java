@@ -25,11 +25,14 @@ final class PeerProberTest {
   private final Map<String, String> dns = new HashMap<>();
 
   @Test
-  void followsDnsAndKeepsTheLastAddressDuringAnOutage() {
+  void followsDnsAfterAFailureAndKeepsTheLastAddressDuringAnOutage() {
     PeerProber prober = prober(Runnable::run);
     dns.put("n2", "10.0.0.1");
     prober.step();
     dns.put("n2", "10.0.0.2");
+    prober.step();
+    assertThat(membership.addresses().endpoint(PEER.raft()).host()).isEqualTo("10.0.0.1");
+    membership.addresses().failed(PEER, "connection refused");
     prober.step();
 
     dns.clear();

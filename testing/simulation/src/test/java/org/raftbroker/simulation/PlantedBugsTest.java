@@ -49,8 +49,8 @@ final class PlantedBugsTest {
         "an under-replicated cluster reports no problem"),
     ONLY_THE_MAP_HAS_ADDRESSES(
         CLUSTER + "address/AddressEntry",
-        "verified, mapped, configured",
-        "mapped, verified, configured",
+        "verified != null ? verified :",
+        "mapped != null ? mapped : verified != null ? verified :",
         "does not converge"),
     DISK_IS_NOT_VERIFIED(
         CLUSTER + "address/AddressEntry",

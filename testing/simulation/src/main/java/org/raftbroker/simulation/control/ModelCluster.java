@@ -13,6 +13,7 @@ import java.util.function.UnaryOperator;
 import org.raftbroker.cluster.address.Member;
 import org.raftbroker.cluster.leadership.LeadershipController;
 import org.raftbroker.cluster.metadata.ClusterMap;
+import org.raftbroker.cluster.metadata.ClusterMember;
 import org.raftbroker.cluster.metadata.Levels;
 import org.raftbroker.cluster.placement.Placement;
 import org.raftbroker.cluster.replica.ReplicaState;
@@ -55,10 +56,16 @@ final class ModelCluster {
     initialMembers.forEach(member -> addNode(level));
     ClusterMap unplaced =
         ClusterMap.of(
-                3, 1 + world.random.nextInt(2), nodes.stream().map(ModelNode::member).toList())
+                3,
+                1 + world.random.nextInt(2),
+                nodes.stream().map(ModelCluster::unregistered).toList())
             .withLevels(new Levels(FeatureLevel.FIRST, level, 0, 0));
     this.initialMap = unplaced.withPlacements(Placement.of(unplaced));
     this.map = initialMap;
+  }
+
+  private static ClusterMember unregistered(ModelNode node) {
+    return new ClusterMember(node.member().proto().toBuilder().clearDisk().build());
   }
 
   void addNode(int level) {

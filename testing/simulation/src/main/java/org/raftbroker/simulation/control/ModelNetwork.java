@@ -59,7 +59,7 @@ final class ModelNetwork {
     for (ModelNode to : cluster.nodes) {
       if (to.ip.equals(ip) && from.hasLinkTo(to)) {
         if (!from.clusterId.isEmpty()) {
-          to.process.addresses.hint(from.process.addresses.self());
+          to.process.addresses.announced(from.process.addresses.self());
         }
         return CompletableFuture.completedFuture(to.bootstrapResponse());
       }

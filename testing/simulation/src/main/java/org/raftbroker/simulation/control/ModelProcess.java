@@ -10,6 +10,7 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.address.AddressBook;
 import org.raftbroker.cluster.address.Member;
 import org.raftbroker.cluster.metadata.ClusterMap;
+import org.raftbroker.cluster.metadata.ClusterMember;
 import org.raftbroker.cluster.replica.RaftMembership;
 import org.raftbroker.raft.command.Command.SingleCommand;
 import org.raftbroker.server.cluster.CurrentMap;
@@ -78,12 +79,13 @@ final class ModelProcess {
         .forEach(
             (id, address) ->
                 raftIpById.put(id, cluster.network.lookUp(addresses.endpoint(address).host())));
-    for (String id : map.map().members().keySet()) {
+    for (ClusterMember member : map.map().members().values()) {
       Violation.unless(
-          !ModelNetwork.STRANGER.host().equals(raftIpById.get(id)),
+          member.disk().isEmpty()
+              || !ModelNetwork.STRANGER.host().equals(raftIpById.get(member.id())),
           "a stranger is taken for a member",
           node.id,
-          id);
+          member.id());
     }
     membership.reportScaledAway(cluster.scaledAway);
     placing.run(placement::reconcile);
