@@ -580,6 +580,7 @@ public final class BrokerNode {
     membership
         .addresses()
         .duplicates()
+        .values()
         .forEach(node -> add(all, Condition.Type.DUPLICATE_NODE, node));
     own.foreignNodes().forEach(node -> add(all, Condition.Type.FOREIGN_NODE, node));
     scheduler.tasks().problems().forEach(problem -> add(all, Condition.Type.TASK_FAILING, problem));

@@ -2,16 +2,19 @@ package org.raftbroker.cli.cluster;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.stream.Collectors;
 import org.raftbroker.cli.framework.Quantity;
 import org.raftbroker.cluster.health.ClusterView;
 import org.raftbroker.cluster.health.Condition;
 import org.raftbroker.cluster.health.ShardReplicas;
 import org.raftbroker.proto.admin.ClusterDescription;
-import org.raftbroker.proto.admin.NodeCondition;
 
 /** Describes the replica moves in progress. */
 final class MoveReport {
+  private static final Set<String> BLOCKING =
+      Set.of(Condition.Type.TASK_FAILING.name(), Condition.Type.PEER_UNREACHABLE.name());
+
   private MoveReport() {}
 
   /**
@@ -33,26 +36,15 @@ final class MoveReport {
 
   /** Describes the problems that can hold up a move; empty if there are none. */
   static String blockers(ClusterView view) {
-    List<String> down =
-        view.members().stream()
-            .filter(member -> !member.up())
-            .map(member -> member.member().getId())
-            .filter(view::isActive)
-            .toList();
     List<String> parts = new ArrayList<>();
-    down.forEach(
-        id ->
-            parts.add(id + " is down, and moves that need it wait until it is started or removed"));
     for (ClusterView.MemberView member : view.members()) {
-      if (member.description() == null) {
-        continue;
-      }
-      for (NodeCondition condition : member.description().getConditionsList()) {
-        String type = condition.getType();
-        if (type.equals(Condition.Type.TASK_FAILING.name())
-            || (down.isEmpty() && type.equals(Condition.Type.PEER_UNREACHABLE.name()))) {
-          parts.add(member.member().getId() + ": " + condition.getMessage());
-        }
+      String id = member.member().getId();
+      if (member.description() != null) {
+        view.conditions(member.description()).stream()
+            .filter(condition -> BLOCKING.contains(condition.getType()))
+            .forEach(condition -> parts.add(id + ": " + condition.getMessage()));
+      } else if (view.isActive(id)) {
+        parts.add(id + " is down, and moves that need it wait until it is started or removed");
       }
     }
     return String.join("; ", parts);

@@ -1,6 +1,5 @@
 package org.raftbroker.cluster.address;
 
-import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
@@ -95,18 +94,20 @@ public final class AddressBook {
   }
 
   /**
-   * Returns a message for each node that runs a copy of a member's disk. Its address is not adopted
-   * even if the member fails, because the copy lacks entries that the member has acknowledged.
+   * Returns a message for each member whose ID a second node uses, keyed by ID. That node has a
+   * copied or replaced disk, which lacks entries that the member has acknowledged, so its address
+   * is not adopted even if the member fails.
    */
-  public synchronized List<String> duplicates() {
-    List<String> messages = new ArrayList<>();
+  public synchronized SortedMap<String, String> duplicates() {
+    SortedMap<String, String> messages = new TreeMap<>();
     entries.forEach(
         (id, entry) -> {
-          Address copy = entry.duplicate(nanoClock.getAsLong());
-          if (copy != null) {
-            messages.add(
-                "the node at %s runs a copy of the disk of %s; stop it, and empty its node.dataDir"
-                    .formatted(copy, id));
+          Address other = entry.duplicate(nanoClock.getAsLong());
+          if (other != null) {
+            messages.put(
+                id,
+                "%s runs at %s, but the node at %s has the same node.id; stop that node"
+                    .formatted(id, entry.current().grpc(), other));
           }
         });
     return messages;

@@ -82,16 +82,14 @@ final class AddressEntry {
 
   void announced(Member member, long nanos) {
     hint(member);
-    if (verified != null && verified.disk().equals(member.disk()) && !isCurrent(member)) {
+    if (verified != null && !isCurrent(member)) {
       isDuplicate = member.grpc().equals(duplicate(nanos));
       otherAddress = member.grpc();
       otherAnnouncedNanos = nanos;
     }
   }
 
-  /**
-   * Returns the address of a node that runs a copy of the member's disk, or null if there is none.
-   */
+  /** Returns the address of a second node with the member's ID, or null if there is none. */
   @Nullable Address duplicate(long nanos) {
     return isDuplicate && nanos - otherAnnouncedNanos < DUPLICATE_LIFETIME.toNanos()
         ? otherAddress
@@ -100,6 +98,9 @@ final class AddressEntry {
 
   /** Expects a member's disk from now on, and treats its addresses as a hint. */
   void expect(Member member) {
+    if (!hasExpectedDisk(member)) {
+      otherAddress = null; // it may be the node with the new disk
+    }
     expectedDisk = member.disk();
     hints.removeIf(hint -> !hasExpectedDisk(hint));
     hint(member);

@@ -112,14 +112,7 @@ public final class ClusterHealth {
     if (node.getConditionsCount() == 0) {
       return String.join("; ", node.getProblemsList()); // versions before 1.2 report no types
     }
-    // Report a member that is down once, rather than once per peer.
-    boolean isAnyDown =
-        view.members().stream()
-            .anyMatch(member -> !member.up() && view.isActive(member.member().getId()));
-    return node.getConditionsList().stream()
-        .filter(
-            condition ->
-                !isAnyDown || !condition.getType().equals(Condition.Type.PEER_UNREACHABLE.name()))
+    return view.conditions(node).stream()
         .map(condition -> condition.getMessage() + " (" + condition.getType() + ")")
         .collect(Collectors.joining("; "));
   }

@@ -15,6 +15,7 @@ import org.raftbroker.cluster.health.ShardReplicas.Placed;
 import org.raftbroker.proto.admin.ClusterDescription;
 import org.raftbroker.proto.admin.ClusterMember;
 import org.raftbroker.proto.admin.Member;
+import org.raftbroker.proto.admin.NodeCondition;
 import org.raftbroker.proto.admin.NodeDescription;
 import org.raftbroker.proto.admin.Replica;
 import org.raftbroker.proto.admin.ShardPlacement;
@@ -103,6 +104,22 @@ public record ClusterView(
 
   public Optional<MemberView> member(String id) {
     return members.stream().filter(view -> view.member().getId().equals(id)).findFirst();
+  }
+
+  /** Returns a node's conditions, except that it cannot reach members that are down anyway. */
+  public List<NodeCondition> conditions(NodeDescription node) {
+    return node.getConditionsList().stream()
+        .filter(
+            condition ->
+                !condition.getType().equals(Condition.Type.PEER_UNREACHABLE.name())
+                    || !isAboutDownMember(condition))
+        .toList();
+  }
+
+  private boolean isAboutDownMember(NodeCondition condition) {
+    return members.stream()
+        .anyMatch(
+            view -> !view.up() && condition.getMessage().startsWith(view.member.getId() + " "));
   }
 
   public boolean isUp(String memberId) {

@@ -4,7 +4,6 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
-import org.raftbroker.cluster.health.Condition.Type;
 import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.proto.admin.NodeDescription;
 
@@ -15,10 +14,10 @@ public record NodeHealth(List<Condition> conditions) {
     boolean blocked =
         conditions.stream()
             .map(Condition::type)
-            .anyMatch(type -> type.blocksReadiness() && type != Type.WARMING_UP);
+            .anyMatch(type -> type.blocksReadiness() && type != Condition.Type.WARMING_UP);
     conditions =
         conditions.stream()
-            .filter(condition -> !blocked || condition.type() != Type.WARMING_UP)
+            .filter(condition -> !blocked || condition.type() != Condition.Type.WARMING_UP)
             .sorted(Comparator.comparing(Condition::type))
             .toList();
   }
@@ -32,7 +31,7 @@ public record NodeHealth(List<Condition> conditions) {
     boolean needsAllLeaders =
         node.awaitsLeaders()
             || node.shards().stream().noneMatch(ObservedShard::isServed)
-            || new NodeHealth(all).has(Type.FOREIGN_NODE);
+            || new NodeHealth(all).has(Condition.Type.FOREIGN_NODE);
     node.shards()
         .forEach(shard -> addAvailability(shard, shard.isLeaderless() && !needsAllLeaders, all));
     ClusterMap map = node.map();
@@ -40,7 +39,7 @@ public record NodeHealth(List<Condition> conditions) {
       node.shards().forEach(shard -> addReplication(shard, map, all));
       map.activeMembers().stream()
           .flatMap(id -> Stream.ofNullable(node.unreachable().get(id)))
-          .forEach(error -> all.add(new Condition(Type.PEER_UNREACHABLE, error)));
+          .forEach(error -> all.add(new Condition(Condition.Type.PEER_UNREACHABLE, error)));
     }
     return new NodeHealth(all);
   }
@@ -51,19 +50,21 @@ public record NodeHealth(List<Condition> conditions) {
     if (shard.outage() != null) {
       all.add(
           new Condition(
-              isTolerated ? Type.SHARD_LEADERLESS : Type.SHARD_UNAVAILABLE, name + shard.outage()));
+              isTolerated ? Condition.Type.SHARD_LEADERLESS : Condition.Type.SHARD_UNAVAILABLE,
+              name + shard.outage()));
     }
     if (shard.isBehind()) {
       all.add(
           new Condition(
-              isTolerated ? Type.SHARD_LEADERLESS : Type.CATCHING_UP,
+              isTolerated ? Condition.Type.SHARD_LEADERLESS : Condition.Type.CATCHING_UP,
               name + "is catching up after startup"));
     }
     // A node with a full disk stays ready, so that workers, readers and purges still reach it.
     if (shard.publishError() != null) {
       all.add(
           new Condition(
-              Type.PUBLISHES_REJECTED, name + "is rejecting publishes: " + shard.publishError()));
+              Condition.Type.PUBLISHES_REJECTED,
+              name + "is rejecting publishes: " + shard.publishError()));
     }
   }
 
@@ -77,7 +78,7 @@ public record NodeHealth(List<Condition> conditions) {
               : "";
       all.add(
           new Condition(
-              Type.UNDER_REPLICATED,
+              Condition.Type.UNDER_REPLICATED,
               "shard %s has %s of %s replicas in service, on %s%s"
                   .formatted(
                       shard.number(),
@@ -93,7 +94,7 @@ public record NodeHealth(List<Condition> conditions) {
     return conditions.stream().noneMatch(condition -> condition.type().blocksReadiness());
   }
 
-  public boolean has(Type type) {
+  public boolean has(Condition.Type type) {
     return conditions.stream().anyMatch(condition -> condition.type() == type);
   }
 

@@ -145,7 +145,7 @@ public final class ClusterMap {
    */
   public List<String> safePlacement(int shard, List<String> voters) {
     List<String> placement = placement(shard);
-    return Stream.concat(placement.stream(), voters.stream().filter(members::containsKey))
+    return Stream.concat(placement.stream(), voters.stream().filter(id -> member(id) != null))
         .distinct()
         .limit(Math.max(placement.size(), replicas()))
         .toList();

@@ -89,7 +89,7 @@ final class AddressBookTest {
     }
 
     assertThat(book.peers()).containsExactly(OLD);
-    assertThat(book.duplicates()).singleElement().asString().contains("new:1", "n2");
+    assertThat(book.duplicates().get("n2")).contains("new:1", "n2");
     nanos += Duration.ofMinutes(1).toNanos();
     assertThat(book.duplicates()).isEmpty();
   }

@@ -40,6 +40,22 @@ final class ClusterHealthTest {
         .contains("member n3 is down: its address belongs to node n1");
   }
 
+  @Test
+  void reportsACutLinkEvenWhileAnotherMemberIsDown() {
+    var node = NodeDescription.newBuilder().setNodeId("n1").setReady(true);
+    for (String id : List.of("n2", "n3")) {
+      node.addConditionsBuilder().setType("PEER_UNREACHABLE").setMessage(id + " is unreachable");
+    }
+    var reporter = new ClusterView.MemberView(member("n1", "").member(), node.build(), "", "");
+    var down = new ClusterView.MemberView(member("n3", "").member(), null, "timeout", "");
+
+    assertThat(
+            ClusterHealth.problems(
+                new ClusterView("c", List.of(reporter, member("n2", ""), down), null)))
+        .containsExactly(
+            "member n1: n2 is unreachable (PEER_UNREACHABLE)", "member n3 is down: timeout");
+  }
+
   /** Returns the response of the leader n1, at the given member's address. */
   private static ClusterView.MemberView leaderAt(String id) {
     var node = NodeDescription.newBuilder().setNodeId("n1").setReady(true);

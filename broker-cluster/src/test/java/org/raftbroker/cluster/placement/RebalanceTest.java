@@ -215,6 +215,13 @@ class RebalanceTest {
   }
 
   @Test
+  void holdsADrainThatAnOlderVersionAccepted() {
+    ClusterMap map = placed(3, 2).withMember(member("n2").withState(State.DRAINING));
+
+    assertThat(next(map, 2, shard -> true)).isEqualTo(map);
+  }
+
+  @Test
   void blockedMoveDoesNotHoldUpOtherShards() {
     ClusterMap map =
         ClusterChange.remove(placed(5, 2), "n5")

@@ -58,6 +58,7 @@ final class RaftRequestHandler implements RpcServer.Responses {
   private final SnapshotReservations<RaftGroupId> snapshots;
   private final Predicate<RaftGroupId> isLearner;
   private final Predicate<RaftGroupId> started;
+  private final Predicate<String> hasDuplicate;
   private final Function<RaftGroupId, TermRecord> terms;
   private final Function<HealthRequest, HealthReport> health;
   private final ClientId clientId = ClientId.randomId();
@@ -82,7 +83,8 @@ final class RaftRequestHandler implements RpcServer.Responses {
       Predicate<RaftGroupId> isLearner,
       Predicate<RaftGroupId> started,
       Function<RaftGroupId, TermRecord> terms,
-      Function<HealthRequest, HealthReport> health) {
+      Function<HealthRequest, HealthReport> health,
+      Predicate<String> hasDuplicate) {
     this.server = server;
     this.pace = pace;
     this.snapshots = snapshots;
@@ -90,6 +92,7 @@ final class RaftRequestHandler implements RpcServer.Responses {
     this.started = started;
     this.terms = terms;
     this.health = health;
+    this.hasDuplicate = hasDuplicate;
   }
 
   @Override
@@ -224,6 +227,11 @@ final class RaftRequestHandler implements RpcServer.Responses {
   /** Handles a vote request. The vote is recorded before the candidate learns of it. */
   private MessageLite vote(String from, RequestVoteRequestProto request) throws IOException {
     requireSender(from, request.getServerRequest());
+    // The handshake cannot tell a member from a copy of it, and each could win a different
+    // majority.
+    if (hasDuplicate.test(from)) {
+      throw new IOException("two nodes have the ID " + from + ", so neither gets a vote");
+    }
     RequestVoteReplyProto vote = server.requestVote(request);
     if (vote.getServerReply().getSuccess()) {
       terms

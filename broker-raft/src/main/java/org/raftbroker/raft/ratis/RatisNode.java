@@ -290,7 +290,8 @@ public final class RatisNode implements AutoCloseable {
                     group -> has(group, RatisReplica::isLearner),
                     group -> !closing && has(group, replica -> replica.group.isStarted()),
                     group -> replica(group).term,
-                    request -> health(request, snapshots)));
+                    request -> health(request, snapshots),
+                    id -> addresses.duplicates().containsKey(id)));
     // Give Ratis an empty directory, and add the groups one by one later. Ratis would otherwise
     // start all groups on disk together, and one failure would prevent all of them from starting.
     RaftServerConfigKeys.setStorageDir(properties, List.of(data.raft().resolve("none").toFile()));

@@ -43,7 +43,8 @@ final class RaftRequestHandlerTest {
           group -> {
             throw new AssertionError("nobody votes");
           },
-          request -> request.getLeader());
+          request -> request.getLeader(),
+          "n1"::equals);
 
   @Test
   void newLeaderRequestWaitsForOldLeaderWrite() throws Exception {
@@ -94,6 +95,13 @@ final class RaftRequestHandlerTest {
           .hasMessage("n2 sent a request claiming to be n1");
     }
     assertThat(arrived).hasValue(0);
+  }
+
+  /** Regression test: a node with a copy of a member's disk became a second leader. */
+  @Test
+  void doesNotVoteForAnIdThatTwoNodesUse() {
+    assertThatThrownBy(() -> responses.answer("n1", RaftMethod.VOTE.number, REQUEST))
+        .hasMessageContaining("two nodes have the ID n1");
   }
 
   private byte[] append() throws Exception {

@@ -7,6 +7,7 @@ import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.cluster.placement.ClusterChange;
+import org.raftbroker.cluster.placement.Placement;
 import org.raftbroker.cluster.placement.Rebalance;
 import org.raftbroker.cluster.replica.ReplicaState;
 import org.raftbroker.cluster.upgrade.Upgrade;
@@ -232,7 +233,12 @@ public final class ControlPlaneSimulation {
     temporarily(
         () ->
             command(
-                map -> ClusterChange.drain(map.withReplicas(1), id).withReplicas(map.replicas())),
+                map -> {
+                  ClusterMap drained =
+                      ClusterChange.drain(map.withReplicas(1), id).withReplicas(map.replicas());
+                  boolean leadsMap = world.chance(0.5);
+                  return leadsMap ? drained.withPlacements(Placement.of(drained)) : drained;
+                }),
         () ->
             cluster.changeMap(
                 map -> map.member(id) == null ? map : ClusterChange.activate(map, id)));
