@@ -67,7 +67,10 @@ class ZonesTest {
             rebalanced(
                 switch (random.nextInt(5)) {
                   case 0 -> map.withReplicas(1 + random.nextInt(ClusterMap.MAX_REPLICAS));
-                  case 1 -> map.withMember(member.withState(ClusterMember.State.DRAINING));
+                  case 1 ->
+                      ClusterChange.canSpare(map, member.id())
+                          ? map.withMember(member.withState(ClusterMember.State.DRAINING))
+                          : map;
                   default -> map.withMember(member);
                 });
 
