@@ -7,6 +7,7 @@ import java.util.Map;
 import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.raftbroker.cluster.address.AddressBook;
+import org.raftbroker.cluster.address.Member;
 import org.raftbroker.config.Address;
 import org.raftbroker.raft.rpc.ConnectionPool;
 import org.raftbroker.raft.rpc.RpcConnection;
@@ -15,12 +16,14 @@ import org.raftbroker.tls.NodeCredentials;
 /** Calls to the Raft ports of other nodes. Thread-safe; blocks. */
 record PeerCalls(
     AddressBook addresses, NodeCredentials credentials, Map<RaftPeerId, ConnectionPool> pools) {
+  private static final long PING_MILLIS = 2_000;
+
   ConnectionPool pool(RaftPeerId id) {
     return pools.computeIfAbsent(
         id, absent -> new ConnectionPool(id.toString(), () -> connect(id)));
   }
 
-  RpcConnection connect(RaftPeerId id) throws IOException {
+  private RpcConnection connect(RaftPeerId id) throws IOException {
     Address address = addresses.raftAddresses().get(id.toString());
     if (address == null) {
       throw new IOException("the address of " + id + " is unknown");
@@ -32,6 +35,20 @@ record PeerCalls(
   byte[] ask(RaftPeerId id, RaftMethod method, byte[] request, long timeoutMillis)
       throws IOException {
     return pool(id).call(method.number, request, timeoutMillis);
+  }
+
+  /** Throws with the member's address unless its Raft port responds. */
+  void ping(Member peer) throws IOException {
+    try {
+      ask(RaftPeerId.valueOf(peer.id()), RaftMethod.PING, new byte[0], PING_MILLIS);
+    } catch (RpcConnection.RejectedException e) {
+      // Versions before 1.3 do not know the method, but their rejection is a response too.
+    } catch (IOException e) {
+      throw new IOException(
+          "the Raft port of %s is unreachable at %s: %s"
+              .formatted(peer.id(), peer.raft(), e.getMessage()),
+          e);
+    }
   }
 
   /** Records the addresses in a Raft configuration. */

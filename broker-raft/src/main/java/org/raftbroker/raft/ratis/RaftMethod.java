@@ -16,7 +16,9 @@ enum RaftMethod {
   /** Changes the voters of a group. */
   CONFIGURE(6),
   /** Requests a follower's health report. */
-  HEALTH(8);
+  HEALTH(8),
+  /** Tests the connection. */
+  PING(9);
 
   /** The wire identifier, which is stable across versions. */
   final int number;

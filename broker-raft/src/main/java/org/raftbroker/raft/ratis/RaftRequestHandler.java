@@ -109,6 +109,7 @@ final class RaftRequestHandler implements RpcServer.Responses {
               server.setConfiguration(
                   ClientProtoUtils.toSetConfigurationRequest(
                       SetConfigurationRequestProto.parseFrom(request))));
+      case PING -> DONE;
       case HEALTH -> health.apply(HealthRequest.parseFrom(request)).toByteArray();
     };
   }

@@ -436,8 +436,8 @@ public final class RatisNode implements AutoCloseable {
   }
 
   /**
-   * Connects to the Raft port of each reachable member. Followers do not call each other, so a
-   * blocked port would otherwise go unnoticed until an election fails. Blocks.
+   * Pings the Raft port of each reachable member. Followers do not call each other, so a blocked
+   * port would otherwise go unnoticed until an election fails. Blocks.
    */
   public void checkPeerPorts() throws IOException {
     ClusterMap map = wanted.get();
@@ -445,14 +445,7 @@ public final class RatisNode implements AutoCloseable {
       if (map != null
           && map.member(peer.id()) != null
           && addresses.reachability(peer.id()) == Reachability.REACHABLE) {
-        try {
-          calls.connect(RaftPeerId.valueOf(peer.id())).close();
-        } catch (IOException e) {
-          throw new IOException(
-              "the Raft port of %s is unreachable at %s: %s"
-                  .formatted(peer.id(), peer.raft(), e.getMessage()),
-              e);
-        }
+        calls.ping(peer);
       }
     }
   }
