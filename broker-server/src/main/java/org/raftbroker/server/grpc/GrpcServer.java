@@ -211,7 +211,8 @@ public final class GrpcServer {
   public boolean close(Duration bound) throws InterruptedException {
     drain();
     boolean ended = server.awaitTermination(bound.toNanos(), TimeUnit.NANOSECONDS);
-    server.shutdownNow();
+    // Connections close asynchronously, and would accept calls until then.
+    server.shutdownNow().awaitTermination(1, TimeUnit.SECONDS);
     return ended;
   }
 
