@@ -76,7 +76,10 @@ public final class ClusterHealth {
       }
       // A member must be ready only if it hosts or is assigned replicas, so new and drained members
       // are exempt.
-      boolean needed = !view.isPlaced() || !view.wantedAt(id).isEmpty();
+      boolean needed =
+          !view.isPlaced()
+              || !view.wantedAt(id).isEmpty()
+              || member.description().getReplicasCount() > 0;
       String why = conditions(view, member.description());
       if (!member.description().getReady() && needed) {
         problems.add("member " + id + " is not ready" + (why.isEmpty() ? "" : ": " + why));

@@ -56,6 +56,21 @@ final class ClusterHealthTest {
             "member n1: n2 is unreachable (PEER_UNREACHABLE)", "member n3 is down: timeout");
   }
 
+  /** Regression test: this hid the under-replication of the shards that the member still led. */
+  @Test
+  void reportsAnUnreadyMemberUntilItsDrainHasFinished() {
+    var map = ClusterDescription.newBuilder().setVersion(1).setReplicas(1);
+    map.addShardsBuilder().addReplicas("n2");
+    var node = NodeDescription.newBuilder().setNodeId("n1").addProblems("slow disk");
+    node.addReplicasBuilder().setRole(Replica.Role.LEADER).setLeaderId("n1");
+    var draining = new ClusterView.MemberView(member("n1", "").member(), node.build(), "", "");
+
+    assertThat(
+            ClusterHealth.problems(
+                new ClusterView("c", List.of(draining, member("n2", "")), map.build())))
+        .containsExactly("member n1 is not ready: slow disk");
+  }
+
   /** Returns the response of the leader n1, at the given member's address. */
   private static ClusterView.MemberView leaderAt(String id) {
     var node = NodeDescription.newBuilder().setNodeId("n1").setReady(true);
