@@ -42,8 +42,8 @@
     <revision>1.3.0-SNAPSHOT</revision>
     <!-- Which tests run, as a JUnit tag expression. CONTRIBUTING.md explains the tags. -->
     <tests.tags>!fuzz</tests.tags>
-    <!-- Test JVMs per module. Slow tests mostly wait; for the others, ./test saves the second JVM's warm-up. -->
-    <tests.forks>2</tests.forks>
+    <!-- Test JVMs per module. On two cores, a second JVM's cluster starves the first until its nodes time out. -->
+    <tests.forks>1</tests.forks>
     <!-- Tests and short-lived nodes exit before the optimizing JIT compiler pays off. -->
     <tests.java.options>-XX:TieredStopAtLevel=1</tests.java.options>
     <!-- A JVM prints these variables at startup, and they may select a second garbage collector. -->
