@@ -18,11 +18,14 @@ public final class FeatureLevel {
   /** The level of release 1.2, which bounds the work per log entry and isolates tenants. */
   public static final int ISOLATION = 3;
 
+  /** The level of release 1.3, which adds consistent recovery points and readable archive rows. */
+  public static final int RECOVERY = 4;
+
   private FeatureLevel() {}
 
   /** Returns the highest level that this binary can read and write. */
   public static int supported() {
-    return ISOLATION;
+    return RECOVERY;
   }
 
   /**

@@ -62,12 +62,12 @@ record ArchiveOwnership(MapEditor editor, CassandraArchive archive, Catalog cata
     if (map.levels().target() < FeatureLevel.ISOLATION) { // bootstrapped by a release 1.1 node
       ArchiveException.join(isNew ? archive.create() : archive.refresh());
     } else if (map.archiveId().isEmpty()) {
-      record(claimDatabases(map.id(), isNew));
+      record(claimDatabases(map.id(), isNew, map.levels().target()));
     }
     return true;
   }
 
-  private String claimDatabases(String archiveId, boolean isNew) {
+  private String claimDatabases(String archiveId, boolean isNew, int level) {
     if (catalog.isClaimedBy(archiveId)) {
       ArchiveException.join(archive.requireOwner(archiveId));
       return archiveId;
@@ -81,7 +81,7 @@ record ArchiveOwnership(MapEditor editor, CassandraArchive archive, Catalog cata
     if (isNew) {
       ArchiveException.join(archive.create());
     }
-    ArchiveException.join(archive.claim(archiveId, isNew));
+    ArchiveException.join(archive.claim(archiveId, isNew, level));
     catalog.claim(archiveId);
     return archiveId;
   }

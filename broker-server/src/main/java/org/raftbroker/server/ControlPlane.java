@@ -123,6 +123,10 @@ final class ControlPlane {
                 sharedStorage.raiseLevel(level, editor);
               }
             },
+            level ->
+                sharedStorage != null
+                    && sharedStorage.isBelow(level)
+                    && !keeper.reader().retention().isDrill(),
             clock);
     splits = new SplitRecorder(editor, ratis.shards());
     this.restore = restore;

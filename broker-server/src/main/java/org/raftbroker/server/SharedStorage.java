@@ -108,6 +108,11 @@ final class SharedStorage implements StorageAdmin.Databases {
     archive.raiseLevel(level);
   }
 
+  /** Returns whether the keyspace is below a feature level, as it can be after a restore. */
+  boolean isBelow(int level) {
+    return archive.isBelow(level);
+  }
+
   /** Returns the storage problems that need an operator's attention. Thread-safe. */
   List<String> problems() {
     Archiver running = archiver;
@@ -157,7 +162,7 @@ final class SharedStorage implements StorageAdmin.Databases {
 
   @Override
   public String cql() {
-    return archive.schema();
+    return archive.schema(map.map().levels().target());
   }
 
   @Override

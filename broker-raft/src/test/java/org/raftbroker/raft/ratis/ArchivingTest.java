@@ -205,7 +205,7 @@ final class ArchivingTest {
         .ignoreExceptions()
         .until(
             () ->
-                archive.create().thenCompose(done -> archive.claim(ARCHIVE_ID, false)).get()
+                archive.create().thenCompose(done -> archive.claim(ARCHIVE_ID, false, FeatureLevel.supported())).get()
                     == null);
   }
 

@@ -8,6 +8,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntConsumer;
+import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.metadata.ClusterMap;
 import org.raftbroker.cluster.metadata.Levels;
@@ -42,6 +43,7 @@ public final class UpgradeDriver {
   private final BooleanSupplier leadsTheMap;
   private final Shards shards;
   private final IntConsumer raiseArchive;
+  private final IntPredicate isArchiveBelow;
   private final InstantSource clock;
 
   // The feature level that this node has raised the cluster to. Each new leader repeats the
@@ -54,6 +56,7 @@ public final class UpgradeDriver {
    * Creates the driver, which is idle until {@link #start} is called.
    *
    * @param raiseArchive migrates the shared databases, if any, to a feature level; blocks
+   * @param isArchiveBelow whether a database has lost a migration, which must then be repeated
    */
   public UpgradeDriver(
       UpgradeConfig config,
@@ -61,12 +64,14 @@ public final class UpgradeDriver {
       BooleanSupplier leadsTheMap,
       Shards shards,
       IntConsumer raiseArchive,
+      IntPredicate isArchiveBelow,
       InstantSource clock) {
     this.config = config;
     this.editor = editor;
     this.leadsTheMap = leadsTheMap;
     this.shards = shards;
     this.raiseArchive = raiseArchive;
+    this.isArchiveBelow = isArchiveBelow;
     this.clock = clock;
   }
 
@@ -98,7 +103,8 @@ public final class UpgradeDriver {
       throw last;
     }
     try {
-      if (Math.min(levels.level(), raisedTo) < levels.target()) {
+      if (Math.min(levels.level(), raisedTo) < levels.target()
+          || isArchiveBelow.test(levels.target())) {
         raise(levels.target());
       } else if (!timed(map).equals(map)) {
         runTimer();

@@ -84,7 +84,13 @@ public final class CassandraArchive implements Archive {
    * level reject the archive. Blocks; idempotent.
    */
   public void raiseLevel(int level) {
-    connection.raiseLevel(level);
+    var unused = connection.connected(); // fails unless the keyspace belongs to this cluster
+    ArchiveException.join(change(schema -> schema.raise(level)));
+  }
+
+  /** Returns whether the keyspace is connected and needs {@link #raiseLevel}. Does not block. */
+  public boolean isBelow(int level) {
+    return connection.isBelow(level);
   }
 
   /** Creates the keyspace and the tables of a new cluster. No other method creates a keyspace. */
@@ -93,13 +99,13 @@ public final class CassandraArchive implements Archive {
   }
 
   /**
-   * Records the keyspace's owner unless it already has an owner, and migrates it to feature level
-   * 3.
+   * Records the keyspace's owner unless it already has an owner, and migrates it to a feature
+   * level, which must be at least 3.
    *
    * @param isNew whether the cluster has archived nothing yet
    */
-  public CompletableFuture<Void> claim(String archiveId, boolean isNew) {
-    return change(schema -> schema.claim(archiveId, isNew));
+  public CompletableFuture<Void> claim(String archiveId, boolean isNew, int level) {
+    return change(schema -> schema.claim(archiveId, isNew, level));
   }
 
   /** Fails unless the keyspace's recorded owner is the given archive ID. */
@@ -165,8 +171,8 @@ public final class CassandraArchive implements Archive {
   /**
    * Returns the CQL that creates the keyspace and grants the broker's user the required privileges.
    */
-  public String schema() {
-    return new SchemaStatements(config).script(owner.get());
+  public String schema(int level) {
+    return new SchemaStatements(config).script(owner.get(), level);
   }
 
   @Override

@@ -136,13 +136,9 @@ final class Connection implements AutoCloseable {
     return now;
   }
 
-  /** Delegates to {@link Schema#raise}. Fails with an {@link ArchiveException}. */
-  void raiseLevel(int level) {
-    try {
-      new Schema(config, connected().session()).raise(level);
-    } catch (RuntimeException e) {
-      throw failures.of("a schema change", e);
-    }
+  boolean isBelow(int level) {
+    Connected now = connected;
+    return now != null && now.version < level;
   }
 
   private void check() {

@@ -49,14 +49,23 @@ enum Cql {
   DELETE_EPOCHS("DELETE FROM %s.epochs USING TIMESTAMP ? WHERE subject = ? AND epoch <= ?"),
 
   SELECT_CHECKPOINT(
+      FeatureLevel.ISOLATION,
       "SELECT archived_index FROM %s.checkpoints WHERE shard = ? AND incarnation = ?"),
   UPDATE_CHECKPOINT(
+      FeatureLevel.ISOLATION,
       "UPDATE %s.checkpoints SET archived_index = ? WHERE shard = ? AND incarnation = ?"),
-  DELETE_CHECKPOINT("DELETE FROM %s.checkpoints WHERE shard = ? AND incarnation = ?");
+  DELETE_CHECKPOINT(
+      FeatureLevel.ISOLATION, "DELETE FROM %s.checkpoints WHERE shard = ? AND incarnation = ?");
 
+  private final int minLevel;
   private final String text;
 
   Cql(String text) {
+    this(0, text);
+  }
+
+  Cql(int minLevel, String text) {
+    this.minLevel = minLevel;
     this.text = text;
   }
 
@@ -64,7 +73,7 @@ enum Cql {
   static Map<Cql, PreparedStatement> prepare(CqlSession session, String keyspace, int level) {
     Map<Cql, PreparedStatement> prepared = new EnumMap<>(Cql.class);
     for (Cql cql : values()) {
-      if (level >= FeatureLevel.ISOLATION || !cql.text.contains(".checkpoints ")) {
+      if (level >= cql.minLevel) {
         prepared.put(cql, session.prepare(cql.text.formatted(keyspace)));
       }
     }

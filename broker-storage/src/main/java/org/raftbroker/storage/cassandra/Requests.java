@@ -50,7 +50,12 @@ final class Requests {
    * has no index rows.
    */
   boolean omitsFirstBuckets() {
-    return connection.version() >= FeatureLevel.ISOLATION;
+    return level() >= FeatureLevel.ISOLATION;
+  }
+
+  /** Returns the keyspace's feature level at the last check, or 0 without a connection. */
+  int level() {
+    return connection.version();
   }
 
   /**

@@ -10,7 +10,9 @@ import com.datastax.oss.driver.api.core.CqlSession;
 import com.datastax.oss.driver.api.core.cql.Row;
 import com.datastax.oss.driver.api.core.cql.SimpleStatement;
 import com.datastax.oss.driver.api.core.metadata.Node;
+import com.datastax.oss.driver.api.core.servererrors.InvalidQueryException;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -96,10 +98,11 @@ record Schema(CassandraConfig config, CqlSession session) {
           .addKeyValue("keyspace", config.keyspace())
           .log("Cassandra lost the keyspace's owner row, which has been rewritten");
     }
-    if (version < knownVersion) {
-      run(statements().insertVersion(knownVersion));
+    if (version >= knownVersion) {
+      return version;
     }
-    return Math.max(version, knownVersion);
+    run(statements().insertVersion(knownVersion));
+    return version();
   }
 
   private @Nullable String owner() {
@@ -109,12 +112,12 @@ record Schema(CassandraConfig config, CqlSession session) {
   }
 
   /**
-   * Records the owner, and migrates the tables to feature level 3. Blocks; idempotent.
+   * Records the owner, and migrates the tables to a feature level. Blocks; idempotent.
    *
    * @param isNew whether the cluster has archived nothing yet, in which case any existing message
    *     belongs to another cluster
    */
-  void claim(String archiveId, boolean isNew) {
+  void claim(String archiveId, boolean isNew, int level) {
     var unused = requireTables();
     requireOwner(archiveId, true);
     boolean isOwned = owner() != null;
@@ -127,7 +130,7 @@ record Schema(CassandraConfig config, CqlSession session) {
                   + " cassandra.keyspace",
               config.keyspace(), config.where()));
     }
-    raise(FeatureLevel.ISOLATION);
+    raise(level);
     if (!isOwned) {
       run(statements().insertOwner(archiveId));
       requireOwner(archiveId, false); // another cluster may have claimed it first
@@ -244,6 +247,10 @@ record Schema(CassandraConfig config, CqlSession session) {
     if (level >= FeatureLevel.ISOLATION) {
       replaceTimeWindowCompaction();
     }
+    if (level >= FeatureLevel.RECOVERY) {
+      addComments();
+      tablesWithMissingColumns().forEach(this::addColumns);
+    }
     run(statements().insertVersion(level));
     log.atInfo()
         .addKeyValue("keyspace", config.keyspace())
@@ -264,6 +271,43 @@ record Schema(CassandraConfig config, CqlSession session) {
         run("ALTER TABLE " + in(String.valueOf(table.getString(0))) + " WITH " + LEVELED);
       }
     }
+  }
+
+  private void addComments() {
+    String cql =
+        "SELECT comment FROM system_schema.tables WHERE keyspace_name = ? AND table_name = ?";
+    for (Table table : TABLES) {
+      Row row = session.execute(cql, config.keyspace(), table.name()).one();
+      if (row != null && "".equals(row.getString(0))) {
+        run(statements().setComment(table));
+      }
+    }
+  }
+
+  private void addColumns(Table table) {
+    try {
+      run(statements().addColumns(table, false));
+    } catch (InvalidQueryException e) {
+      if (tablesWithMissingColumns().contains(table)) { // otherwise, another node added them
+        throw e;
+      }
+    }
+  }
+
+  /** Checks only the first added column, because one statement adds all columns of a table. */
+  private List<Table> tablesWithMissingColumns() {
+    String cql =
+        "SELECT table_name, column_name FROM system_schema.columns WHERE keyspace_name = ?";
+    List<String> columns =
+        session
+            .execute(cql, config.keyspace())
+            .map(row -> row.getString(0) + "." + row.getString(1))
+            .all();
+    return TABLES.stream()
+        .filter(table -> !table.addedColumns().isEmpty())
+        .filter(
+            table -> !columns.contains(table.name() + "." + table.addedColumns().split(" ", 2)[0]))
+        .toList();
   }
 
   private void requireNoBrokerTables(Set<String> tables) {
@@ -316,6 +360,14 @@ record Schema(CassandraConfig config, CqlSession session) {
 
   /** Returns the tables' version, or 0 if no broker has finished creating them. */
   private int version() {
+    int recorded = recordedVersion();
+    // After a restore, the schema can be older than the version row.
+    return recorded >= FeatureLevel.RECOVERY && !tablesWithMissingColumns().isEmpty()
+        ? FeatureLevel.ISOLATION
+        : recorded;
+  }
+
+  private int recordedVersion() {
     String cql = "SELECT version FROM " + in(VERSION_TABLE) + " WHERE name = ?";
     Row row = session.execute(cql, ROW_NAME).one();
     int version = row == null ? 0 : row.getInt(0);

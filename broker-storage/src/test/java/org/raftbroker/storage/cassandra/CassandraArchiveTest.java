@@ -1,5 +1,6 @@
 package org.raftbroker.storage.cassandra;
 
+import org.raftbroker.message.FeatureLevel;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.raftbroker.storage.cassandra.Messages.NEVER;
@@ -49,7 +50,7 @@ final class CassandraArchiveTest {
   static void connect(CassandraServer server) {
     config = server.config();
     archive = server.archive(config);
-    archive.claim("ours", true).join();
+    archive.claim("ours", true, FeatureLevel.supported()).join();
     session = server.session();
   }
 
@@ -191,7 +192,7 @@ final class CassandraArchiveTest {
               + own.keyspace()
               + ".messages WITH compaction = {'class': 'TimeWindowCompactionStrategy'}");
 
-      old.claim("ours", false).join();
+      old.claim("ours", false, FeatureLevel.supported()).join();
     }
 
     assertThat(row(query).getFormattedContents()).contains("LeveledCompactionStrategy");
@@ -250,7 +251,7 @@ final class CassandraArchiveTest {
       for (Supplier<CompletableFuture<?>> call :
           List.<Supplier<CompletableFuture<?>>>of(
               other::refresh,
-              () -> other.claim("theirs", true),
+              () -> other.claim("theirs", true, FeatureLevel.supported()),
               () -> other.message(new Subject("any"), 1),
               () -> other.write(messages(new Subject("foreign"), 1, 1), any -> 1, 0))) {
         assertThat(call.get())
@@ -303,7 +304,7 @@ final class CassandraArchiveTest {
     try (CassandraArchive scripted =
         CassandraArchive.connect(server.config(), () -> owner, SystemScheduler.create("test", 1))) {
       // Skip GRANT statements, because the test server has no authorizer.
-      scripted.schema().lines().filter(line -> !line.startsWith("GRANT")).forEach(session::execute);
+      scripted.schema(FeatureLevel.supported()).lines().filter(line -> !line.startsWith("GRANT")).forEach(session::execute);
 
       assertThat(scripted.check()).hasSize(3).allMatch(StorageCheck::passed);
     }
@@ -320,11 +321,11 @@ final class CassandraArchiveTest {
     try (CassandraArchive connected =
         CassandraArchive.connect(own, () -> owner, SystemScheduler.create("test", 1))) {
       connected
-          .schema()
+          .schema(FeatureLevel.supported())
           .lines()
           .filter(line -> !line.startsWith("GRANT"))
           .forEach(session::execute);
-      connected.claim("renewed", false).join();
+      connected.claim("renewed", false, FeatureLevel.supported()).join();
 
       for (String table : List.of(own.keyspace() + ".owner", own.keyspace() + ".schema_version")) {
         session.execute("TRUNCATE " + table);
