@@ -17,6 +17,8 @@ import org.raftbroker.proto.log.LogRecovery;
  *     busySubjects}
  * @param busySubjects the larger skip counts of high-throughput subjects, keyed by subject name
  * @param isDrill whether the original cluster still runs, and still owns the databases
+ * @param isArchiveIncomplete whether the shard was restored from a catalog that was ahead of the
+ *     archive
  */
 public record Recovery(
     long pointMillis,
@@ -24,9 +26,15 @@ public record Recovery(
     long timeMillis,
     long skippedIds,
     Map<String, Long> busySubjects,
-    boolean isDrill) {
+    boolean isDrill,
+    boolean isArchiveIncomplete) {
   public Recovery {
     busySubjects = Map.copyOf(busySubjects);
+  }
+
+  public Recovery withArchiveIncomplete(boolean isIncomplete) {
+    return new Recovery(
+        pointMillis, logMillis, timeMillis, skippedIds, busySubjects, isDrill, isIncomplete);
   }
 
   public long skippedIdsOf(Subject subject) {
@@ -48,6 +56,7 @@ public record Recovery(
         .setSkippedIds(skippedIds)
         .putAllBusySubjects(new TreeMap<>(busySubjects))
         .setDrill(isDrill)
+        .setArchiveIncomplete(isArchiveIncomplete)
         .build();
   }
 
@@ -58,6 +67,7 @@ public record Recovery(
         proto.getTimeMillis(),
         proto.getSkippedIds(),
         proto.getBusySubjectsMap(),
-        proto.getDrill());
+        proto.getDrill(),
+        proto.getArchiveIncomplete());
   }
 }

@@ -274,7 +274,8 @@ public final class ReplicatedShard implements Shard {
 
   /** Returns an error if the shard cannot assign IDs now, or null otherwise. */
   private @Nullable BrokerException rejection() {
-    BrokerException rejection = notOpen();
+    BrokerException fenced = fence;
+    BrokerException rejection = fenced == null ? notOpen() : fenced;
     if (rejection == null && archive != null) {
       rejection = archive.full(range, appliedState());
     }
@@ -285,26 +286,21 @@ public final class ReplicatedShard implements Shard {
   }
 
   /**
-   * Fences the shard, so that this node rejects publishes with the given error while it is the
-   * leader. Passing null lifts the fence.
+   * Makes this node reject its clients' publishes with the given error. If it leads, other nodes
+   * retry theirs. Passing null lifts the fence.
    */
   public void fence(@Nullable BrokerException error) {
     fence = error;
   }
 
   /**
-   * Returns the error with which the leader rejects publishes when disks are full or the shard is
-   * fenced, or null if it accepts publishes.
+   * Returns the error with which the leader rejects publishes when disks are full, or null if it
+   * accepts publishes.
    */
   public @Nullable BrokerException publishError() {
     return leaders.leads() || leaders.leaderHint() == null
-        ? ownPublishError()
+        ? replica.diskFull()
         : leaders.contact.rejection();
-  }
-
-  private @Nullable BrokerException ownPublishError() {
-    BrokerException fenced = fence;
-    return fenced == null ? replica.diskFull() : fenced;
   }
 
   /**
@@ -423,11 +419,12 @@ public final class ReplicatedShard implements Shard {
     if (!leaders.leads()) {
       return CompletableFuture.failedFuture(notLeading());
     }
-    BrokerException error = submissions.isEmpty() ? ownPublishError() : null;
+    BrokerException error = submissions.isEmpty() ? replica.diskFull() : null;
     if (error != null) {
       return CompletableFuture.failedFuture(error);
     }
-    if (awaitsArchiveInitialization() && !areClusterMapChanges(submissions)) {
+    if ((awaitsArchiveInitialization() && !areClusterMapChanges(submissions))
+        || (fence != null && submissions.stream().anyMatch(ReplicatedShard::assignsIds))) {
       return CompletableFuture.failedFuture(
           new IllegalStateException("shard " + number + " is not assigning IDs yet"));
     }
@@ -436,6 +433,11 @@ public final class ReplicatedShard implements Shard {
         .thenApply(done -> outcomes.stream().map(CompletableFuture::join).toList())
         .exceptionallyCompose(
             failure -> CompletableFuture.failedFuture(leaders.leads() ? failure : notLeading()));
+  }
+
+  private static boolean assignsIds(Submission submission) {
+    return submission.command() instanceof Command.AppendBatch
+        || (submission.command() instanceof SingleCommand one && one.proto().hasReserveIds());
   }
 
   private RuntimeException notLeading() {

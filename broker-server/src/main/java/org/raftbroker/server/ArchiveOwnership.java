@@ -82,6 +82,7 @@ record ArchiveOwnership(MapEditor editor, CassandraArchive archive, Catalog cata
       ArchiveException.join(archive.create());
     }
     ArchiveException.join(archive.claim(archiveId, isNew, level));
+    catalog.raiseLevel(level);
     catalog.claim(archiveId);
     return archiveId;
   }

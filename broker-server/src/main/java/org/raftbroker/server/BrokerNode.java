@@ -194,7 +194,8 @@ public final class BrokerNode {
             budget.compactionBytes());
     sharedStorage = archived ? new SharedStorage(config, map, scheduler) : null;
     ClusterRecovery recovery =
-        new ForceNewCluster(config).recovery(sharedStorage == null ? null : sharedStorage.catalog);
+        new ForceNewCluster(config)
+            .recovery(sharedStorage == null ? null : sharedStorage.databases());
     recovery.applyIfRequested(data, stores);
     peers = new PeerConnections(membership, credentials, PeerConfig.DEFAULT, loops);
     clock =
@@ -568,6 +569,7 @@ public final class BrokerNode {
         clock.problem());
     add(all, Condition.Type.UPGRADE, controlPlane.upgradeProblem());
     if (sharedStorage != null) {
+      sharedStorage.historyCondition().ifPresent(all::add);
       sharedStorage
           .problems()
           .forEach(problem -> add(all, Condition.Type.ARCHIVE_DEGRADED, problem));

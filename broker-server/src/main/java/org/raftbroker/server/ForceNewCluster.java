@@ -7,6 +7,7 @@ import io.grpc.StatusRuntimeException;
 import io.grpc.stub.MetadataUtils;
 import java.io.IOException;
 import java.io.PrintStream;
+import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -33,10 +34,10 @@ import org.raftbroker.raft.staging.Survivor;
 import org.raftbroker.server.config.NodeConfig;
 import org.raftbroker.server.peer.PeerCredentials;
 import org.raftbroker.server.restore.ClusterRecovery;
+import org.raftbroker.server.restore.DatabaseTier;
 import org.raftbroker.server.restore.RecoveryPlans;
 import org.raftbroker.server.transport.PortTls;
 import org.raftbroker.storage.ShardReader;
-import org.raftbroker.storage.postgres.PostgresCatalog;
 import org.raftbroker.tls.NodeCredentials;
 
 /**
@@ -65,10 +66,15 @@ record ForceNewCluster(NodeConfig config) {
         new RatisLogFormat());
   }
 
-  /** Returns this node's {@code ClusterRecovery}. {@code catalog} is null with embedded storage. */
-  ClusterRecovery recovery(@Nullable PostgresCatalog catalog) {
+  /** Returns this node's {@code ClusterRecovery}. {@code tier} is null with embedded storage. */
+  ClusterRecovery recovery(@Nullable DatabaseTier tier) {
     return new ClusterRecovery(
-        config.restore(), ControlPlane.firstMap(config), config.node().id(), disk(), catalog);
+        config.restore(),
+        ControlPlane.firstMap(config),
+        config.node().id(),
+        disk(),
+        tier,
+        InstantSource.system());
   }
 
   /** Returns the disk report of this running node. */

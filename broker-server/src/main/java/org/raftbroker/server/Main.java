@@ -14,12 +14,15 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.cluster.health.NodeHealth;
+import org.raftbroker.server.cluster.CurrentMap;
 import org.raftbroker.server.config.ConfigException;
 import org.raftbroker.server.config.NodeConfig;
 import org.raftbroker.server.config.ShutdownConfig;
+import org.raftbroker.server.restore.ClusterRecovery;
 import org.raftbroker.server.restore.RecoveryPlans;
 import org.raftbroker.storage.ArchiveException;
-import org.raftbroker.storage.postgres.PostgresCatalog;
+import org.raftbroker.time.Scheduler;
+import org.raftbroker.time.SystemScheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.bridge.SLF4JBridgeHandler;
@@ -210,17 +213,18 @@ public final class Main implements Callable<Integer> {
   }
 
   private int planRecovery(NodeConfig config) {
-    try (PostgresCatalog catalog =
-        config.archive().enabled() ? SharedStorage.catalog(config) : null) {
+    try (Scheduler scheduler = SystemScheduler.create("planning", 1);
+        SharedStorage storage =
+            config.archive().enabled()
+                ? new SharedStorage(
+                    config, new CurrentMap(ControlPlane.firstMap(config)), scheduler)
+                : null) {
       ForceNewCluster force = new ForceNewCluster(config);
+      ClusterRecovery recovery = force.recovery(storage == null ? null : storage.databases());
       if (forceNewCluster) {
-        force.run(force.recovery(catalog), yes, System.out);
+        force.run(recovery, yes, System.out);
       } else {
-        System.out.print(RecoveryPlans.describe(force.recovery(catalog).planForEmptyNodes()));
-        if (catalog != null && !config.restore().fromDatabases() && !config.restore().drill()) {
-          System.out.println(
-              "The restore replaces the catalog in PostgreSQL, which may be newer. To keep the newest state, set restore.fromDatabases.");
-        }
+        System.out.print(RecoveryPlans.describe(recovery.planForEmptyNodes()));
       }
       return 0;
     } catch (IOException | ArchiveException e) {

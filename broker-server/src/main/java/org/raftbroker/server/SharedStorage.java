@@ -1,11 +1,13 @@
 package org.raftbroker.server;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.cluster.health.Condition;
 import org.raftbroker.cluster.metadata.ClusterMember;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.raft.SharedArchive;
@@ -20,6 +22,8 @@ import org.raftbroker.server.cluster.CurrentMap;
 import org.raftbroker.server.cluster.MapEditor;
 import org.raftbroker.server.config.NodeConfig;
 import org.raftbroker.server.grpc.admin.StorageAdmin;
+import org.raftbroker.server.restore.DatabaseTier;
+import org.raftbroker.server.restore.HistoryCheck;
 import org.raftbroker.server.restore.MetadataSnapshots;
 import org.raftbroker.storage.Archive;
 import org.raftbroker.storage.ArchiveException;
@@ -32,14 +36,15 @@ import org.raftbroker.time.Scheduler;
  * The databases that all nodes share, and the archiver that writes to them. The thread that owns
  * the node starts and stops this component. Its methods work even while a database is down.
  */
-final class SharedStorage implements StorageAdmin.Databases {
+final class SharedStorage implements StorageAdmin.Databases, AutoCloseable {
   private final NodeConfig config;
   private final CurrentMap map;
   private final Scheduler snapshots;
   private final Scheduler checks;
   private final CassandraArchive archive;
-  final PostgresCatalog catalog;
+  private final PostgresCatalog catalog;
   private volatile @Nullable Archiver archiver;
+  private volatile @Nullable HistoryCheck history;
 
   // The storage checks in progress, shared by concurrent callers. Guarded by this.
   private @Nullable CompletableFuture<List<StorageCheck>> checking;
@@ -47,17 +52,17 @@ final class SharedStorage implements StorageAdmin.Databases {
   SharedStorage(NodeConfig config, CurrentMap map, Scheduler scheduler) {
     this.config = config;
     this.map = map;
-    this.snapshots = scheduler.fork("metadata-snapshots", 2);
+    this.snapshots = scheduler.fork("metadata-snapshots", 3);
     this.checks = scheduler.fork("storage-check", 1);
     this.archive =
         CassandraArchive.connect(
             config.cassandra(), () -> ArchiveOwnership.expectedOwner(map), scheduler);
-    this.catalog = catalog(config);
+    this.catalog =
+        new PostgresCatalog(config.postgres(), config.cluster().name(), config.cluster().shards());
   }
 
-  static PostgresCatalog catalog(NodeConfig config) {
-    return new PostgresCatalog(
-        config.postgres(), config.cluster().name(), config.cluster().shards());
+  DatabaseTier databases() {
+    return new DatabaseTier(catalog, archive);
   }
 
   /** Returns the archive interface used by the shards. */
@@ -68,12 +73,30 @@ final class SharedStorage implements StorageAdmin.Databases {
   /** Starts archiving the shards that this node leads. */
   void start(
       RatisNode ratis, MapEditor editor, LongSupplier clockMillis, ArchiveObserver observer) {
+    var check =
+        new HistoryCheck(
+            ratis.shards(),
+            databases(),
+            new HistoryCheck.MapAccess(() -> map.isKnown() ? map.map() : null, editor::change),
+            Waiter.SYSTEM);
+    history = check;
+    snapshots.repeat("history-check", Duration.ZERO, HistoryCheck.PERIOD, check::step);
+    var metadata =
+        new MetadataSnapshots(
+            ratis.shards(),
+            catalog,
+            check,
+            () -> map.map().archiveId(),
+            clockMillis,
+            Waiter.SYSTEM);
     ArchiveContext context =
         new ArchiveContext(
             archive,
             catalog,
             ownership(editor),
             config.archive(),
+            check::mayWrite,
+            metadata::logMillis,
             () -> map.isKnown() ? map.map().backupMillis() : Long.MAX_VALUE,
             ratis::localCopyBytes,
             clockMillis,
@@ -82,8 +105,7 @@ final class SharedStorage implements StorageAdmin.Databases {
     Archiver started = new Archiver(ratis.shards(), context, checks.tasks());
     archiver = started;
     started.start();
-    new MetadataSnapshots(ratis.shards(), catalog, () -> map.map().archiveId(), clockMillis)
-        .start(snapshots);
+    metadata.start(snapshots);
   }
 
   private Ownership ownership(MapEditor editor) {
@@ -119,6 +141,11 @@ final class SharedStorage implements StorageAdmin.Databases {
     List<String> problems = new ArrayList<>(running == null ? List.of() : running.problems());
     Optional.ofNullable(archive.replicationShortfall()).ifPresent(problems::add);
     return problems;
+  }
+
+  /** See {@link HistoryCheck#condition}. */
+  Optional<Condition> historyCondition() {
+    return Optional.ofNullable(history).flatMap(HistoryCheck::condition);
   }
 
   boolean isUnderReplicated() {
@@ -184,7 +211,8 @@ final class SharedStorage implements StorageAdmin.Databases {
     }
   }
 
-  void close() {
+  @Override
+  public void close() {
     checks.close();
     archive.close();
     catalog.close();

@@ -63,6 +63,20 @@ public interface Archive extends AutoCloseable {
    */
   CompletableFuture<Void> setCheckpoint(int shard, Incarnation incarnation, OptionalLong logIndex);
 
+  /**
+   * Records a position, except for its {@code completeIndex}, which is the checkpoint. Must
+   * complete before the position's messages are written. Requires feature level 4.
+   */
+  CompletableFuture<Void> setPosition(LogPosition position);
+
+  /**
+   * Returns the positions of all shards in all incarnations. Works before the node has joined a
+   * cluster.
+   *
+   * @param archiveId the owner that the archive must have; empty to accept any owner
+   */
+  CompletableFuture<List<LogPosition>> positions(String archiveId);
+
   /** Returns whether a write would survive if the archive lost power now. Does not block. */
   Durability durability(Receipt receipt);
 

@@ -4,6 +4,8 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
+import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.Subject;
 
 /**
@@ -46,6 +48,18 @@ public record BacklogRange(
   public static BacklogRange forgotten(long logIndex, Subject subject, long subjectNumber) {
     return new BacklogRange(
         logIndex, subject, subjectNumber, Long.MAX_VALUE, Long.MAX_VALUE - 1, 0, 0);
+  }
+
+  /** Returns the publish time of the first message in the ranges that the shard still stores. */
+  public static OptionalLong firstPublishMillis(List<BacklogRange> runs, ShardReader reader) {
+    return runs.stream()
+        .filter(run -> run.messages > 0 && reader.split().range().contains(run.subject))
+        .flatMap(
+            run ->
+                reader.stored(run.subject, run.fromId, 1).stream()
+                    .filter(message -> message.id() <= run.toId))
+        .mapToLong(message -> MessageFrame.publishedAtMillis(message.frame()))
+        .findFirst();
   }
 
   public boolean isForgotten() {

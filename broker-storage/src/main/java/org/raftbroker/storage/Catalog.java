@@ -2,6 +2,7 @@ package org.raftbroker.storage;
 
 import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.function.Predicate;
 import org.raftbroker.message.HashRange;
@@ -83,6 +84,37 @@ public interface Catalog extends AutoCloseable {
   /** One page of a shard's state for resynchronization. Values are absolute, not deltas. */
   record Page(List<ArchivedSubject> subjects, List<Changes.ReservedRange> reserved) {}
 
+  /**
+   * Migrates the tables to a feature level. Afterwards, broker versions that lack any of the
+   * applied migrations reject the catalog. Blocks; idempotent.
+   */
+  void raiseLevel(int level);
+
+  /**
+   * Fails unless a restored cluster may use this catalog. Blocks.
+   *
+   * @param archiveId the restored cluster's archive ID; empty if it had none
+   * @param takesOver whether the restored cluster replaces the original; false for a recovery drill
+   */
+  void requireRestorable(String archiveId, boolean takesOver);
+
+  /** Returns the tables for disaster recovery, which use this catalog's connections. */
+  RecoveryTables recoveryTables();
+
+  /**
+   * Returns a page of an initial shard's subjects in name order, including subjects that splits
+   * have moved to other shards.
+   *
+   * @param afterName the last name of the previous page; empty for the first page
+   */
+  List<ArchivedSubject> subjects(int shard, String afterName, int limit);
+
+  /**
+   * Returns the reserved ranges of the given subjects in ID order. Subjects without reservations
+   * are omitted.
+   */
+  Map<Subject, List<Changes.ReservedRange>> reserved(List<Subject> subjects);
+
   @Override
   void close();
 
@@ -115,6 +147,9 @@ public interface Catalog extends AutoCloseable {
    * @param bytes the total frame size of those messages; an estimate if older messages were removed
    * @param firstId the lowest readable ID
    * @param createdAtMillis when the subject was created; 0 if it was deleted
+   * @param removedId see {@link SubjectState#archiveRemovedId}; valid only if {@link
+   *     #defersRemovals}
+   * @param expiringId see {@link SubjectState#expiringId}
    */
   record ArchivedSubject(
       Subject subject,
@@ -126,7 +161,41 @@ public interface Catalog extends AutoCloseable {
       long bytes,
       long firstId,
       long createdAtMillis,
-      SubjectSettings settings) {}
+      SubjectSettings settings,
+      long removedId,
+      long expiringId) {
+    /** Creates a row without the columns of feature level 4. */
+    public ArchivedSubject(
+        Subject subject,
+        long lastId,
+        long archivedId,
+        long archivedMessageId,
+        int archivedChecksum,
+        long messages,
+        long bytes,
+        long firstId,
+        long createdAtMillis,
+        SubjectSettings settings) {
+      this(
+          subject,
+          lastId,
+          archivedId,
+          archivedMessageId,
+          archivedChecksum,
+          messages,
+          bytes,
+          firstId,
+          createdAtMillis,
+          settings,
+          0,
+          SubjectState.Tier.UNTRACKED);
+    }
+
+    /** See {@link SubjectState#defersRemovals}. */
+    public boolean defersRemovals() {
+      return expiringId != SubjectState.Tier.UNTRACKED;
+    }
+  }
 
   /**
    * A progress update from a shard's archiver. It states that all log entries after {@code

@@ -4,6 +4,8 @@ import java.util.ArrayList;
 import java.util.List;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
+import org.raftbroker.message.Subject;
+import org.raftbroker.proto.log.LogEvictedRange;
 
 /**
  * Consecutive IDs of one subject whose messages exist only in the archive. These ranges are the
@@ -34,6 +36,40 @@ public record EvictedRange(
     for (StoredMessage message : messages) {
       long endMillis = withExactTtl(message).expiresByMillis;
       new EvictedRange(message.id(), message.id(), endMillis, endMillis, false).appendTo(ranges);
+    }
+    return ranges;
+  }
+
+  public static EvictedRange of(LogEvictedRange proto) {
+    return new EvictedRange(
+        proto.getFromId(),
+        proto.getToId(),
+        proto.getExpiresFromMillis(),
+        proto.getExpiresByMillis(),
+        proto.getSkipped());
+  }
+
+  public LogEvictedRange toProto() {
+    return LogEvictedRange.newBuilder()
+        .setFromId(fromId)
+        .setToId(toId)
+        .setExpiresFromMillis(expiresFromMillis)
+        .setExpiresByMillis(expiresByMillis)
+        .setSkipped(isSkipped)
+        .build();
+  }
+
+  /** Returns ranges that require a message for each of the given IDs that is not reserved. */
+  public static List<EvictedRange> required(
+      SubjectReader reader, Subject subject, long fromId, long toId) {
+    List<EvictedRange> ranges = new ArrayList<>();
+    for (long id = fromId; id <= toId; ) {
+      Changes.ReservedRange reserved = reader.nextReservedRange(subject, id);
+      long endId = reserved == null ? toId : Math.min(toId, reserved.fromId() - 1);
+      if (id <= endId) {
+        ranges.add(new EvictedRange(id, endId, NEVER, NEVER, false));
+      }
+      id = (reserved == null ? toId : reserved.toId()) + 1;
     }
     return ranges;
   }

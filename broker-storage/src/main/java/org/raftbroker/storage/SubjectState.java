@@ -6,6 +6,7 @@ import java.util.Optional;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Cursor;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Subject;
 import org.raftbroker.retention.Retention;
 
@@ -99,13 +100,19 @@ public record SubjectState(
   public record Gap(long fromId, long toId) {}
 
   /**
-   * A backup hold, which keeps removed messages in the archive because earlier backups still refer
-   * to them.
+   * Keeps removed messages in the archive, because a restore to an earlier time needs them.
    *
    * @param sinceMillis a log time by which all messages up to {@code toId} had been removed
+   * @param isForBackups whether backups refer to the messages. Otherwise, only metadata snapshots
+   *     do
    */
-  public record Hold(long toId, long sinceMillis) {
-    public static final Hold NONE = new Hold(0, 0);
+  public record Hold(long toId, long sinceMillis, boolean isForBackups) {
+    public static final Hold NONE = new Hold(0, 0, false);
+
+    /** Returns the time after which backups do not need the messages; 0 if no backup does. */
+    public long backupMillis() {
+      return isForBackups ? sinceMillis : 0;
+    }
   }
 
   /**
@@ -118,6 +125,7 @@ public record SubjectState(
    * @param uncheckedToId the last such ID; less than {@code uncheckedFromId} if there is none
    * @param expiresByMillis the time by which all messages in the evicted ranges have expired
    * @param backlogBytes the size of the frames that are not archived yet
+   * @param expiringId no message after this ID expires; {@link #UNTRACKED} below feature level 4
    */
   public record Tier(
       long evictedId,
@@ -126,7 +134,10 @@ public record SubjectState(
       long uncheckedToId,
       long expiresByMillis,
       long backlogBytes,
-      Hold hold) {
+      Hold hold,
+      long expiringId) {
+    public static final long UNTRACKED = -1;
+
     Tier plusBacklog(long bytes) {
       return new Tier(
           evictedId,
@@ -135,7 +146,8 @@ public record SubjectState(
           uncheckedToId,
           expiresByMillis,
           backlogBytes + bytes,
-          hold);
+          hold,
+          expiringId);
     }
   }
 
@@ -198,13 +210,20 @@ public record SubjectState(
    * @param wasEmbedded see {@link ArchiveState#wasEmbedded}. If true, the subject's messages count
    *     as archived immediately, which is safe because eviction verifies each of them
    */
-  public SubjectState tiered(boolean wasEmbedded) {
+  public SubjectState tiered(boolean wasEmbedded, int level) {
+    SubjectState state = tiered(wasEmbedded);
+    return level < FeatureLevel.RECOVERY || state.defersRemovals()
+        ? state
+        : state.withExpiringId(head.id);
+  }
+
+  private SubjectState tiered(boolean wasEmbedded) {
     if (tier != null) {
       return this;
     }
     if (wasEmbedded) {
       return with(stored, new Archived(head.id, stored.messages, stored.bytes, 0))
-          .with(new Tier(kept.removedId, kept.firstId - 1, 1, 0, 0, 0, Hold.NONE));
+          .with(new Tier(kept.removedId, kept.firstId - 1, 1, 0, 0, 0, Hold.NONE, Tier.UNTRACKED));
     }
     return removedUpTo(archived.id)
         .with(
@@ -215,7 +234,42 @@ public record SubjectState(
                 archived.id,
                 0,
                 stored.bytes,
-                Hold.NONE));
+                Hold.NONE,
+                Tier.UNTRACKED));
+  }
+
+  /** Returns this imported state with a {@link Tier} in which only the given IDs are unchecked. */
+  public SubjectState restored(
+      long uncheckedFromId, long uncheckedToId, long expiresByMillis, long expiringId) {
+    return removedUpTo(archived.id)
+        .with(
+            new Tier(
+                archived.id,
+                kept.removedId,
+                uncheckedFromId,
+                uncheckedToId,
+                expiresByMillis,
+                0,
+                Hold.NONE,
+                expiringId));
+  }
+
+  /**
+   * Returns whether a removed message is still archived, and stays in the archive until a metadata
+   * snapshot records its removal. This keeps recovery points consistent from feature level 4.
+   */
+  public boolean defersRemovals() {
+    return expiringId() != Tier.UNTRACKED;
+  }
+
+  /** See {@link Tier#expiringId}. */
+  public long expiringId() {
+    return tier == null ? Tier.UNTRACKED : tier.expiringId;
+  }
+
+  /** Records the last message that may expire. Requires a non-null {@link Tier}. */
+  public SubjectState withExpiringId(long id) {
+    return with(hold(), id);
   }
 
   public long lastId() {
@@ -242,7 +296,9 @@ public record SubjectState(
 
   /** Returns the ID up to which the store must remove its messages. */
   public long removableId() {
-    return Math.max(kept.firstId - 1, tier == null ? 0 : tier.evictedId);
+    long unreadableId =
+        defersRemovals() ? Math.min(kept.firstId - 1, archived.id) : kept.firstId - 1;
+    return Math.max(unreadableId, tier == null ? 0 : tier.evictedId);
   }
 
   /** Returns the first readable ID that has left the store without an {@link EvictedRange}. */
@@ -416,7 +472,8 @@ public record SubjectState(
             before.uncheckedToId,
             Math.max(before.expiresByMillis, expiresByMillis),
             before.backlogBytes,
-            before.hold));
+            before.hold,
+            before.expiringId));
   }
 
   /**
@@ -433,7 +490,8 @@ public record SubjectState(
             before.uncheckedToId,
             before.expiresByMillis,
             before.backlogBytes,
-            before.hold));
+            before.hold,
+            before.expiringId));
   }
 
   /**
@@ -502,27 +560,17 @@ public record SubjectState(
     return tier == null ? Hold.NONE : tier.hold;
   }
 
-  /**
-   * Starts a backup hold if evicted messages are unreadable, and the previous hold has been
-   * removed.
-   */
+  /** Starts a hold if a restore may need unreadable messages, and the previous hold has ended. */
   public SubjectState withRenewedHold(long nowMillis) {
     if (tier == null || tier.hold.toId > tier.removedId) {
       return this;
     }
-    Hold hold =
-        isArchiveRemovalDue() && tier.evictedId > tier.removedId
-            ? new Hold(kept.firstId - 1, nowMillis)
-            : Hold.NONE;
+    boolean isForBackups = tier.evictedId > tier.removedId;
     return with(
-        new Tier(
-            tier.evictedId,
-            tier.removedId,
-            tier.uncheckedFromId,
-            tier.uncheckedToId,
-            tier.expiresByMillis,
-            tier.backlogBytes,
-            hold));
+        isArchiveRemovalDue() && (isForBackups || defersRemovals())
+            ? new Hold(kept.firstId - 1, nowMillis, isForBackups)
+            : Hold.NONE,
+        tier.expiringId);
   }
 
   /** Returns the state after everything up to an ID was removed; see {@link Kept#removedId}. */
@@ -546,5 +594,19 @@ public record SubjectState(
 
   private SubjectState with(Tier newTier) {
     return new SubjectState(number, createdAtMillis, head, stored, archived, kept, newTier);
+  }
+
+  private SubjectState with(Hold hold, long expiringId) {
+    Tier before = Objects.requireNonNull(tier);
+    return with(
+        new Tier(
+            before.evictedId,
+            before.removedId,
+            before.uncheckedFromId,
+            before.uncheckedToId,
+            before.expiresByMillis,
+            before.backlogBytes,
+            hold,
+            expiringId));
   }
 }

@@ -8,6 +8,7 @@ public record Condition(Type type, String message) {
     STARTING(true),
     NOT_JOINED(true),
     ARCHIVE_DISABLED(true),
+    FENCED(true),
     SECURITY(true),
     CLOCK_UNUSABLE(true),
     SHARD_UNAVAILABLE(true),

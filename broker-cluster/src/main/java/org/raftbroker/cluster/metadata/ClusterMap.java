@@ -92,6 +92,11 @@ public final class ClusterMap {
     return proto.getArchiveId();
   }
 
+  /** Returns why the cluster must never assign an ID again; empty unless it is fenced. */
+  public String fence() {
+    return proto.getFence();
+  }
+
   /** Returns the desired replication factor, which is at least 1. */
   public int replicas() {
     return proto.getReplicas();
@@ -280,6 +285,10 @@ public final class ClusterMap {
 
   public ClusterMap withBackupMillis(long millis) {
     return new ClusterMap(proto.toBuilder().setBackupMillis(millis).build());
+  }
+
+  public ClusterMap withFence(String reason) {
+    return new ClusterMap(proto.toBuilder().setFence(reason).build());
   }
 
   public ClusterMap withArchiveId(String archiveId) {

@@ -106,7 +106,11 @@ final class ArchiveRules {
   Outcome markArchived(LogMarkArchived mark) {
     for (BacklogRange run : edits.backlog.archivedUpTo(mark.getUpToIndex())) {
       if (!run.isForgotten()) {
-        edits.put(run.subject(), edits.subject(run.subject()).withArchived(run));
+        SubjectState after = edits.subject(run.subject()).withArchived(run);
+        edits.put(run.subject(), after);
+        if (after.defersRemovals() && after.isRemovalDue()) {
+          edits.removals.add(run.subject());
+        }
       }
     }
     return Outcome.NO_IDS;

@@ -100,7 +100,7 @@ final class EntryEdits {
     SubjectState state =
         SubjectState.first(number, nowMillis)
             .above(Math.max(backlog.state().idFloor(), retention.floor(subject)));
-    return isTiered ? state.tiered(false) : state;
+    return isTiered ? state.tiered(false, view.level()) : state;
   }
 
   /** Returns whether the shard has ever had a subject. */
@@ -195,7 +195,7 @@ final class EntryEdits {
     }
   }
 
-  /** Renews the backup holds of subjects with removals. Must follow all other edits. */
+  /** Renews the holds of subjects with removals. Must follow all other edits. */
   void renewHolds() {
     removals.addAll(limits.moved);
     for (Subject subject : removals) {

@@ -65,7 +65,8 @@ public record IdSkip(long minIds, boolean followsRates, long earlierTotal) {
         timeMillis,
         skippedIds,
         busy.stream().collect(Collectors.toMap(Map.Entry::getKey, Map.Entry::getValue)),
-        isDrill);
+        isDrill,
+        false);
   }
 
   /**

@@ -99,6 +99,9 @@ final class PublishRules {
             message, id, edits.nowMillis, expiresAt, state.head().messageId(), checksum);
     messages.add(new StoredMessage(subject, id, expiresAt, frame));
     SubjectState appended = state.withMessage(id, checksum, frame.length, edits.nowMillis);
+    if (expiresAt != 0 && state.defersRemovals()) {
+      appended = appended.withExpiringId(id);
+    }
     long dueMillis = edits.nowMillis + message.deliverAfterMillis();
     edits.work.published(
         subject, state, appended, expiresAt == 0 ? dueMillis : Math.min(dueMillis, expiresAt));

@@ -25,9 +25,11 @@ import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.Catalog.ArchivedSubject;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.Changes.ReservedRange;
+import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.SplitState;
+import org.raftbroker.storage.SubjectReader;
 import org.raftbroker.storage.SubjectState;
 import org.raftbroker.storage.SubjectState.Gap;
 import org.raftbroker.storage.VersionedMap;
@@ -49,6 +51,8 @@ public final class RecoveryRules {
   private final long term;
   private final long logIndex;
   private final GroupEdits groups;
+  private final Map<Subject, SubjectState> subjects = new LinkedHashMap<>();
+  private final Map<Subject, List<EvictedRange>> evicted = new LinkedHashMap<>();
   private long timeMillis;
   private int level;
   private Retention retention;
@@ -132,6 +136,43 @@ public final class RecoveryRules {
       groups.replace(saved.getName(), Group.of(saved).inShard(saved.getStartMillis(), progress));
     }
     return changes();
+  }
+
+  /**
+   * Records which messages of imported subjects the archive must contain, so that a missing message
+   * is reported as lost. IDs that may have expired stay unchecked.
+   *
+   * @param saved each subject's row in the catalog, and its row in the metadata snapshot
+   */
+  public Changes expectMessages(
+      Map<ArchivedSubject, LogMetadataPage.SubjectRow> saved, SubjectReader imported) {
+    saved.forEach((row, inSnapshot) -> expectMessages(row, inSnapshot, imported));
+    return changes();
+  }
+
+  private void expectMessages(
+      ArchivedSubject row, LogMetadataPage.SubjectRow saved, SubjectReader imported) {
+    SubjectState state = Objects.requireNonNull(view.subject(row.subject()));
+    long knownId = Math.max(state.firstId() - 1, Math.min(saved.getKnownToId(), state.lastId()));
+    long uncheckedId =
+        row.defersRemovals()
+            ? Math.max(knownId, Math.min(row.expiringId(), state.lastId()))
+            : state.lastId();
+    List<EvictedRange> ranges =
+        Stream.concat(
+                saved.getRangesList().stream()
+                    .map(EvictedRange::of)
+                    .filter(
+                        range ->
+                            range.toId() >= state.firstId()
+                                && range.expiresByMillis() > timeMillis),
+                EvictedRange.required(imported, row.subject(), uncheckedId + 1, state.lastId())
+                    .stream())
+            .toList();
+    long expiresBy = ranges.stream().mapToLong(EvictedRange::expiresByMillis).max().orElse(0);
+    evicted.put(row.subject(), ranges);
+    subjects.put(
+        row.subject(), state.restored(knownId + 1, uncheckedId, expiresBy, row.expiringId()));
   }
 
   /**
@@ -221,7 +262,7 @@ public final class RecoveryRules {
         logIndex,
         timeMillis,
         level,
-        Map.of(),
+        subjects,
         List.of(),
         List.of(),
         Map.of(),
@@ -233,7 +274,7 @@ public final class RecoveryRules {
         List.of(),
         List.of(),
         new Changes.Kept(Map.of(), List.of(), Map.of(), List.of(), Map.of(), Set.of(), retention),
-        Changes.Tier.NONE,
+        new Changes.Tier(evicted, Map.of(), List.of()),
         clusterMap,
         groups.changes(List.of()),
         split);

@@ -98,6 +98,7 @@ final class RetentionRules {
     if (isStored
         && edits.removesLocally()
         && after.firstId() > after.lastId()
+        && after.removableId() >= after.lastId()
         && after.isRemovalDue()) {
       edits.removeAll(subject, edits.subject(subject));
     }

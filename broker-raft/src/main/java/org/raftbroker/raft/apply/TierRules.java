@@ -6,7 +6,6 @@ import java.util.List;
 import java.util.Map;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogEvict;
-import org.raftbroker.proto.log.LogEvictedRange;
 import org.raftbroker.proto.log.LogSkipLost;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.Changes.RemovedRange;
@@ -52,7 +51,7 @@ final class TierRules {
         .filter(previous -> previous.toId() == nextId - 1 && previous.mayExistAt(edits.nowMillis))
         .forEach(ranges::add);
     evict.getRangesList().stream()
-        .map(TierRules::range)
+        .map(EvictedRange::of)
         .filter(range -> range.toId() >= nextId && range.mayExistAt(edits.nowMillis))
         .forEach(
             range ->
@@ -103,14 +102,5 @@ final class TierRules {
     return edits.isTiered
         ? new Changes.Tier(evicted, edits.removals(SubjectState::isArchiveRemovalDue), removed)
         : Changes.Tier.NONE;
-  }
-
-  private static EvictedRange range(LogEvictedRange range) {
-    return new EvictedRange(
-        range.getFromId(),
-        range.getToId(),
-        range.getExpiresFromMillis(),
-        range.getExpiresByMillis(),
-        false);
   }
 }

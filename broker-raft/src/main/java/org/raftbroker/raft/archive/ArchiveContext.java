@@ -1,5 +1,7 @@
 package org.raftbroker.raft.archive;
 
+import java.util.function.IntPredicate;
+import java.util.function.IntToLongFunction;
 import java.util.function.LongSupplier;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.storage.Archive;
@@ -8,6 +10,10 @@ import org.raftbroker.storage.Catalog;
 /**
  * Dependencies shared by a node's archivers.
  *
+ * @param mayWrite whether a shard's log is known to contain everything that the databases contain;
+ *     throws an {@code ArchiveException} if a database prevents the comparison
+ * @param snapshotMillis for a shard, the log time before which its metadata snapshot records all
+ *     removals
  * @param lastBackupMillis the latest point in time that can be restored from a backup; 0 if there
  *     is no backup
  * @param localBudgetBytes the current limit on message bytes kept on the node's disk
@@ -17,6 +23,8 @@ public record ArchiveContext(
     Catalog catalog,
     Ownership ownership,
     ArchiveConfig config,
+    IntPredicate mayWrite,
+    IntToLongFunction snapshotMillis,
     LongSupplier lastBackupMillis,
     LongSupplier localBudgetBytes,
     LongSupplier clockMillis,

@@ -88,6 +88,8 @@ final class CatalogPages implements Iterator<Catalog.Page> {
         bytes,
         state.firstId(),
         state.createdAtMillis(),
-        known.settings());
+        known.settings(),
+        state.archiveRemovedId(),
+        state.expiringId());
   }
 }

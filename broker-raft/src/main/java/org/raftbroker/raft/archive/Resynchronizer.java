@@ -10,11 +10,13 @@ import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.command.Command;
+import org.raftbroker.retention.Recovery;
 import org.raftbroker.storage.Archive;
 import org.raftbroker.storage.Archive.Durability;
 import org.raftbroker.storage.Archive.Receipt;
@@ -23,6 +25,7 @@ import org.raftbroker.storage.ArchiveQuery;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.KnownSubject;
+import org.raftbroker.storage.LogPosition;
 import org.raftbroker.storage.LostRange;
 import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.ShardReader;
@@ -164,6 +167,24 @@ final class Resynchronizer {
     return local != null && !local.isExpiredAt(context.nowMillis());
   }
 
+  /**
+   * Records in the archive how far the log has come, so that an older copy of the log can never
+   * overwrite the messages.
+   */
+  void beforeWrite(long upToIndex, long logMillis) {
+    if (reader.level() >= FeatureLevel.RECOVERY) {
+      ArchiveException.join(
+          archive.setPosition(
+              new LogPosition(
+                  shard.number(),
+                  reader.archive().incarnation().number(),
+                  upToIndex,
+                  logMillis,
+                  OptionalLong.empty(),
+                  reader.retention().skippedIds())));
+    }
+  }
+
   /** Records that the archiver has written the backlog up to a log index. */
   void onWritten(long upToIndex, List<StoredMessage> messages) {
     writtenIndex = Math.max(writtenIndex, upToIndex);
@@ -181,6 +202,7 @@ final class Resynchronizer {
   }
 
   private void start() {
+    beforeWrite(Math.max(writtenIndex, reader.archive().archivedIndex()), reader.lastTimeMillis());
     setCheckpoint(OptionalLong.empty());
     log.atInfo().addKeyValue("shard", shard.number()).log("resynchronizing the archive");
     begin(Phase.LOCAL_COPIES);
@@ -324,6 +346,7 @@ final class Resynchronizer {
           reads.put(query, read(query));
         });
     List<Command> records = new ArrayList<>();
+    List<ArchiveQuery> unchecked = new ArrayList<>();
     Map<ArchiveQuery, MessageRange> responses = new LinkedHashMap<>();
     reads.forEach((query, read) -> responses.put(query, ArchiveException.join(read)));
     responses.forEach(
@@ -331,9 +354,14 @@ final class Resynchronizer {
           SubjectState state = reader.subject(query.subject());
           if (state != null && state.isUnchecked(query.fromId())) {
             records.add(record(query, response));
+            unchecked.add(query);
           }
         });
     context.proposals(shard).proposeAll(records);
+    if (isArchiveIncomplete()) {
+      unchecked.forEach(
+          responses::remove); // read again, to list the losses that were just recorded
+    }
     responses.forEach(this::continueAfter);
     if (reading.isEmpty() && subjects.current() == null) {
       removals = new RemovalRepair(reader, context);
@@ -350,9 +378,10 @@ final class Resynchronizer {
 
   /**
    * Returns a command that records which of the queried IDs exist in the archive. A missing message
-   * may have expired or been lost. Its ID stays readable, in case a repair restores the message.
+   * may have expired or been lost. Its ID stays readable, in case a repair restores the message. If
+   * a restore found the archive behind, the newest missing messages count as lost.
    */
-  private static Command record(ArchiveQuery query, MessageRange response) {
+  private Command record(ArchiveQuery query, MessageRange response) {
     List<EvictedRange> ranges = new ArrayList<>();
     long id = query.fromId();
     for (StoredMessage message : response.messages()) {
@@ -362,10 +391,16 @@ final class Resynchronizer {
       EvictedRange.withExactTtl(message).appendTo(ranges);
       id = message.id() + 1;
     }
-    if (id <= response.completeTo()) {
+    if (isArchiveIncomplete()) {
+      ranges.addAll(EvictedRange.required(reader, query.subject(), id, response.completeTo()));
+    } else if (id <= response.completeTo()) {
       EvictedRange.unknown(id, response.completeTo()).appendTo(ranges);
     }
     return Command.evict(query.subject(), query.fromId(), response.completeTo(), ranges);
+  }
+
+  private boolean isArchiveIncomplete() {
+    return reader.retention().recoveries().stream().anyMatch(Recovery::isArchiveIncomplete);
   }
 
   private void continueAfter(ArchiveQuery query, MessageRange response) {

@@ -1,5 +1,6 @@
 package org.raftbroker.raft.archive;
 
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -7,15 +8,14 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.MessageFrame;
-import org.raftbroker.message.Reason;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ReplicatedShard;
@@ -33,7 +33,6 @@ import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.KnownSubject;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.SubjectState;
-import org.raftbroker.storage.TakeoverException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -61,6 +60,9 @@ final class ShardArchiver {
   /** Maximum number of subjects per removal batch. A batch costs about two log entries. */
   private static final int MAX_REMOVALS = 4_096;
 
+  /** The pause after a pass of several batches, most of whose subjects await the next snapshot. */
+  private static final Duration LONG_PASS_PAUSE = Duration.ofSeconds(5);
+
   /**
    * The time limit for starting removals in one batch, because archiving waits for the batch to
    * finish.
@@ -81,6 +83,9 @@ final class ShardArchiver {
   /** Maximum size of one store read, which is held in memory in addition to the current batch. */
   private static final long MAX_READ_BYTES = 1024 * 1024;
 
+  /** The page size when searching the backlog for its next message. */
+  private static final int SEARCH_RUNS = 256;
+
   private final ReplicatedShard shard;
   private final ShardReader reader;
   private final Archive archive;
@@ -97,7 +102,7 @@ final class ShardArchiver {
   private long nextCatalogCheckNanos;
   private long nextRemovalNanos;
   private boolean protectsBackups;
-  private boolean isTakenOver;
+  private long snapshotMillis;
 
   // The subject after which the next removal batch starts. Without this cursor, busy subjects,
   // which always have removals pending, would starve the other subjects.
@@ -149,15 +154,7 @@ final class ShardArchiver {
       // level, nodes keep their local copies of archived messages.
       return StepResult.IDLE;
     }
-    try {
-      checkCatalog(state);
-    } catch (TakeoverException e) {
-      isTakenOver = true;
-      shard.fence(new BrokerException(Reason.ARCHIVE_NOT_OPEN, String.valueOf(e.getMessage())));
-      throw e;
-    }
-    isTakenOver = false;
-    shard.fence(null);
+    checkCatalog(state);
     boolean settled = settle(state);
     StepResult moved = settled ? StepResult.MORE : write(state.archivedIndex());
     return remove() ? StepResult.MORE : moved;
@@ -166,10 +163,6 @@ final class ShardArchiver {
   /** Returns whether the catalog has recently confirmed that this cluster owns the shard. */
   boolean isOwner() {
     return context.nanoTime() - nextCatalogCheckNanos < 0;
-  }
-
-  boolean isTakenOver() {
-    return isTakenOver;
   }
 
   private StepResult open() throws InterruptedException {
@@ -245,6 +238,7 @@ final class ShardArchiver {
     List<StoredMessage> kept = messages.stream().filter(this::isKept).toList();
     if (isTiered()) {
       resynchronizer.check();
+      resynchronizer.beforeWrite(upToIndex, recoveryPointMillis(upToIndex));
     }
     Receipt receipt =
         ArchiveException.join(archive.write(kept, startIds(reader, kept), context.nowMillis()));
@@ -329,7 +323,12 @@ final class ShardArchiver {
   }
 
   private boolean isKept(StoredMessage message) {
-    return message.id() >= reader.firstId(message.subject());
+    return defersRemovals() || message.id() >= reader.firstId(message.subject());
+  }
+
+  /** See {@link SubjectState#defersRemovals}. */
+  private boolean defersRemovals() {
+    return reader.level() >= FeatureLevel.RECOVERY;
   }
 
   /**
@@ -342,6 +341,7 @@ final class ShardArchiver {
     }
     long windowStartMillis = context.nowMillis() - config.backupWindow().toMillis();
     protectsBackups = context.lastBackupMillis().getAsLong() > windowStartMillis;
+    snapshotMillis = context.snapshotMillis().applyAsLong(shard.number());
     List<KnownSubject> page =
         reader.archiveRemovalsDue(
             removalCursor, protectsBackups ? windowStartMillis : Long.MAX_VALUE, MAX_REMOVALS);
@@ -370,9 +370,10 @@ final class ShardArchiver {
       nextCursor = due.get(removals.size() - 1).state();
     }
     context.proposals(shard).proposeAll(marks);
+    // Pause between passes, so that one tombstone covers many messages of a busy subject.
+    Duration pause = removalCursor == null ? config.interval() : LONG_PASS_PAUSE;
+    nextRemovalNanos = context.nanoTime() + (hasMore ? 0 : pause.toNanos());
     removalCursor = nextCursor;
-    // Pause between removal batches, so that one tombstone covers many messages of a busy subject.
-    nextRemovalNanos = context.nanoTime() + (hasMore ? 0 : config.interval().toNanos());
     return hasMore;
   }
 
@@ -386,15 +387,19 @@ final class ShardArchiver {
   }
 
   /**
-   * Returns the last removable ID, excluding messages that may still be written or that a backup
+   * Returns the last removable ID, excluding messages that may still be written or that a restore
    * depends on.
    */
   private long lastRemovableId(KnownSubject known) {
     SubjectState state = known.state();
+    SubjectState.Hold hold = state.hold();
     long lastId = Math.min(state.firstId() - 1, state.archivedId());
-    return protectsBackups && state.hold().toId() > 0
-        ? Math.min(lastId, state.hold().toId())
-        : lastId;
+    if (hold.toId() == 0 || !(protectsBackups || state.defersRemovals())) {
+      return lastId;
+    }
+    return state.defersRemovals() && hold.sinceMillis() >= snapshotMillis
+        ? 0
+        : Math.min(lastId, hold.toId());
   }
 
   /**
@@ -469,15 +474,14 @@ final class ShardArchiver {
   private long recoveryPointMillis(long archivedIndex) {
     // Read the log time before the backlog, because the backlog keeps growing.
     long lastTimeMillis = reader.lastTimeMillis();
-    return reader.backlog(archivedIndex, config.maxStepMessages(), config.maxStepBytes()).stream()
-        .filter(run -> run.messages() > 0 && range.contains(run.subject()))
-        .flatMap(
-            run ->
-                reader.stored(run.subject(), run.fromId(), 1).stream()
-                    .filter(message -> message.id() <= run.toId()))
-        .mapToLong(message -> MessageFrame.publishedAtMillis(message.frame()) - 1)
-        .findFirst()
-        .orElse(lastTimeMillis);
+    for (long index = archivedIndex; ; ) {
+      List<BacklogRange> runs = reader.backlog(index, SEARCH_RUNS, Long.MAX_VALUE);
+      OptionalLong nextMillis = BacklogRange.firstPublishMillis(runs, reader);
+      if (nextMillis.isPresent() || runs.isEmpty()) {
+        return nextMillis.orElse(lastTimeMillis + 1) - 1;
+      }
+      index = runs.get(runs.size() - 1).logIndex();
+    }
   }
 
   /** Returns a subject's state after the given backlog ranges are archived. */

@@ -103,7 +103,7 @@ public final class ShardTier {
       requestResynchronization();
     }
     Term leading = currentTerm();
-    return leading == null || !mayRepair(leading)
+    return leading == null || !isTiered()
         ? StepResult.IDLE
         : leading.resynchronizer.step(leading.archiver.isOwner());
   }
@@ -124,7 +124,7 @@ public final class ShardTier {
 
   private StepResult evict() throws InterruptedException {
     Term leading = currentTerm();
-    return leading == null || !mayRepair(leading) ? StepResult.IDLE : leading.evictor.step();
+    return leading == null || !isTiered() ? StepResult.IDLE : leading.evictor.step();
   }
 
   /**
@@ -135,14 +135,15 @@ public final class ShardTier {
     return shard.reader().retention().isDrill();
   }
 
-  private boolean mayRepair(Term leading) {
-    return !leading.archiver.isTakenOver()
-        && shard.reader().archive().isTiered(shard.reader().level());
+  private boolean isTiered() {
+    return shard.reader().archive().isTiered(shard.reader().level());
   }
 
   private @Nullable Term currentTerm() {
     OptionalLong number = shard.leadingTerm();
-    if (number.isEmpty() || isDrill()) {
+    if (number.isEmpty()
+        || isDrill()
+        || (shard.reader().archive().open() && !context.mayWrite().test(shard.number()))) {
       term = null;
       return null;
     }

@@ -419,15 +419,7 @@ public sealed interface Command {
   static LeaderCommand evict(Subject subject, long fromId, long toId, List<EvictedRange> ranges) {
     var proto = LogSubmission.newBuilder();
     proto.getEvictBuilder().setSubject(subject.name()).setFromId(fromId).setToId(toId);
-    for (EvictedRange range : ranges) {
-      proto
-          .getEvictBuilder()
-          .addRangesBuilder()
-          .setFromId(range.fromId())
-          .setToId(range.toId())
-          .setExpiresFromMillis(range.expiresFromMillis())
-          .setExpiresByMillis(range.expiresByMillis());
-    }
+    ranges.forEach(range -> proto.getEvictBuilder().addRanges(range.toProto()));
     return new LeaderCommand(proto.build());
   }
 

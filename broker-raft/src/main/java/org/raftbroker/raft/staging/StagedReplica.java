@@ -16,6 +16,7 @@ import org.raftbroker.raft.command.Submission;
 import org.raftbroker.raft.replica.DataDirectory;
 import org.raftbroker.raft.replica.DurableFiles;
 import org.raftbroker.storage.Changes;
+import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.storage.rocksdb.RocksStores;
@@ -109,6 +110,10 @@ public final class StagedReplica implements AutoCloseable {
 
   public ShardView view() {
     return store.view();
+  }
+
+  public ShardReader reader() {
+    return store.reader();
   }
 
   private long term() {

@@ -72,8 +72,8 @@ final class ShardModel {
     final TreeSet<Long> kept = new TreeSet<>();
 
     /** Returns the ID up to which the store needs no messages. */
-    long removableId() {
-      return Math.max(firstId - 1, evictedId);
+    long removableId(boolean awaitsArchive) {
+      return Math.max(awaitsArchive ? Math.min(firstId - 1, archivedId) : firstId - 1, evictedId);
     }
 
     void keepFrom(long id) {
@@ -130,6 +130,10 @@ final class ShardModel {
     return archiving && level >= FeatureLevel.ISOLATION;
   }
 
+  private boolean defersRemovals() {
+    return archiving && level >= FeatureLevel.RECOVERY;
+  }
+
   private boolean removesLocally() {
     return !archiving || isTiered();
   }
@@ -155,7 +159,7 @@ final class ShardModel {
     unreadable.clear();
     subjects.forEach(
         (name, subject) -> {
-          long toId = subject.removableId();
+          long toId = subject.removableId(defersRemovals());
           if (subject.removedId < toId) {
             List<Long> ids = List.copyOf(subject.messages.headMap(toId, true).keySet());
             unreadable.put(name, new Unreadable(toId, ids, toId >= subject.head));
@@ -336,7 +340,7 @@ final class ShardModel {
   private void evict(LogEvict evict) {
     Subject name = Subject.accepted(evict.getSubject());
     SubjectModel subject = subjects.getOrDefault(name, new SubjectModel());
-    long nextId = subject.removableId() + 1;
+    long nextId = subject.removableId(defersRemovals()) + 1;
     // A purge may have overtaken the start of the eviction.
     if (Math.max(evict.getFromId(), subject.firstId) != nextId
         || evict.getToId() < nextId
@@ -493,7 +497,7 @@ final class ShardModel {
       assertThat(state == null ? 0 : state.kept().removedId()).isEqualTo(subject.removedId);
       assertThat(store.view().agingId(name)).isEqualTo(subject.agingId);
       assertThat(reader.removalsDue(9).stream().anyMatch(due -> due.subject().equals(name)))
-          .isEqualTo(subject.removedId < subject.removableId());
+          .isEqualTo(subject.removedId < subject.removableId(defersRemovals()));
       assertThat(reader.evictedId(name))
           .isEqualTo(isTiered() ? subject.evictedId : subject.archivedId);
       assertThat(reader.evictedRanges(name, 1, Integer.MAX_VALUE))

@@ -16,7 +16,6 @@ import java.sql.DriverManager;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
@@ -85,11 +84,14 @@ import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.Catalog;
 import org.raftbroker.storage.Catalog.ArchiveStep;
 import org.raftbroker.storage.Catalog.ArchivedShard;
+import org.raftbroker.storage.Catalog.ArchivedSubject;
 import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.Incarnation;
+import org.raftbroker.storage.LogPosition;
 import org.raftbroker.storage.LostRange;
 import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.Password;
+import org.raftbroker.storage.RecoveryTables;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.cassandra.CassandraArchive;
 import org.raftbroker.storage.cassandra.CassandraConfig;
@@ -132,6 +134,8 @@ final class ArchivingTest {
   private final int checkpointBase = 100 * Integer.parseInt(name.substring(1));
   private final Subject orders = new Subject("orders-" + name);
   private final Subject invoices = new Subject("invoices-" + name);
+  private volatile boolean mayWrite = true;
+  private volatile long snapshotMillis = Long.MAX_VALUE;
   private final List<Archiver> archivers = new ArrayList<>();
   private final AtomicReference<@Nullable CrashPoint> crashAt = new AtomicReference<>();
   private volatile long searchMillis;
@@ -205,7 +209,11 @@ final class ArchivingTest {
         .ignoreExceptions()
         .until(
             () ->
-                archive.create().thenCompose(done -> archive.claim(ARCHIVE_ID, false, FeatureLevel.supported())).get()
+                archive
+                        .create()
+                        .thenCompose(
+                            done -> archive.claim(ARCHIVE_ID, false, FeatureLevel.supported()))
+                        .get()
                     == null);
   }
 
@@ -608,34 +616,53 @@ final class ArchivingTest {
   }
 
   @Test
-  void aClusterThatWasTakenOverRejectsPublishesAndLeavesTheArchiveAlone() throws Exception {
-    keepLocalCopies();
+  void bothDatabasesRecordPositionsThatTheLogContains() throws Exception {
     try (ThreeReplicas cluster = start("first")) {
       publish(cluster.node("n1"), orders, 1, 10);
       awaitAllArchived(cluster);
+
+      ShardReader log = cluster.node("n1").shard(0).reader();
+      List<LogPosition> positions = new ArrayList<>(catalog.recoveryTables().positions());
+      archive.positions(ARCHIVE_ID).join().stream()
+          .filter(at -> at.shard() == checkpointBase)
+          .forEach(positions::add);
+
+      assertThat(positions)
+          .hasSize(2)
+          .allSatisfy(
+              at -> {
+                assertThat(at.logIndex()).isEqualTo(log.archive().archivedIndex());
+                assertThat(at.timeMillis()).isPositive();
+                assertThat(at.relationTo(log)).isEqualTo(LogPosition.Relation.CONTAINED);
+              });
+    } finally {
       stopArchivers();
-      long now = System.currentTimeMillis();
-      catalog.resynchronize(
-          0,
-          HashRange.ALL,
-          new ArchiveState(Incarnation.ofRecovery(now), true),
-          now,
-          now,
-          Collections.emptyIterator(),
-          subject -> false);
-      deleteRows("id >= 1");
+    }
+  }
 
-      startArchivers(cluster);
+  @Test
+  void aPurgedMessageIsArchivedUntilASnapshotRecordsThePurge() throws Exception {
+    mayWrite = false;
+    snapshotMillis = 0;
+    try (ThreeReplicas cluster = start("first")) {
+      publish(cluster.node("n1"), orders, 1, 3);
+      cluster.propose(0, Command.purgeSubject(orders, 3));
+      cluster.propose(0, Command.expire(100));
+      assertThat(archive.message(orders, 3).join()).isNull();
 
-      for (ThreeReplicas.Node node : cluster.running()) {
-        await()
-            .atMost(ThreeReplicas.TIMEOUT)
-            .until(() -> reasonOfPublish(node) == Reason.ARCHIVE_NOT_OPEN);
-      }
-      await()
-          .during(Duration.ofSeconds(2))
-          .atMost(ThreeReplicas.TIMEOUT)
-          .until(() -> archive.message(orders, 10).get() == null);
+      mayWrite = true;
+      awaitAllArchived(cluster);
+      assertThat(ids(archive.read(orders, 1, 3, 1 << 14).join())).hasSize(3);
+      assertThat(archivedSubject(orders))
+          .extracting(
+              Catalog.ArchivedSubject::firstId,
+              Catalog.ArchivedSubject::removedId,
+              Catalog.ArchivedSubject::expiringId)
+          .containsExactly(4L, 0L, 0L);
+
+      snapshotMillis = Long.MAX_VALUE;
+      awaitRemoved(cluster);
+      assertThat(archive.message(orders, 3).join()).isNull();
     } finally {
       stopArchivers();
     }
@@ -967,6 +994,8 @@ final class ArchivingTest {
                   new CrashingCatalog(),
                   new Claimed(),
                   config,
+                  shard -> mayWrite,
+                  shard -> snapshotMillis,
                   () -> lastBackupMillis,
                   () -> budgetBytes,
                   System::currentTimeMillis,
@@ -1142,6 +1171,23 @@ final class ArchivingTest {
     }
 
     @Override
+    public CompletableFuture<Void> setPosition(LogPosition at) {
+      return archive.setPosition(
+          new LogPosition(
+              checkpointBase + at.shard(),
+              at.incarnation(),
+              at.logIndex(),
+              at.timeMillis(),
+              at.completeIndex(),
+              at.skippedIds()));
+    }
+
+    @Override
+    public CompletableFuture<List<LogPosition>> positions(String archiveId) {
+      return archive.positions(archiveId);
+    }
+
+    @Override
     public Durability durability(Receipt receipt) {
       Durability pretended = durability.get();
       durability.compareAndSet(Durability.LOST, null);
@@ -1221,6 +1267,31 @@ final class ArchivingTest {
     @Override
     public void open(int shard, Incarnation incarnation) {
       catalog.open(shard, incarnation);
+    }
+
+    @Override
+    public void raiseLevel(int next) {
+      catalog.raiseLevel(next);
+    }
+
+    @Override
+    public void requireRestorable(String archiveId, boolean takesOver) {
+      catalog.requireRestorable(archiveId, takesOver);
+    }
+
+    @Override
+    public RecoveryTables recoveryTables() {
+      return catalog.recoveryTables();
+    }
+
+    @Override
+    public List<ArchivedSubject> subjects(int shard, String afterName, int limit) {
+      return catalog.subjects(shard, afterName, limit);
+    }
+
+    @Override
+    public Map<Subject, List<ReservedRange>> reserved(List<Subject> subjects) {
+      return catalog.reserved(subjects);
     }
 
     @Override

@@ -124,7 +124,7 @@ public record NodeConfig(
             ConsoleConfig.read(yaml.section("http").section("console")),
             TracingConfig.read(yaml.section("tracing")),
             ShutdownConfig.read(yaml.section("shutdown")));
-    if (!config.archive.enabled() && config.restore.fromDatabases()) {
+    if (!config.archive.enabled() && config.restore.requiresDatabases()) {
       yaml.section("restore")
           .problem("fromDatabases", "requires archive.enabled, as does --recover-from-archive");
     }

@@ -180,7 +180,8 @@ final class ReplicaFormat {
         proto.getUncheckedToId(),
         proto.getExpiresByMillis(),
         proto.getBacklogBytes(),
-        SubjectState.Hold.NONE);
+        SubjectState.Hold.NONE,
+        SubjectState.Tier.UNTRACKED);
   }
 
   private static KnownSubject subject(PeerSubject proto) {

@@ -20,6 +20,7 @@ import org.raftbroker.backup.BackupException;
 import org.raftbroker.backup.Repository;
 import org.raftbroker.backup.Repository.Part;
 import org.raftbroker.backup.RestorePoint;
+import org.raftbroker.proto.backup.Manifest;
 import org.raftbroker.proto.backup.StoredEntry;
 import org.raftbroker.proto.backup.StoredFile;
 import org.raftbroker.proto.cluster.RecoveryPlan;
@@ -34,11 +35,8 @@ import org.slf4j.LoggerFactory;
 record BackupRestore(Repository repository, Consumer<String> progress) {
   private static final Logger log = LoggerFactory.getLogger(BackupRestore.class);
 
-  /**
-   * Returns the recovery points available from the backups for each shard; {@code until} is null
-   * for the latest point.
-   */
-  List<ShardRecovery> offers(@Nullable Instant until, int firstShards) throws IOException {
+  /** Reports the backup for a point in time; {@code until} is null for the latest point. */
+  SourceReport report(@Nullable Instant until, int firstShards) throws IOException {
     RestorePoint point = repository.point(until);
     Instant lost = until == null ? repository.timesWithoutManifest().higher(point.until()) : null;
     if (lost != null) {
@@ -55,14 +53,17 @@ record BackupRestore(Repository repository, Consumer<String> progress) {
               .formatted(backup.firstShards()));
     }
     repository.requireComplete(backup, point.until());
-    return Collections.nCopies(
-        backup.manifest().getShardsCount(),
+    Manifest manifest = backup.manifest();
+    ShardRecovery shard =
         ShardRecovery.newBuilder()
             .setSource(Source.BACKUP)
-            .setBackupClusterId(backup.manifest().getClusterId())
+            .setBackupClusterId(manifest.getClusterId())
             .setSnapshotMillis(point.backup().toEpochMilli())
             .setPointMillis(point.until().toEpochMilli())
-            .build());
+            .build();
+    return new SourceReport(
+        manifest.getOriginId().isEmpty() ? manifest.getClusterId() : manifest.getOriginId(),
+        Collections.nCopies(manifest.getShardsCount(), SourceReport.Copy.of(shard)));
   }
 
   /**

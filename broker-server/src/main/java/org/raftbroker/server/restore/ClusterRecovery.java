@@ -3,12 +3,14 @@ package org.raftbroker.server.restore;
 import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.time.Instant;
+import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -33,8 +35,10 @@ import org.raftbroker.raft.staging.StagedShards;
 import org.raftbroker.raft.staging.Survivor;
 import org.raftbroker.retention.Recovery;
 import org.raftbroker.storage.ArchiveException;
+import org.raftbroker.storage.Catalog;
+import org.raftbroker.storage.LogPosition;
+import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.VersionedMap;
-import org.raftbroker.storage.postgres.PostgresCatalog;
 import org.raftbroker.storage.rocksdb.RocksStores;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -51,24 +55,29 @@ public final class ClusterRecovery {
   final ClusterMap firstMap;
   private final String selfId;
   private final Survivor disk;
-  private final @Nullable PostgresCatalog catalog;
+  private final @Nullable DatabaseTier tier;
+  private final @Nullable Catalog catalog;
+  private final InstantSource clock;
   private volatile @Nullable String progress;
 
   /**
    * @param firstMap the map that an empty cluster would start with
-   * @param catalog the catalog, or null with embedded storage
+   * @param tier the databases, or null with embedded storage
    */
   public ClusterRecovery(
       RestoreConfig config,
       ClusterMap firstMap,
       String selfId,
       Survivor disk,
-      @Nullable PostgresCatalog catalog) {
+      @Nullable DatabaseTier tier,
+      InstantSource clock) {
     this.config = config;
     this.firstMap = firstMap;
     this.selfId = selfId;
     this.disk = disk;
-    this.catalog = catalog;
+    this.tier = tier;
+    this.catalog = tier == null ? null : tier.catalog();
+    this.clock = clock;
   }
 
   /**
@@ -81,15 +90,11 @@ public final class ClusterRecovery {
 
   /** Plans a recovery onto empty nodes. Fails if no source contains cluster data. */
   public RecoveryPlan planForEmptyNodes() throws IOException {
-    RecoveryPlanner planner = planner();
-    if (planner.stored().isEmpty()) {
+    if (!config.hasSource()) {
       throw new BackupException(
-          config.fromDatabases()
-              ? "the PostgreSQL catalog contains no cluster data to recover; check postgres.url and"
-                  + " postgres.schema"
-              : "no source is configured; set restore.from or restore.fromDatabases");
+          "no source is configured; set restore.from or restore.fromDatabases");
     }
-    return aboveEarlierRecoveries(planner.forEmptyNodes(firstMap));
+    return aboveEarlierRecoveries(planner().forEmptyNodes(firstMap));
   }
 
   /** Plans a recovery from quorum loss. The first disk report must be this node's. */
@@ -98,17 +103,57 @@ public final class ClusterRecovery {
   }
 
   private RecoveryPlanner planner() throws IOException {
-    List<List<ShardRecovery>> stored = new ArrayList<>();
+    List<SourceReport> stored = new ArrayList<>();
     if (!config.from().isEmpty()) {
       try (Repository repository = Repository.at(config.from())) {
-        stored.add(backups(repository).offers(config.until(), disk.firstShards()));
+        stored.add(backups(repository).report(config.until(), disk.firstShards()));
       }
     }
-    if (config.fromDatabases()) {
-      stored.add(databases().offers());
+    List<LogPosition> inArchive = positions(ClusterRecovery::inArchive);
+    boolean hasCheckpoints = false;
+    if (catalog != null && config.usesDatabases()) {
+      databases().report().ifPresent(stored::add);
+      hasCheckpoints = !catalog.archiveId().isEmpty();
     }
-    stored.removeIf(List::isEmpty);
-    return new RecoveryPlanner(config, System.currentTimeMillis(), stored);
+    return new RecoveryPlanner(
+        config, disk.firstShards(), clock.millis(), stored, inArchive, hasCheckpoints);
+  }
+
+  /** Reads positions from the databases, which may be down only if they are not a source. */
+  private List<LogPosition> positions(Function<DatabaseTier, List<LogPosition>> read)
+      throws BackupException {
+    try {
+      return tier == null ? List.of() : read.apply(tier);
+    } catch (ArchiveException e) {
+      if (config.usesDatabases()) {
+        throw new BackupException(
+            e.getMessage()
+                + "; the databases may have the newest data; to recover without them, set"
+                + " restore.fromDatabases to false");
+      }
+      log.atWarn().addKeyValue("why", e.getMessage()).log("recovering without the databases");
+      return List.of();
+    }
+  }
+
+  private static List<LogPosition> inArchive(DatabaseTier tier) {
+    return ArchiveException.join(tier.archive().positions(tier.catalog().archiveId()));
+  }
+
+  /**
+   * Rejects a copy that would overwrite archived messages. Its contents are unknown until it is
+   * staged.
+   */
+  private void requireSameHistory(int shard, ShardRecovery source, ShardReader copy)
+      throws BackupException {
+    for (LogPosition position : positions(ClusterRecovery::inArchive)) {
+      if (position.shard() == shard && position.relationTo(copy) == LogPosition.Relation.DIVERGED) {
+        throw new BackupException(
+            ("%s continues a log of shard %s that was rolled back, and conflicts with Cassandra;"
+                    + " restore empty nodes with restore.fromDatabases alone")
+                .formatted(RecoveryPlans.source(source), shard));
+      }
+    }
   }
 
   /**
@@ -120,7 +165,8 @@ public final class ClusterRecovery {
     RecoveryPlan.Builder raised = plan.toBuilder();
     for (ShardRecovery.Builder shard : raised.getShardsBuilderList()) {
       if (shard.getSource() == Source.BACKUP || shard.getSource() == Source.DATABASES) {
-        shard.setEarlierSkippedIds(skippedIdsSince(shard.getSnapshotMillis()));
+        shard.setEarlierSkippedIds(
+            Math.max(shard.getEarlierSkippedIds(), skippedIdsSince(shard.getSnapshotMillis())));
       }
     }
     return raised.build();
@@ -240,13 +286,19 @@ public final class ClusterRecovery {
       throw new BackupException(BackupException.NEEDS_DATABASES);
     }
     ShardRecovery source = RecoveryPlans.sourceOf(plan, layout, shard);
+    if (source.getSource() != Source.DATABASES
+        && replica.view().archive().open()
+        && !plan.getDrill()) {
+      requireSameHistory(shard, source, replica.reader());
+    }
     long pointMillis =
         source.getSource() == Source.DATABASES && source.getPointMillis() > 0
             ? source.getPointMillis()
             : replica.view().lastTimeMillis();
     Recovery recovery =
         new IdSkip(source.getMinSkippedIds(), !plan.getFixedSkip(), source.getEarlierSkippedIds())
-            .decide(replica.view(), pointMillis, plan.getTimeMillis(), plan.getDrill());
+            .decide(replica.view(), pointMillis, plan.getTimeMillis(), plan.getDrill())
+            .withArchiveIncomplete(source.getArchiveIncomplete());
     HashRange range =
         layout.range(shard).modulus() == layout.first() ? HashRange.ALL : layout.range(shard);
     ByteString map =

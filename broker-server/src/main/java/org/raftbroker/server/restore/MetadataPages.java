@@ -19,6 +19,7 @@ import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.proto.log.LogMetadataPage;
 import org.raftbroker.proto.log.LogMetadataPage.Row;
+import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.KnownSubject;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.SubjectState;
@@ -27,13 +28,16 @@ import org.raftbroker.storage.SubjectState;
  * Reads a shard's metadata while the shard is being modified. Page boundaries depend on the rows'
  * keys, so most pages stay the same from one snapshot to the next (content-defined chunking).
  *
- * <p>Cursors are read first, then dead letters, and then resent messages. A message that changes
- * state during the read is therefore seen twice rather than missed.
+ * <p>Subjects are read first, then cursors, dead letters, and then resent messages. A message that
+ * changes state during the read is therefore seen twice rather than missed.
  */
 final class MetadataPages {
   private static final int READ_ROWS = 1_000;
   private static final int AVERAGE_PAGE_ROWS = 1_024;
   private static final int MAX_PAGE_BYTES = 1 << 20;
+
+  /** The limit per subject, which has one range per message if their lifetimes vary. */
+  private static final int MAX_EVICTED_RANGES = 256;
 
   private final ShardReader reader;
   private final Consumer<LogMetadataPage> pages;
@@ -55,10 +59,12 @@ final class MetadataPages {
   private void readAll() {
     pages.accept(
         LogMetadataPage.newBuilder()
+            .setLogMillis(reader.lastTimeMillis())
             .setRetention(reader.retention().toProto())
             .setClusterMap(ByteString.copyFrom(reader.clusterMap().content()))
             .addAllGroups(groups.values().stream().map(Group::toProto).toList())
             .build());
+    forEachSubject("", this::addSubject);
     forEachSubject(this::addCursor);
     groups.values().forEach(this::addDeadLetters);
     forEachSubject(this::addResent);
@@ -69,17 +75,51 @@ final class MetadataPages {
     for (String prefix :
         SubjectPattern.separate(
             groups.values().stream().flatMap(group -> group.prefixes().stream()))) {
-      List<KnownSubject> subjects = reader.subjects(prefix, "", READ_ROWS);
-      while (!subjects.isEmpty()) {
-        for (KnownSubject known : subjects) {
-          reader.groupsOf(known.subject()).stream()
-              .flatMap(current -> Stream.ofNullable(groups.get(current.name())))
-              .forEach(group -> action.accept(group, known.subject()));
-        }
-        subjects =
-            reader.subjects(prefix, subjects.get(subjects.size() - 1).subject().name(), READ_ROWS);
+      forEachSubject(
+          prefix,
+          known ->
+              reader.groupsOf(known.subject()).stream()
+                  .flatMap(current -> Stream.ofNullable(groups.get(current.name())))
+                  .forEach(group -> action.accept(group, known.subject())));
+    }
+  }
+
+  private void forEachSubject(String prefix, Consumer<KnownSubject> action) {
+    List<KnownSubject> subjects = reader.subjects(prefix, "", READ_ROWS);
+    while (!subjects.isEmpty()) {
+      subjects.forEach(action);
+      subjects =
+          reader.subjects(prefix, subjects.get(subjects.size() - 1).subject().name(), READ_ROWS);
+    }
+  }
+
+  private void addSubject(KnownSubject known) {
+    SubjectState state = known.state();
+    long knownId = state.stored().messages() == 0 ? state.lastId() : state.evictedId();
+    if (state.isUnchecked(state.uncheckedFromId())) {
+      knownId = state.uncheckedFromId() - 1;
+    }
+    if (state.firstId() == 1 && knownId == 0) {
+      return;
+    }
+    var row =
+        LogMetadataPage.SubjectRow.newBuilder()
+            .setName(known.subject().name())
+            .setFirstId(state.firstId());
+    List<EvictedRange> ranges =
+        state.evictedId() < state.firstId()
+            ? List.of()
+            : reader.evictedRanges(known.subject(), state.firstId(), MAX_EVICTED_RANGES);
+    if (ranges.size() == MAX_EVICTED_RANGES) {
+      knownId = Math.min(knownId, ranges.get(MAX_EVICTED_RANGES - 1).toId());
+    }
+    for (EvictedRange range : ranges) {
+      if (range.fromId() <= knownId) {
+        row.addRanges(range.between(range.fromId(), Math.min(knownId, range.toId())).toProto());
       }
     }
+    page.addSubjects(row.setKnownToId(knownId));
+    endRow(row.build().getSerializedSize(), row.getName().hashCode());
   }
 
   private void addCursor(Group group, Subject subject) {
@@ -182,14 +222,17 @@ final class MetadataPages {
 
   private void add(Row row) {
     page.addRows(row);
-    pageBytes += row.getSerializedSize();
-    if (pageBytes >= MAX_PAGE_BYTES
-        || Objects.hash(
-                    row.getGroup(),
-                    row.getSubject(),
-                    row.getDeadLetter().getId() + row.getTimer().getId())
-                % AVERAGE_PAGE_ROWS
-            == 0) {
+    endRow(
+        row.getSerializedSize(),
+        Objects.hash(
+            row.getGroup(),
+            row.getSubject(),
+            row.getDeadLetter().getId() + row.getTimer().getId()));
+  }
+
+  private void endRow(int bytes, int keyHash) {
+    pageBytes += bytes;
+    if (pageBytes >= MAX_PAGE_BYTES || keyHash % AVERAGE_PAGE_ROWS == 0) {
       flush();
     }
   }

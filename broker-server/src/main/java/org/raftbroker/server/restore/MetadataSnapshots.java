@@ -3,17 +3,23 @@ package org.raftbroker.server.restore;
 import com.google.common.hash.Hashing;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.OptionalLong;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.ReplicatedShards;
+import org.raftbroker.raft.archive.Waiter;
 import org.raftbroker.storage.ArchiveState;
-import org.raftbroker.storage.ShardReader;
-import org.raftbroker.storage.postgres.PostgresCatalog;
-import org.raftbroker.storage.postgres.RecoveryTables;
+import org.raftbroker.storage.Catalog;
+import org.raftbroker.storage.RecoveryTables;
+import org.raftbroker.storage.RecoveryTables.Snapshot;
 import org.raftbroker.time.BackgroundTask;
 import org.raftbroker.time.Scheduler;
 
@@ -21,11 +27,16 @@ import org.raftbroker.time.Scheduler;
  * Saves the metadata that a recovery needs in addition to the catalog's subjects: groups, cursors,
  * dead letters, retention policies and the cluster map with its access policy. Each node does this
  * for the shards that it leads, and sends heartbeats for those shards.
+ *
+ * <p>A snapshot becomes current only when the databases have every earlier message of every shard.
+ * A restored settlement or removal therefore never lacks a message that was published before it,
+ * which makes the restore a consistent cut (Chandy and Lamport, 1985).
  */
 public final class MetadataSnapshots {
   static final Duration HEARTBEAT_TIMEOUT = Duration.ofSeconds(20);
 
   private static final Duration PERIOD = Duration.ofSeconds(5);
+  private static final Duration STEP_PERIOD = Duration.ofMillis(2_500);
   private static final Duration SNAPSHOT_TIMEOUT = Duration.ofMinutes(10);
 
   /**
@@ -36,25 +47,45 @@ public final class MetadataSnapshots {
 
   private static final Duration MAX_PAUSE = Duration.ofMinutes(2);
 
+  /** The tolerated difference between the leaders' clocks. */
+  private static final long SKEW_MILLIS = 1_000;
+
   private final ReplicatedShards shards;
-  private final PostgresCatalog catalog;
+  private final Catalog catalog;
   private final RecoveryTables tables;
+  private final HistoryCheck history;
   private final Supplier<String> archiveId;
   private final LongSupplier clockMillis;
+  private final Waiter waiter;
+  private final Map<Integer, Long> currentLogMillis = new ConcurrentHashMap<>();
 
   // Confined to the snapshot task.
-  private long dueNanos = System.nanoTime();
+  private final Map<ReplicatedShard, Pending> pending = new HashMap<>();
+  private long dueNanos;
+
+  /**
+   * A snapshot whose pages are stored, but which a restore must not use yet.
+   *
+   * @param logMillis the log time before which it contains all changes
+   * @param logIndex the last entry whose changes it may contain
+   */
+  private record Pending(Snapshot snapshot, OptionalLong term, long logMillis, long logIndex) {}
 
   public MetadataSnapshots(
       ReplicatedShards shards,
-      PostgresCatalog catalog,
+      Catalog catalog,
+      HistoryCheck history,
       Supplier<String> archiveId,
-      LongSupplier clockMillis) {
+      LongSupplier clockMillis,
+      Waiter waiter) {
     this.shards = shards;
     this.catalog = catalog;
     this.tables = catalog.recoveryTables();
+    this.history = history;
     this.archiveId = archiveId;
     this.clockMillis = clockMillis;
+    this.waiter = waiter;
+    this.dueNanos = waiter.nanoTime();
   }
 
   /**
@@ -65,23 +96,30 @@ public final class MetadataSnapshots {
     scheduler.repeat("catalog-heartbeat", PERIOD, PERIOD, this::sendHeartbeats);
     BackgroundTask task =
         scheduler.tasks().register("metadata-snapshot").withTimeout(SNAPSHOT_TIMEOUT);
-    scheduler.every(PERIOD, PERIOD, () -> task.run(this::saveIfDue));
+    scheduler.every(STEP_PERIOD, STEP_PERIOD, () -> task.run(this::step));
+  }
+
+  /**
+   * Returns a log time before which a shard's current snapshot contains all changes; 0 if unknown.
+   * Thread-safe.
+   */
+  public long logMillis(int shard) {
+    return currentLogMillis.getOrDefault(shard, 0L);
   }
 
   /**
    * Sends heartbeats for the shards that this node leads, and returns the shards that still own
-   * their catalog rows. If a shard has lost ownership, its archiver reports the problem.
+   * their catalog rows. A fenced cluster sends none, so that it does not block a restore.
    */
   private List<ReplicatedShard> sendHeartbeats() {
     List<ReplicatedShard> led =
         shards.all().stream()
-            .filter(
-                shard ->
-                    shard.leads()
-                        && shard.reader().archive().open()
-                        && !shard.reader().retention().isDrill())
+            .filter(shard -> shard.leads() && HistoryCheck.ownsArchive(shard))
             .toList();
-    if (led.isEmpty() || archiveId.get().isEmpty() || !catalog.isClaimedBy(archiveId.get())) {
+    if (led.isEmpty()
+        || history.isFenced()
+        || archiveId.get().isEmpty()
+        || !catalog.isClaimedBy(archiveId.get())) {
       return List.of();
     }
     return led.stream()
@@ -89,29 +127,75 @@ public final class MetadataSnapshots {
         .toList();
   }
 
-  private void saveIfDue() {
-    if (System.nanoTime() - dueNanos >= 0) {
-      List<ReplicatedShard> led = sendHeartbeats();
-      long startNanos = System.nanoTime();
-      led.forEach(this::save);
+  /**
+   * Advances the recovery points of idle shards, completes pending snapshots, and takes new ones.
+   * Blocks.
+   */
+  public void step() throws InterruptedException {
+    long confirmedMillis = clockMillis.getAsLong() - SKEW_MILLIS;
+    List<ReplicatedShard> led =
+        ReadBarriers.await(
+            sendHeartbeats().stream().filter(shard -> history.mayWrite(shard.number())).toList(),
+            waiter);
+    pending.keySet().retainAll(led);
+    for (ReplicatedShard shard : led) {
+      ArchiveState archive = shard.reader().archive();
+      if (archive.backlogMessages() == 0) {
+        tables.advanceRecoveryPoint(shard.number(), archive, confirmedMillis);
+      }
+    }
+    long archivedMillis = pending.isEmpty() ? 0 : archivedMillis();
+    led.forEach(shard -> complete(shard, archivedMillis));
+
+    long startNanos = waiter.nanoTime();
+    if (startNanos - dueNanos >= 0) {
+      led.forEach(shard -> pending.computeIfAbsent(shard, same -> take(shard, confirmedMillis)));
       dueNanos =
-          System.nanoTime()
-              + Math.min(MAX_PAUSE.toNanos(), PAUSE_FACTOR * (System.nanoTime() - startNanos));
+          waiter.nanoTime()
+              + Math.min(MAX_PAUSE.toNanos(), PAUSE_FACTOR * (waiter.nanoTime() - startNanos));
     }
   }
 
-  private void save(ReplicatedShard shard) {
-    ShardReader reader = shard.reader();
-    HashRange stored = reader.split().range();
-    HashRange range =
-        new HashRange(shard.number(), Math.max(shards.layout().first(), stored.modulus()));
-    long takenAtMillis = clockMillis.getAsLong();
-    long logMillis = reader.lastTimeMillis();
-    ArchiveState archive = reader.archive();
+  /** Returns the time up to which the databases have the messages of all shards. */
+  private long archivedMillis() {
+    long[] points = new long[shards.layout().count()];
+    tables.positions().stream()
+        .filter(position -> position.shard() < points.length)
+        .forEach(position -> points[position.shard()] = position.timeMillis());
+    return Arrays.stream(points).min().orElseThrow();
+  }
+
+  private void complete(ReplicatedShard shard, long archivedMillis) {
+    Pending next = pending.remove(shard);
+    if (next == null
+        || !next.term.equals(shard.leadingTerm())
+        || !next.snapshot.range().equals(range(shard))) {
+      return; // another leader may have saved a newer snapshot, or a split may have hidden rows
+    }
+    if (archivedMillis < next.snapshot.takenAtMillis() + SKEW_MILLIS
+        || shard.reader().backlog(-1, 1, 1).stream()
+            .anyMatch(run -> run.logIndex() <= next.logIndex)) {
+      pending.put(shard, next);
+      return;
+    }
+    tables.save(next.snapshot, shard.reader().archive().incarnation());
+    currentLogMillis.put(shard.number(), next.logMillis);
+  }
+
+  private HashRange range(ReplicatedShard shard) {
+    return new HashRange(
+        shard.number(),
+        Math.max(shards.layout().first(), shard.reader().split().range().modulus()));
+  }
+
+  private Pending take(ReplicatedShard shard, long confirmedMillis) {
+    OptionalLong term = shard.leadingTerm();
+    HashRange range = range(shard);
+    long logMillis = shard.reader().lastTimeMillis();
     Set<String> existing = tables.pageHashes(range);
     List<String> hashes = new ArrayList<>();
     MetadataPages.read(
-        reader,
+        shard.reader(),
         page -> {
           byte[] content = page.toByteArray();
           String hash = Hashing.sha256().hashBytes(content).toString();
@@ -120,12 +204,12 @@ public final class MetadataSnapshots {
           }
           hashes.add(hash);
         });
-    if (shard.leads()
-        && reader.split().range().equals(stored)) { // a concurrent split would hide rows
-      tables.save(new RecoveryTables.Snapshot(range, takenAtMillis, hashes), archive.incarnation());
-      if (archive.backlogMessages() == 0) {
-        tables.advanceRecoveryPoint(shard.number(), archive, logMillis);
-      }
-    }
+    return new Pending(
+        new Snapshot(range, clockMillis.getAsLong(), hashes),
+        term,
+        logMillis < confirmedMillis
+            ? logMillis + 1
+            : logMillis, // a recent millisecond may get more entries
+        shard.status().appliedIndex());
   }
 }

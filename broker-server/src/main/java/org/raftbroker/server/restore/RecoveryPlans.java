@@ -103,7 +103,41 @@ public final class RecoveryPlans {
                 plan.getDrill()
                     ? "recovery drill: the copy only reads the databases, and cannot be backed up\n"
                     : "",
-                ""));
+                inconsistency(plan)));
+  }
+
+  /**
+   * Warns if settlements are newer than messages. A replica cannot be rolled back to another
+   * shard's recovery point, and release 1.2 saved its snapshots too early.
+   */
+  private static String inconsistency(RecoveryPlan plan) {
+    List<ShardRecovery> shards = plan.getShardsList();
+    long settledMillis =
+        shards.stream()
+            .mapToLong(
+                shard ->
+                    switch (shard.getSource()) {
+                      case QUORUM -> Long.MAX_VALUE;
+                      case DATABASES -> shard.getSnapshotMillis();
+                      default -> shard.getPointMillis();
+                    })
+            .max()
+            .orElseThrow();
+    // On empty nodes, the planner combines a backup with the databases only if they are consistent.
+    long pointMillis =
+        shards.stream()
+            .filter(
+                shard ->
+                    shard.getSource() == Source.DATABASES
+                        || (shard.getSource() != Source.QUORUM && !plan.getClusterId().isEmpty()))
+            .mapToLong(ShardRecovery::getPointMillis)
+            .min()
+            .orElse(Long.MAX_VALUE);
+    return settledMillis <= pointMillis
+        ? ""
+        : ("warning: jobs that were settled after %s stay settled, although messages that their"
+                + " workers published may be lost; repeat them with \"brokerctl groups seek\"\n")
+            .formatted(Instant.ofEpochMilli(pointMillis));
   }
 
   private static String describe(RecoveryPlan plan, int number) {
@@ -140,7 +174,11 @@ public final class RecoveryPlans {
     if (shard.getSource() != Source.DATABASES) {
       return "later messages, " + metadata;
     }
-    return "later messages; idempotency keys; "
+    return "later messages; "
+        + (shard.getArchiveIncomplete()
+            ? "earlier messages that Cassandra lacks, because it is behind PostgreSQL (MESSAGE_LOST); "
+            : "")
+        + "idempotency keys; "
         + (shard.getSnapshotMillis() == 0
             ? "all " + metadata
             : metadata + " after " + Instant.ofEpochMilli(shard.getSnapshotMillis()));

@@ -3,6 +3,7 @@ package org.raftbroker.server.restore;
 import java.time.DateTimeException;
 import java.time.Instant;
 import java.time.OffsetDateTime;
+import java.util.Optional;
 import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.config.ConfigSection;
@@ -13,7 +14,8 @@ import org.raftbroker.config.ConfigSection;
  *
  * @param from a directory or {@code s3://BUCKET/PREFIX}; empty (the default) for an empty cluster
  * @param until the point in time to restore; null (the default) for the latest point in the backups
- * @param fromDatabases whether Cassandra and PostgreSQL are a source; default false
+ * @param fromDatabases whether Cassandra and PostgreSQL are a source. If empty (the default), a
+ *     recovery uses them unless it is a drill or has {@code until}
  * @param skipIds the number of IDs that every subject skips; by default, it depends on the source
  *     and on the subject's publish rate
  * @param drill whether this is a recovery drill, during which the original cluster keeps running.
@@ -22,7 +24,7 @@ import org.raftbroker.config.ConfigSection;
 public record RestoreConfig(
     String from,
     @Nullable Instant until,
-    boolean fromDatabases,
+    Optional<Boolean> fromDatabases,
     OptionalLong skipIds,
     boolean drill) {
   private static final String AUTOMATIC = "auto";
@@ -30,20 +32,24 @@ public record RestoreConfig(
   public static RestoreConfig read(ConfigSection yaml) {
     String from = yaml.text("from", "");
     String until = yaml.text("until", "");
-    if (from.isEmpty() && !until.isEmpty()) {
+    var config =
+        new RestoreConfig(
+            from, time(yaml, until), fromDatabases(yaml), skipIds(yaml), yaml.flag("drill", false));
+    if (!config.hasSource() && !until.isEmpty()) {
       yaml.problem("from", "missing; restore.until requires the backup location");
     }
-    boolean fromDatabases = yaml.flag("fromDatabases", false);
-    if (fromDatabases && !until.isEmpty()) {
-      yaml.problem(
-          "until",
-          "cannot be used with restore.fromDatabases, because the databases retain only their latest state");
-    }
-    boolean drill = yaml.flag("drill", false);
-    if (drill && from.isEmpty() && !fromDatabases) {
+    if (!config.hasSource() && config.drill) {
       yaml.problem("drill", "requires restore.from or restore.fromDatabases");
     }
-    return new RestoreConfig(from, time(yaml, until), fromDatabases, skipIds(yaml), drill);
+    return config;
+  }
+
+  private static Optional<Boolean> fromDatabases(ConfigSection yaml) {
+    String text = yaml.text("fromDatabases", AUTOMATIC);
+    if (!text.matches("auto|true|false")) {
+      yaml.problem("fromDatabases", "must be auto, true or false");
+    }
+    return text.equals(AUTOMATIC) ? Optional.empty() : Optional.of(text.equals("true"));
   }
 
   private static @Nullable Instant time(ConfigSection yaml, String until) {
@@ -67,7 +73,21 @@ public record RestoreConfig(
   }
 
   public boolean hasSource() {
-    return !from.isEmpty() || fromDatabases;
+    return !from.isEmpty() || requiresDatabases();
+  }
+
+  public boolean requiresDatabases() {
+    return fromDatabases.orElse(false);
+  }
+
+  /** Returns whether the databases, if the cluster has any, are a source. */
+  boolean usesDatabases() {
+    return fromDatabases.orElse(until == null && !drill);
+  }
+
+  /** Returns whether the operator has accepted that newer data is left out. */
+  boolean acceptsLoss() {
+    return until != null || drill || !usesDatabases();
   }
 
   /**
@@ -79,7 +99,7 @@ public record RestoreConfig(
         .formatted(
             from.isEmpty() ? "not set" : "set",
             until == null ? "latest" : until,
-            fromDatabases,
+            usesDatabases(),
             skipIds.isEmpty() ? AUTOMATIC : skipIds.getAsLong(),
             drill);
   }

@@ -4,20 +4,27 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.IOException;
+import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.raftbroker.cluster.metadata.ClusterMap;
+import org.raftbroker.cluster.metadata.ClusterMember;
 import org.raftbroker.proto.cluster.DiskReport;
 import org.raftbroker.proto.cluster.DiskReport.Replica;
 import org.raftbroker.proto.cluster.RecoveryPlan;
 import org.raftbroker.proto.cluster.ShardRecovery;
 import org.raftbroker.proto.cluster.ShardRecovery.Source;
+import org.raftbroker.storage.LogPosition;
 
 final class RecoveryPlannerTest {
   private static final long HOUR = 3_600_000;
   private static final RestoreConfig CONFIG =
-      new RestoreConfig("", null, false, OptionalLong.empty(), false);
+      new RestoreConfig("", null, Optional.empty(), OptionalLong.empty(), false);
 
   @Test
   void onlyTheShardWithoutAQuorumIsRolledBack() throws IOException {
@@ -130,18 +137,99 @@ final class RecoveryPlannerTest {
   void survivorRecoveryRejectsLeftoverDrillOrMigrationSettings() {
     for (RestoreConfig config :
         List.of(
-            new RestoreConfig("dir", null, false, OptionalLong.empty(), true),
-            new RestoreConfig("", null, false, OptionalLong.of(0), false))) {
+            new RestoreConfig("dir", null, Optional.empty(), OptionalLong.empty(), true),
+            new RestoreConfig("", null, Optional.empty(), OptionalLong.of(0), false))) {
       assertThatThrownBy(
               () ->
-                  new RecoveryPlanner(config, HOUR, List.of())
+                  new RecoveryPlanner(config, 1, HOUR, List.of(), List.of(), false)
                       .forSurvivors(List.of(disk("a", 1, replica(0, "abc"))), "new"))
           .hasMessageEndingWith("remove the setting");
     }
   }
 
+  @ParameterizedTest
+  @CsvSource({
+    "5, 4, 4, BACKUP, false",
+    "5, 6, 6, DATABASES, false",
+    "5, 8, 4, BACKUP, false",
+    "5, 8, 6, DATABASES, true"
+  })
+  void theDatabasesAreOnlyAsNewAsTheOlderOfThem(
+      int backup, int catalog, int archive, Source expected, boolean reportsLoss)
+      throws IOException {
+    RecoveryPlan plan = restore(CONFIG, backup, catalog, List.of(position(archive)));
+
+    assertThat(plan.getShards(0).getSource()).isEqualTo(expected);
+    assertThat(RecoveryPlans.describe(plan).contains("MESSAGE_LOST")).isEqualTo(reportsLoss);
+  }
+
+  @Test
+  void discardsNewerMessagesInCassandraOnlyOnRequest() throws IOException {
+    var accepting =
+        new RestoreConfig(
+            "", Instant.ofEpochMilli(10 * HOUR), Optional.of(true), OptionalLong.empty(), false);
+
+    assertThatThrownBy(() -> restore(CONFIG, 5, 6, List.of(position(8))))
+        .hasMessageContainingAll("T08:00", "T06:00", "restore.until to 1970-01-01T10:00:00Z");
+    assertThat(restore(accepting, 5, 6, List.of(position(8))).getShards(0).getPointMillis())
+        .isEqualTo(6 * HOUR);
+  }
+
+  @Test
+  void theOperatorChoosesBetweenAnOlderBackupAndAnUnfinishedBackfill() {
+    assertThatThrownBy(() -> restore(CONFIG, 5, 6, List.of()))
+        .hasMessageContainingAll("lack some of its messages", "restore.fromDatabases to false");
+  }
+
+  @Test
+  void anExplicitSkipRecoversAllShardsOfRestoredVolumes() throws IOException {
+    var config = new RestoreConfig("", null, Optional.empty(), OptionalLong.of(7), false);
+
+    RecoveryPlan plan =
+        new RecoveryPlanner(config, 1, 10 * HOUR, List.of(), List.of(), false)
+            .forSurvivors(
+                List.of(disk("a", 1, replica(0, "abc")), disk("b", 1, replica(0, "abc"))), "new");
+
+    assertThat(plan.getShards(0))
+        .extracting(ShardRecovery::getSource, ShardRecovery::getMinSkippedIds)
+        .containsExactly(Source.REPLICA, 7L);
+  }
+
+  /** Returns the position in a log that has one entry per hour. */
+  private static LogPosition position(int hour) {
+    return new LogPosition(0, 1, hour, hour * HOUR, OptionalLong.of(hour), 0);
+  }
+
+  private static RecoveryPlan restore(
+      RestoreConfig config, int backupHour, int catalogHour, List<LogPosition> archive)
+      throws IOException {
+    var backup = SourceReport.Copy.of(offers(Source.BACKUP, backupHour).get(0));
+    var catalog =
+        new SourceReport.Copy(
+            offers(Source.DATABASES, catalogHour).get(0),
+            catalogHour * HOUR,
+            position(catalogHour),
+            catalogHour * HOUR);
+    var sources =
+        List.of(
+            new SourceReport("old", List.of(backup)), new SourceReport("old", List.of(catalog)));
+    var member = new ClusterMember(disk("a", 1, replica(0, "a")).getMember());
+    return new RecoveryPlanner(config, 1, 10 * HOUR, sources, archive, true)
+        .forEmptyNodes(ClusterMap.of(1, 1, List.of(member)));
+  }
+
   private static RecoveryPlanner planner(List<List<ShardRecovery>> stored) {
-    return new RecoveryPlanner(CONFIG, 10 * HOUR, stored);
+    return new RecoveryPlanner(
+        CONFIG,
+        1,
+        10 * HOUR,
+        stored.stream()
+            .map(
+                shards ->
+                    new SourceReport("old", shards.stream().map(SourceReport.Copy::of).toList()))
+            .toList(),
+        List.of(),
+        false);
   }
 
   private static List<ShardRecovery> offers(Source source, int... hours) {
@@ -151,6 +239,7 @@ final class RecoveryPlannerTest {
                 ShardRecovery.newBuilder()
                     .setSource(source)
                     .setBackupClusterId("old")
+                    .setSnapshotMillis(hour * HOUR)
                     .setPointMillis(hour * HOUR)
                     .build())
         .toList();

@@ -1,6 +1,7 @@
 package org.raftbroker.storage.cassandra;
 
 import com.datastax.oss.driver.api.core.cql.Row;
+import java.time.Instant;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
@@ -16,6 +17,7 @@ import org.raftbroker.storage.Archive.Durability;
 import org.raftbroker.storage.Archive.Receipt;
 import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.Incarnation;
+import org.raftbroker.storage.LogPosition;
 import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.StorageCheck;
 import org.raftbroker.time.Scheduler;
@@ -228,6 +230,25 @@ public final class CassandraArchive implements Archive {
             : requests.send(
                 "a checkpoint write", Cql.DELETE_CHECKPOINT, shard, incarnation.number()))
         .thenAccept(rows -> {});
+  }
+
+  @Override
+  public CompletableFuture<Void> setPosition(LogPosition position) {
+    return requests
+        .send(
+            "a checkpoint write",
+            Cql.UPDATE_POSITION,
+            position.logIndex(),
+            Instant.ofEpochMilli(position.timeMillis()),
+            position.skippedIds(),
+            position.shard(),
+            position.incarnation())
+        .thenAccept(rows -> {});
+  }
+
+  @Override
+  public CompletableFuture<List<LogPosition>> positions(String archiveId) {
+    return connection.administer(schema -> schema.positions(archiveId));
   }
 
   @Override

@@ -54,8 +54,13 @@ enum Cql {
   UPDATE_CHECKPOINT(
       FeatureLevel.ISOLATION,
       "UPDATE %s.checkpoints SET archived_index = ? WHERE shard = ? AND incarnation = ?"),
+  UPDATE_POSITION(
+      FeatureLevel.RECOVERY,
+      "UPDATE %s.checkpoints SET written_index = ?, written_at = ?, skipped_ids = ?"
+          + " WHERE shard = ? AND incarnation = ?"),
   DELETE_CHECKPOINT(
-      FeatureLevel.ISOLATION, "DELETE FROM %s.checkpoints WHERE shard = ? AND incarnation = ?");
+      FeatureLevel.ISOLATION,
+      "DELETE archived_index FROM %s.checkpoints WHERE shard = ? AND incarnation = ?");
 
   private final int minLevel;
   private final String text;

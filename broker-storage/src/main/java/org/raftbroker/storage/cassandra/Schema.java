@@ -12,9 +12,11 @@ import com.datastax.oss.driver.api.core.cql.SimpleStatement;
 import com.datastax.oss.driver.api.core.metadata.Node;
 import com.datastax.oss.driver.api.core.servererrors.InvalidQueryException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -22,6 +24,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.storage.ArchiveException;
+import org.raftbroker.storage.LogPosition;
 import org.raftbroker.storage.cassandra.SchemaStatements.Table;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -103,6 +106,33 @@ record Schema(CassandraConfig config, CqlSession session) {
     }
     run(statements().insertVersion(knownVersion));
     return version();
+  }
+
+  /** Reads all checkpoints, whatever the version of the tables. Blocks. */
+  List<LogPosition> positions(String archiveId) {
+    var unused = requireTables();
+    if (!archiveId.isEmpty()) {
+      requireOwner(archiveId, false);
+    }
+    return tables().contains("checkpoints")
+        ? session.execute("SELECT * FROM " + in("checkpoints")).map(Schema::position).all()
+        : List.of();
+  }
+
+  private static LogPosition position(Row row) {
+    OptionalLong complete =
+        row.isNull("archived_index")
+            ? OptionalLong.empty()
+            : OptionalLong.of(row.getLong("archived_index"));
+    Instant time =
+        row.getColumnDefinitions().contains("written_at") ? row.getInstant("written_at") : null;
+    return new LogPosition(
+        row.getInt("shard"),
+        row.getLong("incarnation"),
+        time == null ? complete.orElse(-1) : row.getLong("written_index"),
+        time == null ? 0 : time.toEpochMilli(),
+        complete,
+        time == null ? 0 : row.getLong("skipped_ids"));
   }
 
   private @Nullable String owner() {

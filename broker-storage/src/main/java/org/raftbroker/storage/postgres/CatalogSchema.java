@@ -28,7 +28,8 @@ record CatalogSchema(PostgresConfig config, String clusterName, int shards) {
           "V1_1__catalog.sql",
           "V1_2__subject_settings.sql",
           "V3_1__archive_id.sql",
-          "V3_2__recovery.sql");
+          "V3_2__recovery.sql",
+          "V4_1__consistent_recovery.sql");
 
   private static final String INSUFFICIENT_PRIVILEGE = "42501"; // a SQLSTATE
 

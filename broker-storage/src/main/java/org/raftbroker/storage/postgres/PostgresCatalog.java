@@ -27,8 +27,8 @@ import org.raftbroker.storage.Catalog.ArchivedShard;
 import org.raftbroker.storage.Catalog.ArchivedSubject;
 import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.Incarnation;
+import org.raftbroker.storage.RecoveryTables;
 import org.raftbroker.storage.StorageCheck;
-import org.raftbroker.storage.TakeoverException;
 
 /**
  * The catalog, stored in a dedicated PostgreSQL schema. Recovers automatically after a database
@@ -37,6 +37,8 @@ import org.raftbroker.storage.TakeoverException;
 public final class PostgresCatalog implements Catalog {
   /** Maximum number of rows per statement, which bounds its memory usage and execution time. */
   private static final int MAX_ROWS = 5000;
+
+  private static final String UNDEFINED_COLUMN = "42703"; // a SQLSTATE
 
   private static final String BEGIN =
       """
@@ -49,25 +51,26 @@ public final class PostgresCatalog implements Catalog {
 
   private static final String ADVANCE =
       """
-      UPDATE shards SET archived_index = ?, archived_at = ?, backlog_messages = ?
+      UPDATE shards SET archived_index = ?, archived_at = GREATEST(archived_at, ?), backlog_messages = ?
       WHERE shard = ? AND incarnation = ? AND log_id = ? AND archived_index >= ? AND archived_index < ?\
       """;
 
+  /** The placeholders are for the columns of feature level 4. */
   private static final String UPSERT_SUBJECTS =
       """
       INSERT INTO subjects AS known
         (name, shard, last_id, archived_id, archived_message_id, archived_checksum,
          archived_messages, archived_bytes, first_id, deleted, default_expiration_seconds,
-         max_body_bytes, max_messages, max_age_seconds, max_bytes, created_at, updated_at)
+         max_body_bytes, max_messages, max_age_seconds, max_bytes, created_at, updated_at%1$s)
       SELECT name, ?, last_id, archived_id, message_id, checksum, messages, bytes, first_id,
         created_millis = 0, expiration, max_body, max_messages, max_age, max_bytes,
-        CASE WHEN created_millis = 0 THEN now ELSE to_timestamp(created_millis / 1000.0) END, now
+        CASE WHEN created_millis = 0 THEN now ELSE to_timestamp(created_millis / 1000.0) END, now%1$s
       FROM (SELECT ?::timestamptz AS now) AS clock,
         unnest(?::text[], ?::bigint[], ?::bigint[], ?::bigint[], ?::integer[], ?::bigint[],
           ?::bigint[], ?::bigint[], ?::bigint[], ?::integer[], ?::integer[], ?::bigint[],
-          ?::integer[], ?::bigint[])
+          ?::integer[], ?::bigint[], ?::bigint[], ?::bigint[])
         AS step (name, last_id, archived_id, message_id, checksum, messages, bytes, first_id,
-          created_millis, expiration, max_body, max_messages, max_age, max_bytes)
+          created_millis, expiration, max_body, max_messages, max_age, max_bytes, removed_id, expiring_id)
       ON CONFLICT (name) DO UPDATE SET
         last_id = EXCLUDED.last_id,
         archived_id = GREATEST(known.archived_id, EXCLUDED.archived_id),
@@ -84,7 +87,7 @@ public final class PostgresCatalog implements Catalog {
         max_age_seconds = EXCLUDED.max_age_seconds,
         max_bytes = EXCLUDED.max_bytes,
         created_at = CASE WHEN EXCLUDED.deleted THEN known.created_at ELSE EXCLUDED.created_at END,
-        updated_at = EXCLUDED.updated_at
+        updated_at = EXCLUDED.updated_at%2$s
       WHERE known.last_id <= EXCLUDED.last_id\
       """;
 
@@ -139,10 +142,7 @@ public final class PostgresCatalog implements Catalog {
     this.database = new CatalogDatabase(config, schema);
   }
 
-  /**
-   * Migrates the tables to a feature level. Afterwards, broker versions that lack any of the
-   * applied migrations reject the catalog. Blocks; idempotent.
-   */
+  @Override
   public void raiseLevel(int level) {
     database.migrate(level);
   }
@@ -182,12 +182,7 @@ public final class PostgresCatalog implements Catalog {
     }
   }
 
-  /**
-   * Fails unless a restored cluster may use this catalog. Blocks.
-   *
-   * @param archiveId the restored cluster's archive ID; empty if it had none
-   * @param takesOver whether the restored cluster replaces the original; false for a recovery drill
-   */
+  @Override
   public void requireRestorable(String archiveId, boolean takesOver) {
     if (archiveId.isEmpty() && !archiveId().isEmpty()) {
       throw new ArchiveException(
@@ -205,9 +200,9 @@ public final class PostgresCatalog implements Catalog {
     }
   }
 
-  /** Returns the tables for disaster recovery, which use this catalog's connections. */
+  @Override
   public RecoveryTables recoveryTables() {
-    return new RecoveryTables(database);
+    return new PostgresRecoveryTables(database);
   }
 
   /** Checks ownership and privileges. Blocks. */
@@ -290,7 +285,7 @@ public final class PostgresCatalog implements Catalog {
    */
   @Override
   public void record(ArchiveStep step) {
-    database.call(
+    writeSubjects(
         connection -> {
           if (advance(connection, step)) {
             for (int from = 0; from < step.forgotten().size(); from += MAX_ROWS) {
@@ -328,7 +323,7 @@ public final class PostgresCatalog implements Catalog {
             state.backlogMessages(),
             nowMillis,
             recoveryPointMillis);
-    return database.call(
+    return writeSubjects(
         connection -> {
           // Register the incarnation first, because the catalog may be empty or may predate the
           // last recovery.
@@ -352,6 +347,22 @@ public final class PostgresCatalog implements Catalog {
           }
           return wasBehind;
         });
+  }
+
+  /**
+   * Runs a transaction. If the schema is older than the rows, as after a restore of the database,
+   * migrates it for the next attempt.
+   */
+  private boolean writeSubjects(CatalogDatabase.Work<Boolean> work) {
+    try {
+      return database.call(work);
+    } catch (ArchiveException e) {
+      if (e.getCause() instanceof SQLException cause
+          && UNDEFINED_COLUMN.equals(cause.getSQLState())) {
+        raiseLevel(FeatureLevel.RECOVERY);
+      }
+      throw e;
+    }
   }
 
   /** Deletes obsolete subject rows among those that the resynchronization did not write. */
@@ -438,7 +449,7 @@ public final class PostgresCatalog implements Catalog {
     boolean isOther =
         newest.number() == incarnation.number() && newest.logId() != incarnation.logId();
     if (newest.number() > incarnation.number() || isOther) {
-      throw new TakeoverException(
+      throw new ArchiveException(
           String.format(
               "another cluster has taken over shard %s in the catalog at %s: incarnation"
                   + " %s has started, %s; stop this cluster; its unarchived messages exist only"
@@ -468,7 +479,11 @@ public final class PostgresCatalog implements Catalog {
     List<SubjectSettings> settings = subjects.stream().map(ArchivedSubject::settings).toList();
     Sql.update(
         connection,
-        UPSERT_SUBJECTS,
+        subjects.stream().anyMatch(ArchivedSubject::defersRemovals)
+            ? UPSERT_SUBJECTS.formatted(
+                ", removed_id, expiring_id",
+                ", removed_id = EXCLUDED.removed_id, expiring_id = EXCLUDED.expiring_id")
+            : UPSERT_SUBJECTS.formatted("", ""),
         step.shard() % firstShards,
         time(step.atMillis()),
         texts(subjects, subject -> subject.subject().name()),
@@ -484,7 +499,9 @@ public final class PostgresCatalog implements Catalog {
         integers(settings, SubjectSettings::maxBodyBytes),
         numbers(settings, SubjectSettings::maxMessages),
         integers(settings, SubjectSettings::maxAgeSeconds),
-        numbers(settings, SubjectSettings::maxBytes));
+        numbers(settings, SubjectSettings::maxBytes),
+        numbers(subjects, ArchivedSubject::removedId),
+        numbers(subjects, ArchivedSubject::expiringId));
   }
 
   private static void upsertReserved(Connection connection, List<ReservedRange> runs)
@@ -510,7 +527,7 @@ public final class PostgresCatalog implements Catalog {
   }
 
   /** Reads a timestamp column as milliseconds, or 0 if it is null. */
-  private static long millis(ResultSet row, int column) throws SQLException {
+  static long millis(ResultSet row, int column) throws SQLException {
     OffsetDateTime time = row.getObject(column, OffsetDateTime.class);
     return time == null ? 0 : time.toInstant().toEpochMilli();
   }
@@ -519,18 +536,16 @@ public final class PostgresCatalog implements Catalog {
     return Instant.ofEpochMilli(millis).atOffset(ZoneOffset.UTC);
   }
 
-  /**
-   * Returns a page of an initial shard's subjects in name order, including subjects that splits
-   * have moved to other shards.
-   *
-   * @param afterName the last name of the previous page; empty for the first page
-   */
+  @Override
   public List<ArchivedSubject> subjects(int shard, String afterName, int limit) {
     String sql =
         "SELECT name, last_id, archived_id, archived_message_id, archived_checksum,"
             + " archived_messages, archived_bytes, first_id,"
             + " CASE WHEN deleted THEN NULL ELSE created_at END, default_expiration_seconds,"
-            + " max_body_bytes, max_messages, max_age_seconds, max_bytes FROM subjects"
+            + " max_body_bytes, max_messages, max_age_seconds, max_bytes,"
+            // Read through JSON, because these columns do not exist below feature level 4.
+            + " to_jsonb(subjects) ->> 'removed_id',"
+            + " coalesce(to_jsonb(subjects) ->> 'expiring_id', '-1') FROM subjects"
             + " WHERE shard = ? AND name > ? ORDER BY name LIMIT ?";
     return database.call(
         connection ->
@@ -549,13 +564,12 @@ public final class PostgresCatalog implements Catalog {
         row.getLong(8),
         millis(row, 9),
         new SubjectSettings(
-            row.getInt(10), row.getInt(11), row.getLong(12), row.getInt(13), row.getLong(14)));
+            row.getInt(10), row.getInt(11), row.getLong(12), row.getInt(13), row.getLong(14)),
+        row.getLong(15),
+        row.getLong(16));
   }
 
-  /**
-   * Returns the reserved ranges of the given subjects in ID order. Subjects without reservations
-   * are omitted.
-   */
+  @Override
   public Map<Subject, List<ReservedRange>> reserved(List<Subject> subjects) {
     String sql =
         "SELECT subject, from_id, to_id FROM reserved_ids"

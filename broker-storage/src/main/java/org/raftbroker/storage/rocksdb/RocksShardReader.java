@@ -133,7 +133,9 @@ abstract class RocksShardReader implements ShardReader {
   private static SubjectState converted(RocksShardStore store, SubjectState state) {
     Rows.Position position = store.position;
     ArchiveState archive = position.archive();
-    return archive.isTiered(position.level()) ? state.tiered(archive.wasEmbedded()) : state;
+    return archive.isTiered(position.level())
+        ? state.tiered(archive.wasEmbedded(), position.level())
+        : state;
   }
 
   @Override
@@ -210,7 +212,9 @@ abstract class RocksShardReader implements ShardReader {
           return store.db.list(
               store.db.rows,
               Rows.numbers(
-                  Rows.ARCHIVE_REMOVAL, after == null ? 0 : after.hold().sinceMillis(), fromNumber),
+                  Rows.ARCHIVE_REMOVAL,
+                  after == null ? 0 : after.hold().backupMillis(),
+                  fromNumber),
               Rows.numbers(Rows.ARCHIVE_REMOVAL, heldBeforeMillis),
               limit,
               row -> {
@@ -222,7 +226,7 @@ abstract class RocksShardReader implements ShardReader {
                 // Recheck the backup hold, because a log entry may have started a new hold since
                 // the row
                 // was read.
-                return known != null && known.state().hold().sinceMillis() < heldBeforeMillis
+                return known != null && known.state().hold().backupMillis() < heldBeforeMillis
                     ? known
                     : null;
               });

@@ -232,7 +232,7 @@ final class Rows {
     List<SubjectState.Gap> gaps = state.kept().gaps();
     int gapBytes = gaps.isEmpty() ? 0 : GAP_BYTES * gaps.size() + 1;
     ByteBuffer out =
-        ByteBuffer.allocate((tier == null ? 132 : 196) + gapBytes)
+        ByteBuffer.allocate((tier == null ? 132 : state.defersRemovals() ? 204 : 196) + gapBytes)
             .putLong(state.number())
             .putLong(state.createdAtMillis())
             .putLong(state.head().id())
@@ -258,7 +258,11 @@ final class Rows {
           .putLong(tier.expiresByMillis())
           .putLong(tier.backlogBytes())
           .putLong(tier.hold().toId())
-          .putLong(tier.hold().sinceMillis());
+          .putLong(
+              tier.hold().isForBackups() ? tier.hold().sinceMillis() : -tier.hold().sinceMillis());
+    }
+    if (state.defersRemovals()) {
+      out.putLong(state.expiringId());
     }
     if (!gaps.isEmpty()) {
       gaps.forEach(gap -> out.putLong(gap.fromId()).putLong(gap.toId()));
@@ -289,12 +293,20 @@ final class Rows {
                     in.getLong(),
                     in.getLong(),
                     in.getLong(),
-                    new SubjectState.Hold(in.getLong(), in.getLong()))
+                    hold(in.getLong(), in.getLong()),
+                    in.remaining() % GAP_BYTES >= Long.BYTES
+                        ? in.getLong()
+                        : SubjectState.Tier.UNTRACKED)
                 : null);
     while (in.remaining() > GAP_BYTES) {
       state = state.withGap(new SubjectState.Gap(in.getLong(), in.getLong()));
     }
     return state;
+  }
+
+  /** Decodes a hold, whose time is negated unless backups need it. */
+  private static SubjectState.Hold hold(long toId, long signedMillis) {
+    return new SubjectState.Hold(toId, Math.abs(signedMillis), signedMillis > 0);
   }
 
   static byte[] settingsValue(SubjectSettings settings) {

@@ -62,7 +62,7 @@ record TierRows(Database db) {
   }
 
   private static byte[] removalKey(SubjectState state) {
-    return Rows.numbers(Rows.ARCHIVE_REMOVAL, state.hold().sinceMillis(), state.number());
+    return Rows.numbers(Rows.ARCHIVE_REMOVAL, state.hold().backupMillis(), state.number());
   }
 
   private static void put(WriteBatch batch, long number, EvictedRange range)

@@ -32,6 +32,7 @@ import org.raftbroker.storage.Catalog.ArchivedSubject;
 import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.Password;
+import org.raftbroker.storage.RecoveryTables;
 import org.raftbroker.storage.StorageCheck;
 
 @Tag("slow")

@@ -177,6 +177,6 @@ final class EntryWriter {
   private SubjectState state(Subject subject) {
     SubjectState state = subjects.getOrDefault(subject, store.view().subject(subject));
     SubjectState known = state == null ? SubjectState.first(++lastNumber, timeMillis) : state;
-    return archive.isTiered(level) ? known.tiered(false) : known;
+    return archive.isTiered(level) ? known.tiered(false, level) : known;
   }
 }

@@ -4,6 +4,8 @@ import static org.raftbroker.server.grpc.call.UnaryHandler.Method.requiring;
 
 import java.time.InstantSource;
 import java.util.concurrent.CompletableFuture;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
 import org.raftbroker.proto.admin.Action;
 import org.raftbroker.proto.admin.AdminGrpc;
 import org.raftbroker.proto.admin.Checkpoint;
@@ -32,9 +34,18 @@ public record BackupAdmin(BackupSource source, MapEditor editor, InstantSource c
   }
 
   private CompletableFuture<Checkpoint> create(CreateCheckpointRequest request) {
+    requireNotFenced();
     return source
         .checkpoint(request.getShard(), request.getShards())
         .thenApply(taken -> toProto(taken, editor.current().map().originId()));
+  }
+
+  /** A fenced cluster's backup would displace the backups of the history that continues. */
+  private void requireNotFenced() {
+    String fence = editor.current().map().fence();
+    if (!fence.isEmpty()) {
+      throw new BrokerException(Reason.ARCHIVE_NOT_OPEN, fence);
+    }
   }
 
   private static Checkpoint toProto(BackupSource.Checkpoint taken, String originId) {
@@ -65,6 +76,7 @@ public record BackupAdmin(BackupSource source, MapEditor editor, InstantSource c
   }
 
   private CompletableFuture<ReadLogResponse> readLog(ReadLogRequest request) {
+    requireNotFenced();
     return source
         .log(
             request.getClusterId(),

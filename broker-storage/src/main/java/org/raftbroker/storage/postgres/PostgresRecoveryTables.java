@@ -1,21 +1,23 @@
 package org.raftbroker.storage.postgres;
 
 import java.sql.Connection;
+import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.Set;
 import org.raftbroker.message.HashRange;
+import org.raftbroker.retention.Recovery;
 import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.Incarnation;
+import org.raftbroker.storage.LogPosition;
+import org.raftbroker.storage.RecoveryTables;
+import org.raftbroker.storage.RecoveryTables.Snapshot;
 
-/**
- * The catalog tables for disaster recovery: metadata snapshots, heartbeats and past recoveries.
- * Below feature level 3, reads find nothing and writes fail. Thread-safe; every method blocks, and
- * throws {@link ArchiveException} if the database fails.
- */
-public final class RecoveryTables {
+/** The {@link RecoveryTables} in the catalog's schema. */
+final class PostgresRecoveryTables implements RecoveryTables {
   /**
    * Deletes superseded snapshots. A snapshot from before a split is kept until the new shard has
    * its own snapshot.
@@ -44,6 +46,14 @@ public final class RecoveryTables {
         AND page.sha256 <> ALL (previous.pages || ?::text[])\
       """;
 
+  private static final String DISCARD =
+      """
+      WITH discarded AS (
+        DELETE FROM snapshots WHERE shard % ? = ? AND taken_at_millis > ? AND taken_at_millis < ?
+        RETURNING shard, modulus)
+      DELETE FROM snapshot_pages WHERE (shard, modulus) IN (SELECT * FROM discarded) RETURNING shard\
+      """;
+
   private static final String SAVE =
       """
       INSERT INTO snapshots (shard, modulus, taken_at_millis, pages) VALUES (?, ?, ?, ?::text[])
@@ -52,17 +62,11 @@ public final class RecoveryTables {
 
   private final CatalogDatabase database;
 
-  /** A metadata snapshot, with the SHA-256 of each page in order. */
-  public record Snapshot(HashRange range, long takenAtMillis, List<String> pages) {}
-
-  RecoveryTables(CatalogDatabase database) {
+  PostgresRecoveryTables(CatalogDatabase database) {
     this.database = database;
   }
 
-  /**
-   * Records that a shard has a leader; returns false if the catalog records a different incarnation
-   * of the shard.
-   */
+  @Override
   public boolean heartbeat(int shard, Incarnation incarnation) {
     return database.call(connection -> heartbeat(connection, shard, incarnation));
   }
@@ -74,10 +78,7 @@ public final class RecoveryTables {
     return Sql.update(connection, sql, shard, incarnation.number(), incarnation.logId()) == 1;
   }
 
-  /**
-   * Advances the recovery point of a shard that has no archive backlog. Has no effect if the
-   * catalog lags behind the shard.
-   */
+  @Override
   public void advanceRecoveryPoint(int shard, ArchiveState state, long logMillis) {
     String sql =
         "UPDATE shards SET archived_at = GREATEST(archived_at, to_timestamp(? / 1000.0)) WHERE"
@@ -94,13 +95,13 @@ public final class RecoveryTables {
                     state.archivedIndex()));
   }
 
-  /** Returns whether any shard has sent a heartbeat within a period, by the database's clock. */
+  @Override
   public boolean hasHeartbeatWithin(Duration period) {
     String sql = "SELECT shard FROM shards WHERE heartbeat_at > now() - make_interval(secs => ?)";
     return !query(sql, row -> row.getInt(1), period.toSeconds()).isEmpty();
   }
 
-  /** Returns the hashes of the snapshot pages that are already stored. */
+  @Override
   public Set<String> pageHashes(HashRange range) {
     return database.call(connection -> pageHashes(connection, range));
   }
@@ -112,6 +113,7 @@ public final class RecoveryTables {
         Sql.query(connection, sql, row -> row.getString(1), range.number(), range.modulus()));
   }
 
+  @Override
   public void putPage(HashRange range, String sha256, byte[] content) {
     String sql = "INSERT INTO snapshot_pages VALUES (?, ?, ?, ?) ON CONFLICT DO NOTHING";
     database.call(
@@ -119,25 +121,63 @@ public final class RecoveryTables {
             Sql.update(connection, sql, range.number(), range.modulus(), sha256, content));
   }
 
-  /** Replaces a range's snapshot, after its pages were written. */
+  @Override
   public void save(Snapshot snapshot, Incarnation incarnation) {
-    int shard = snapshot.range.number();
-    int modulus = snapshot.range.modulus();
-    Object pages = snapshot.pages.toArray(String[]::new);
+    int shard = snapshot.range().number();
+    int modulus = snapshot.range().modulus();
+    Object pages = snapshot.pages().toArray(String[]::new);
     database.call(
         connection -> {
           // The heartbeat locks the shard's row, so no other leader deletes pages after the check.
           if (!heartbeat(connection, shard, incarnation)
-              || !pageHashes(connection, snapshot.range).containsAll(snapshot.pages)) {
+              || !pageHashes(connection, snapshot.range()).containsAll(snapshot.pages())) {
             throw new ArchiveException(
                 "a failover interrupted the metadata snapshot of shard " + shard);
           }
           Sql.update(connection, DELETE_UNUSED, shard, modulus, pages);
-          Sql.update(connection, SAVE, shard, modulus, snapshot.takenAtMillis, pages);
+          Sql.update(connection, SAVE, shard, modulus, snapshot.takenAtMillis(), pages);
           return Sql.update(connection, DELETE_SUPERSEDED, shard, modulus);
         });
   }
 
+  @Override
+  public void discardSnapshots(HashRange range, Recovery recovery) {
+    var unused =
+        query(
+            DISCARD,
+            row -> row.getInt(1),
+            range.modulus(),
+            range.number(),
+            recovery.logMillis(),
+            recovery.timeMillis());
+  }
+
+  @Override
+  public List<LogPosition> positions() {
+    String sql = "SELECT shard, incarnation, archived_index, archived_at FROM shards";
+    return database.call(
+        connection -> Sql.query(connection, sql, PostgresRecoveryTables::position));
+  }
+
+  private static LogPosition position(ResultSet row) throws SQLException {
+    return new LogPosition(
+        row.getInt(1),
+        row.getLong(2),
+        row.getLong(3),
+        PostgresCatalog.millis(row, 4),
+        OptionalLong.of(row.getLong(3)),
+        0);
+  }
+
+  @Override
+  public long lastChangeMillis(int shard) {
+    String sql = "SELECT max(updated_at) FROM subjects WHERE shard = ?";
+    return database.call(
+        connection ->
+            Sql.query(connection, sql, row -> PostgresCatalog.millis(row, 1), shard).get(0));
+  }
+
+  @Override
   public List<Snapshot> snapshots() {
     return query(
         "SELECT shard, modulus, taken_at_millis, pages FROM snapshots",
@@ -148,10 +188,7 @@ public final class RecoveryTables {
                 List.of((String[]) row.getArray(4).getArray())));
   }
 
-  /**
-   * Returns a snapshot page. Fails if the page was deleted, which can happen once two newer
-   * snapshots have been saved.
-   */
+  @Override
   public byte[] page(HashRange range, String sha256) {
     String sql =
         "SELECT content FROM snapshot_pages WHERE shard = ? AND modulus = ? AND sha256 = ?";
@@ -165,15 +202,13 @@ public final class RecoveryTables {
                         + " was replaced while it was being read"));
   }
 
+  @Override
   public void recordRecovery(long timeMillis, long skippedIds) {
     String sql = "INSERT INTO recoveries VALUES (?, ?) ON CONFLICT DO NOTHING";
     database.call(connection -> Sql.update(connection, sql, timeMillis, skippedIds));
   }
 
-  /**
-   * Returns the highest cumulative count of skipped IDs among the recoveries since the given time,
-   * or 0 if there was no recovery.
-   */
+  @Override
   public long skippedIdsSince(long timeMillis) {
     return query(
             "SELECT skipped_ids FROM recoveries WHERE time_millis >= ?",
