@@ -14,7 +14,6 @@ import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.LogPosition;
 import org.raftbroker.storage.RecoveryTables;
-import org.raftbroker.storage.RecoveryTables.Snapshot;
 
 /** The {@link RecoveryTables} in the catalog's schema. */
 final class PostgresRecoveryTables implements RecoveryTables {

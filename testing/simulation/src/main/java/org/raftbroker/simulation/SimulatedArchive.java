@@ -26,6 +26,7 @@ import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.DamagedMessageException;
 import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.Incarnation;
+import org.raftbroker.storage.LogPosition;
 import org.raftbroker.storage.MessageRange;
 
 /**
@@ -38,6 +39,7 @@ final class SimulatedArchive implements Archive {
   private final Map<String, NavigableMap<Long, Row>> rows = new TreeMap<>();
   private final Map<String, Long> removedIds = new HashMap<>();
   private final Map<Integer, Long> checkpoints = new HashMap<>();
+  private final Map<Integer, LogPosition> positions = new TreeMap<>();
   private long outages;
   private long downUntilNanos;
 
@@ -175,6 +177,16 @@ final class SimulatedArchive implements Archive {
             index ->
                 index.ifPresentOrElse(
                     known -> checkpoints.put(shard, known), () -> checkpoints.remove(shard)));
+  }
+
+  @Override
+  public CompletableFuture<Void> setPosition(LogPosition position) {
+    return now(() -> position).thenAccept(at -> positions.put(at.shard(), at));
+  }
+
+  @Override
+  public CompletableFuture<List<LogPosition>> positions(String archiveId) {
+    return now(() -> List.copyOf(positions.values()));
   }
 
   private Stream<StoredMessage> visible(Subject subject, long fromId, long toId) {

@@ -29,8 +29,11 @@ import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.Catalog;
 import org.raftbroker.storage.Catalog.ArchiveStep;
 import org.raftbroker.storage.Catalog.ArchivedShard;
+import org.raftbroker.storage.Catalog.ArchivedSubject;
+import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.LostRange;
+import org.raftbroker.storage.RecoveryTables;
 
 /**
  * Runs the real archiver, resynchronizer and evictor of each shard against a {@link
@@ -75,6 +78,8 @@ final class SimulatedTier implements Catalog, Ownership, ArchiveObserver {
             this,
             this,
             config,
+            number -> true,
+            number -> node.millis() - 1_000, // the age of the metadata snapshot
             node::millis, // simulates a recent backup, which defers removals
             () -> budgetBytes,
             node::millis,
@@ -181,6 +186,27 @@ final class SimulatedTier implements Catalog, Ownership, ArchiveObserver {
       Iterator<Page> pages,
       Predicate<Subject> isForgotten) {
     return false;
+  }
+
+  @Override
+  public void raiseLevel(int level) {}
+
+  @Override
+  public void requireRestorable(String archiveId, boolean takesOver) {}
+
+  @Override
+  public RecoveryTables recoveryTables() {
+    throw new UnsupportedOperationException("the simulation has no recoveries");
+  }
+
+  @Override
+  public List<ArchivedSubject> subjects(int shard, String afterName, int limit) {
+    return List.of();
+  }
+
+  @Override
+  public Map<Subject, List<Changes.ReservedRange>> reserved(List<Subject> subjects) {
+    return Map.of();
   }
 
   @Override
