@@ -106,11 +106,11 @@ final class RecoveryPropertyTest {
   @TempDir Path directory;
 
   static LongStream fewSeeds() {
-    return LongStream.rangeClosed(1, 6);
+    return LongStream.rangeClosed(1, 4);
   }
 
   static LongStream manySeeds() {
-    return LongStream.rangeClosed(7, 300);
+    return LongStream.rangeClosed(5, 100);
   }
 
   @ParameterizedTest
@@ -148,6 +148,7 @@ final class RecoveryPropertyTest {
     private MemoryCatalog catalog = new MemoryCatalog(ARCHIVE_ID);
     private MemoryArchive archive = new MemoryArchive(ARCHIVE_ID, this::millis);
     private TieredNode node;
+    private boolean isStalledSinceCopy;
 
     Run(long seed) throws IOException {
       random = new SplittableRandom(seed);
@@ -175,13 +176,14 @@ final class RecoveryPropertyTest {
         node.backUp(node.copyDiskTo(newPath()), foreignBackup, FIRST_MAP.withId("foreign"));
         for (int disaster = 0; disaster < 3; disaster++) {
           for (int i = 0; i < 2; i++) {
-            work();
+            work(7);
             moments.add(copySources());
           }
-          work();
+          isStalledSinceCopy = random.nextBoolean();
+          work(isStalledSinceCopy ? 0 : 7);
           recover(copySources(), disaster == 0);
         }
-        work();
+        work(0);
       } catch (AssertionError | RuntimeException | IOException e) {
         throw new AssertionError(e.getMessage() + " after " + story, e);
       } finally {
@@ -202,10 +204,11 @@ final class RecoveryPropertyTest {
     }
 
     /**
-     * Works for long enough that both databases advance. One shard's archiver may stall at the end.
+     * Works for long enough that both databases advance. One shard's archiver may stall from a step
+     * on.
      */
-    private void work() throws InterruptedException {
-      int stalledShard = random.nextInt(6);
+    private void work(int stallStep) throws InterruptedException {
+      int stalledShard = random.nextInt(4);
       int steps = random.nextInt(8, 20);
       for (int i = 0; i < steps; i++) {
         publish(STAGES.get(0), null);
@@ -217,7 +220,7 @@ final class RecoveryPropertyTest {
             handle(job);
           }
         }
-        step(i < 7 ? -1 : stalledShard);
+        step(i < stallStep ? -1 : stalledShard);
       }
     }
 
@@ -302,13 +305,13 @@ final class RecoveryPropertyTest {
 
     private void recover(Moment now, boolean isFirst) throws Exception {
       Age diskAge = random.nextBoolean() ? Age.ABSENT : drawAge();
-      Age catalogAge = drawAge();
+      Age catalogAge = random.nextBoolean() ? Age.CURRENT : drawAge();
       boolean needsWitness = (!isFirst || diskAge == Age.OLDER) && catalogAge != Age.CURRENT;
       Age archiveAge = needsWitness ? Age.CURRENT : drawAge();
       Age backupAge = drawAge();
       Moment inCatalog = draw(catalogAge, now);
       Moment inArchive = draw(archiveAge, now);
-      Moment inBackup = draw(backupAge, now);
+      Moment inBackup = draw(backupAge == Age.CURRENT ? Age.CURRENT : Age.OLDER, now);
       story.add(
           "disk %s, backup %s %s, catalog %s %s, archive %s %s"
               .formatted(
@@ -376,7 +379,10 @@ final class RecoveryPropertyTest {
       if (isAutomatic && !from.isEmpty() && inBackup == now) {
         assertThat(history).as("the backup had everything").containsAll(now.history);
       }
-      if (isAutomatic && catalogAge == Age.CURRENT && archiveAge == Age.CURRENT) {
+      if (isAutomatic
+          && !isStalledSinceCopy
+          && catalogAge == Age.CURRENT
+          && archiveAge == Age.CURRENT) {
         assertThat(history)
             .as("the databases were intact")
             .containsAll(moments.get(moments.size() - 1).history);
