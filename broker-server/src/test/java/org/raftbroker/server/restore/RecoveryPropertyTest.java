@@ -101,7 +101,8 @@ final class RecoveryPropertyTest {
       Path backup,
       MemoryCatalog catalog,
       MemoryArchive archive,
-      List<Message> history) {}
+      List<Message> history,
+      List<Message> onDisk) {}
 
   @TempDir Path directory;
 
@@ -283,7 +284,10 @@ final class RecoveryPropertyTest {
               newPath(),
               catalog.copy(ARCHIVE_ID),
               archive.copy(ARCHIVE_ID),
-              List.copyOf(history));
+              List.copyOf(history),
+              history.stream()
+                  .filter(one -> reader(one).message(one.subject, one.id) != null)
+                  .toList());
       node.backUp(moment.disk, moment.backup, node.map());
       nowMillis.incrementAndGet();
       node.setMap(node.map().withBackupMillis(millis()));
@@ -388,14 +392,10 @@ final class RecoveryPropertyTest {
             .containsAll(moments.get(moments.size() - 1).history);
       }
       List<Message> lost = check();
-      if (isAutomatic
-          && !from.isEmpty()
-          && !localRetention.isZero()
-          && !removesSettled
-          && isFirst) {
+      if (isAutomatic && !from.isEmpty() && inCatalog == now) {
         assertThat(lost)
             .as("lost, although the backup had them")
-            .noneMatch(inBackup.history::contains);
+            .noneMatch(inBackup.onDisk::contains);
       }
     }
 
