@@ -175,12 +175,15 @@ record CatalogSchema(PostgresConfig config, String clusterName, int shards) {
   }
 
   private void claim(Connection connection) throws SQLException {
-    Sql.update(
-        connection,
-        "INSERT INTO cluster (name, shards, created_at) VALUES (?, ?, now())"
-            + " ON CONFLICT DO NOTHING",
-        clusterName,
-        shards);
+    // Insert only if necessary, because a recovery drill may have a read-only role.
+    if (Sql.query(connection, "SELECT 1 FROM cluster", row -> true).isEmpty()) {
+      Sql.update(
+          connection,
+          "INSERT INTO cluster (name, shards, created_at) VALUES (?, ?, now())"
+              + " ON CONFLICT DO NOTHING",
+          clusterName,
+          shards);
+    }
     Owner owner =
         Sql.query(
                 connection,

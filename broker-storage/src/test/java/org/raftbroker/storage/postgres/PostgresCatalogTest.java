@@ -76,6 +76,29 @@ final class PostgresCatalogTest {
         .hasMessageContaining("belongs to archive ours");
   }
 
+  /** Regression test: connecting inserted the owner row even if it existed. */
+  @Test
+  void drillReadsCatalogWithReadOnlyRole() throws SQLException {
+    catalog.claim("original");
+    catalog.open(0, lifetime(1));
+    TestPostgres.sql("CREATE ROLE drill LOGIN PASSWORD 'secret'");
+    TestPostgres.sql("GRANT USAGE ON SCHEMA %s TO drill".formatted(config.schema()));
+    TestPostgres.sql("GRANT SELECT ON ALL TABLES IN SCHEMA %s TO drill".formatted(config.schema()));
+    var readOnly =
+        new PostgresConfig(
+            config.url(),
+            "drill",
+            Password.of("secret"),
+            config.schema(),
+            config.connectTimeout(),
+            config.queryTimeout());
+
+    try (PostgresCatalog drill = new PostgresCatalog(readOnly, "ours", 3)) {
+      assertThat(drill.isClaimedBy("original")).isTrue();
+      assertThat(drill.shard(0)).isPresent();
+    }
+  }
+
   @Test
   void schemaScriptPreparesCatalogForUnprivilegedUser() throws SQLException {
     TestPostgres.sql("CREATE ROLE restricted LOGIN PASSWORD 'secret'");
