@@ -5,6 +5,7 @@ import org.raftbroker.proto.cluster.HealthReport;
 /**
  * A replica's health report to its leader.
  *
+ * @param totalBytes the size of its disk; 0 if its version does not report the size
  * @param isLow whether its free disk space has dropped to the reserve
  * @param delayMillis its write latency, or the duration of the current stall
  * @param reachesLeader whether its node can forward publishes to the leader
@@ -12,6 +13,7 @@ import org.raftbroker.proto.cluster.HealthReport;
  * @param isCatchingUp whether it cannot serve, because it is still being copied or repaired
  */
 public record Health(
+    long totalBytes,
     long freeBytes,
     long reserveBytes,
     boolean isLow,
@@ -48,13 +50,25 @@ public record Health(
     return freeBytes - reserveBytes / 2;
   }
 
+  /**
+   * Returns the disk budget for local copies of archived messages. The budget is half of the disk,
+   * which leaves space for the backlog during an archive outage. It drops to 0 when the free space
+   * is close to the reserve.
+   */
+  long localCopyBytes() {
+    long halfBytes = totalBytes == 0 ? Long.MAX_VALUE : totalBytes / 2;
+    return freeBytes < 2 * reserveBytes ? 0 : halfBytes;
+  }
+
   /** Returns this report for a replica that, unknown to itself, needs a snapshot. */
   public Health catchingUp() {
-    return new Health(freeBytes, reserveBytes, isLow, delayMillis, reachesLeader, false, true);
+    return new Health(
+        totalBytes, freeBytes, reserveBytes, isLow, delayMillis, reachesLeader, false, true);
   }
 
   public static Health of(HealthReport proto) {
     return new Health(
+        proto.getTotalBytes(),
         proto.getFreeBytes(),
         proto.getReserveBytes(),
         proto.getLow(),
@@ -66,6 +80,7 @@ public record Health(
 
   public HealthReport toProto() {
     return HealthReport.newBuilder()
+        .setTotalBytes(totalBytes)
         .setFreeBytes(freeBytes)
         .setReserveBytes(reserveBytes)
         .setLow(isLow)

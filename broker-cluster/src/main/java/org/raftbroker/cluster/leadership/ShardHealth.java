@@ -122,6 +122,13 @@ public record ShardHealth(
         && followers.values().stream().noneMatch(Health::isLow);
   }
 
+  /** Returns the smallest budget for local copies, because all replicas keep the same messages. */
+  public long localCopyBytes() {
+    return followers.values().stream()
+        .mapToLong(Health::localCopyBytes)
+        .reduce(leader.localCopyBytes(), Math::min);
+  }
+
   private boolean isMajority(Predicate<Health> counts) {
     return Stream.concat(Stream.of(leader), followers.values().stream()).filter(counts).count()
         >= majority();

@@ -46,7 +46,7 @@ final class LeadershipControllerTest {
 
   private void lead(Duration time) {
     var health =
-        new ShardHealth("n1", new Health(100, 1, false, 0, true, false, false), 0, Map.of(), 3);
+        new ShardHealth("n1", new Health(0, 100, 1, false, 0, true, false, false), 0, Map.of(), 3);
     for (long millis = 0; millis < time.toMillis(); millis += LeadershipController.PERIOD_MILLIS) {
       controller.lead(health, false, LeadershipController.Transfer.FINISHED);
     }

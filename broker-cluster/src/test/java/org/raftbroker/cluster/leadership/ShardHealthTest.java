@@ -16,9 +16,9 @@ final class ShardHealthTest {
   private static final Health LOW = free(RESERVE - 1);
   private static final Health NEARLY_FULL = free(RESERVE / 4);
   private static final Health CUT_OFF =
-      new Health(10 * RESERVE, RESERVE, false, 1, false, false, false);
+      new Health(0, 10 * RESERVE, RESERVE, false, 1, false, false, false);
   private static final Health PREFERRED =
-      new Health(10 * RESERVE, RESERVE, false, 1, true, true, false);
+      new Health(0, 10 * RESERVE, RESERVE, false, 1, true, true, false);
 
   @Test
   void healthyShardNeedsNoAction() {
@@ -102,9 +102,22 @@ final class ShardHealthTest {
     assertThat(of(HEALTHY, NEARLY_FULL, NEARLY_FULL).holdsBack("n2")).isFalse();
   }
 
+  /** Regression test: only the leader's disk counted, so a smaller follower filled up. */
+  @Test
+  void smallestDiskLimitsLocalCopies() {
+    assertThat(of(sized(80_000), sized(8_000), sized(40_000)).localCopyBytes()).isEqualTo(4_000);
+    assertThat(of(sized(6_000), sized(8_000), sized(40_000)).localCopyBytes()).isEqualTo(3_000);
+  }
+
+  @Test
+  void followerOfUnknownSizeLimitsLocalCopiesOnlyNearItsReserve() {
+    assertThat(of(sized(8_000), HEALTHY, free(2 * RESERVE)).localCopyBytes()).isEqualTo(4_000);
+    assertThat(of(sized(8_000), HEALTHY, free(2 * RESERVE - 1)).localCopyBytes()).isZero();
+  }
+
   @Test
   void healthReportRoundTrips() {
-    for (Health health : List.of(LOW, CUT_OFF, PREFERRED, taking(7))) {
+    for (Health health : List.of(LOW, CUT_OFF, PREFERRED, taking(7), sized(9_000))) {
       assertThat(Health.of(health.toProto())).isEqualTo(health);
     }
   }
@@ -118,11 +131,15 @@ final class ShardHealthTest {
         3);
   }
 
+  private static Health sized(long bytes) {
+    return new Health(bytes, bytes, RESERVE, false, 1, true, false, false);
+  }
+
   private static Health free(long bytes) {
-    return new Health(bytes, RESERVE, bytes < RESERVE, 1, true, false, false);
+    return new Health(0, bytes, RESERVE, bytes < RESERVE, 1, true, false, false);
   }
 
   private static Health taking(long millis) {
-    return new Health(10 * RESERVE, RESERVE, false, millis, true, false, false);
+    return new Health(0, 10 * RESERVE, RESERVE, false, millis, true, false, false);
   }
 }

@@ -45,7 +45,7 @@ final class ReplicaControllerTest {
   }
 
   private static Health withFreeBytes(long bytes) {
-    return new Health(bytes, 100, bytes < 100, 0, true, false, false);
+    return new Health(0, bytes, 100, bytes < 100, 0, true, false, false);
   }
 
   private final class Leader implements ObservedReplica {

@@ -16,7 +16,7 @@ import org.raftbroker.storage.Catalog;
  *     removals
  * @param lastBackupMillis the latest point in time that can be restored from a backup; 0 if there
  *     is no backup
- * @param localBudgetBytes the current limit on message bytes kept on the node's disk
+ * @param localBudgetBytes by shard, the current limit on message bytes on its most constrained node
  */
 public record ArchiveContext(
     Archive archive,
@@ -26,7 +26,7 @@ public record ArchiveContext(
     IntPredicate mayWrite,
     IntToLongFunction snapshotMillis,
     LongSupplier lastBackupMillis,
-    LongSupplier localBudgetBytes,
+    IntToLongFunction localBudgetBytes,
     LongSupplier clockMillis,
     Waiter waiter,
     ArchiveObserver observer) {

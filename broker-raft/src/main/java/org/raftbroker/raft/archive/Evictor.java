@@ -137,7 +137,7 @@ final class Evictor {
   private long budgetBytes() {
     return shard.publishError() != null
         ? 0
-        : context.localBudgetBytes().getAsLong() / shard.range().modulus();
+        : context.localBudgetBytes().applyAsLong(shard.number()) / shard.range().modulus();
   }
 
   private void finishPass() {

@@ -54,15 +54,6 @@ public record DiskBudget(long totalBytes, long reserveBytes) {
     return Math.max(MIB, reserveBytes / 16 / shards);
   }
 
-  /**
-   * Returns the disk budget for local copies of archived messages. The budget is half of the disk,
-   * which leaves space for the backlog during an archive outage. It drops to 0 when the free space
-   * is close to the reserve.
-   */
-  public long localCopyBytes(long freeBytes) {
-    return freeBytes < 2 * reserveBytes ? 0 : totalBytes / 2;
-  }
-
   /** Returns the space available for one compaction. */
   public long compactionBytes() {
     return reserveBytes / 2;

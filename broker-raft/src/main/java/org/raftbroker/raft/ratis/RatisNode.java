@@ -464,9 +464,9 @@ public final class RatisNode implements AutoCloseable {
     return Math.max(0, data.diskMonitor().freeBytes() - data.budget().reserveBytes());
   }
 
-  /** Returns the current disk budget for local copies of archived messages, in bytes. */
-  public long localCopyBytes() {
-    return data.budget().localCopyBytes(data.diskMonitor().freeBytes());
+  /** Returns the per-node budget for local copies of archived messages among a shard's voters. */
+  public long localCopyBytes(int shard) {
+    return replicas.get(shard).shardHealth().localCopyBytes();
   }
 
   public ForwardedSubmissions forwardedSubmissions() {

@@ -164,6 +164,7 @@ public final class ReplicaHealth {
 
   private Health own(boolean reachesLeader) {
     return new Health(
+        disk.budget().totalBytes(),
         disk.freeBytes(),
         disk.budget().reserveBytes(),
         disk.isLow(),

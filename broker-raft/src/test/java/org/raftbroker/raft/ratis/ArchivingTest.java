@@ -997,7 +997,7 @@ final class ArchivingTest {
                   shard -> mayWrite,
                   shard -> snapshotMillis,
                   () -> lastBackupMillis,
-                  () -> budgetBytes,
+                  anyShard -> budgetBytes,
                   System::currentTimeMillis,
                   Waiter.SYSTEM,
                   NOBODY),

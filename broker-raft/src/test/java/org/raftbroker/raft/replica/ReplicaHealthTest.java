@@ -13,7 +13,7 @@ import org.raftbroker.raft.health.Disk;
 import org.raftbroker.raft.health.DiskConfig;
 
 final class ReplicaHealthTest {
-  private static final Health REPORT = new Health(1_000, 100, false, 0, true, false, false);
+  private static final Health REPORT = new Health(0, 1_000, 100, false, 0, true, false, false);
 
   private final ReplicaHealth health;
 

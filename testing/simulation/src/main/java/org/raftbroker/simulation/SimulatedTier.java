@@ -81,7 +81,7 @@ final class SimulatedTier implements Catalog, Ownership, ArchiveObserver {
             number -> true,
             number -> node.millis() - 1_000, // the age of the metadata snapshot
             node::millis, // simulates a recent backup, which defers removals
-            () -> budgetBytes,
+            anyShard -> budgetBytes,
             node::millis,
             new NestedWait(process),
             this);

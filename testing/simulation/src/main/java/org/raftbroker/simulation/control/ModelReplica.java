@@ -371,6 +371,7 @@ final class ModelReplica implements ControlledReplica, Voters {
 
   private Health health() {
     return new Health(
+        0,
         node.freeBytes,
         RESERVE_BYTES,
         node.freeBytes < RESERVE_BYTES,
