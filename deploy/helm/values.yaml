@@ -90,6 +90,7 @@ backup:
   schedule: "17 * * * *"
   # Run continuously instead of on the schedule, and also back up the log for point-in-time recovery.
   follow: false
+  # The recovery window. Leave empty to disable pruning, if the credentials may not delete objects.
   keep: 7d
   # Maximum file copy rate, in bytes per second.
   rate: 32MiB

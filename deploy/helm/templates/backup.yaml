@@ -24,7 +24,9 @@ spec:
         {{- else }}
         - create
         - {{ quote .Values.backup.target }}
-        - --keep={{ .Values.backup.keep }}
+        {{- with .Values.backup.keep }}
+        - --keep={{ . }}
+        {{- end }}
         - --rate={{ .Values.backup.rate }}
         {{- if .Values.backup.follow }}
         - --follow

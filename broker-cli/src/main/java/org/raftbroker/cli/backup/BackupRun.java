@@ -69,8 +69,9 @@ final class BackupRun {
    */
   Result create(boolean follow, @Nullable Duration keep) throws IOException, InterruptedException {
     Manifest previous = previous();
+    Manifest interrupted = repository.interrupted();
     try {
-      Manifest manifest = takeCheckpoints(previous);
+      Manifest manifest = takeCheckpoints(interrupted == null ? previous : interrupted);
       requireSameCluster(manifest, previous);
       Instant time =
           Instant.ofEpochMilli(
@@ -131,9 +132,9 @@ final class BackupRun {
     }
   }
 
+  /** Prunes old backups. The failed backup keeps its parts, so that the next run resumes it. */
   private void makeRoom(Instant failed, @Nullable Duration keep, IOException failure) {
     try {
-      repository.abandon(failed);
       if (keep != null) {
         repository
             .prune(Collections.min(List.of(failed, Instant.now())).minus(keep))
@@ -162,7 +163,7 @@ final class BackupRun {
   private Manifest takeCheckpoints(@Nullable Manifest previous) throws InterruptedException {
     Manifest.Builder manifest = Manifest.newBuilder().setCluster(nodes.cluster());
     for (int shard = 0; shard < nodes.shards(); shard++) {
-      // Prefer the replica that the previous backup used. Another replica has different files,
+      // Prefer the replica that the previous run used. Another replica has different files,
       // which would all have to be uploaded.
       String sameMember =
           previous != null && shard < previous.getShardsCount()

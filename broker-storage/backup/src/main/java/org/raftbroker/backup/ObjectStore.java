@@ -8,7 +8,10 @@ import org.jspecify.annotations.Nullable;
 
 /** A store of immutable objects with slash-separated names. Thread-safe; blocks. */
 interface ObjectStore extends AutoCloseable {
-  /** Stores an object durably and atomically. */
+  /** The listed size of an object that a lifecycle rule has moved to offline storage. */
+  long OFFLINE = -1;
+
+  /** Stores an object durably and atomically. Idempotent, even if overwrites are denied. */
   void put(String name, byte[] content) throws IOException;
 
   /** Returns an object, or null if it does not exist. */
@@ -16,8 +19,7 @@ interface ObjectStore extends AutoCloseable {
 
   /**
    * Returns the sizes in bytes of the entries under {@code folder}, keyed by relative name. The
-   * folder name must end with a slash. A subfolder is listed either as a single entry or as the
-   * objects that it contains.
+   * folder name must end with a slash. A subfolder is listed as a single entry.
    */
   SortedMap<String, Long> sizes(String folder) throws IOException;
 
@@ -28,6 +30,15 @@ interface ObjectStore extends AutoCloseable {
 
   /** Deletes an object, if it exists. */
   void delete(String name) throws IOException;
+
+  /** Deletes a marker that is harmless if it stays, as it does if the store denies deletions. */
+  default void discard(String name) {
+    try {
+      delete(name);
+    } catch (IOException e) {
+      // Ignore: pruning deletes the marker later.
+    }
+  }
 
   @Override
   void close();

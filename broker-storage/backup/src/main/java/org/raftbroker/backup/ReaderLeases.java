@@ -51,7 +51,7 @@ public final class ReaderLeases {
       store.put(current, new byte[0]);
     }
     if (held != null && !held.equals(current)) {
-      store.delete(held);
+      store.discard(held);
     }
     held = current;
   }
@@ -69,7 +69,7 @@ public final class ReaderLeases {
         if (Math.abs(period() - Long.parseLong(lease.group(1))) <= VALID_PERIODS) {
           return true;
         }
-        store.delete(FOLDER + name);
+        store.discard(FOLDER + name);
       }
     }
     return false;

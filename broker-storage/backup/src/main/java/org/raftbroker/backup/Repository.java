@@ -15,6 +15,7 @@ import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -38,7 +39,7 @@ import org.raftbroker.proto.backup.StoredFile;
  *
  * <pre>
  * backups/TIME            the manifest of a backup
- * unfinished/TIME         the manifest of a running backup; protects its files from pruning
+ * unfinished/TIME         the manifest of a running or interrupted backup; protects its files
  * files/TAG.N             part N of a checkpoint file; shared between backups
  * logs/TIME/NUMBER-UNTIL  a segment of a backup's log
  * recoveries/TIME-TOTAL   records a recovery; TOTAL is the cumulative number of skipped IDs
@@ -167,11 +168,17 @@ public final class Repository implements AutoCloseable {
   }
 
   private List<Segment> log(Instant backup) throws IOException {
-    List<Segment> log = new ArrayList<>();
-    for (String name : store.list(logOf(backup))) {
-      if (name.matches("[0-9]{10}-" + TIME_SHAPE)) {
-        String[] parts = name.split("-", 2);
-        log.add(new Segment(Long.parseLong(parts[0]), TIME.parse(parts[1], Instant::from)));
+    return List.copyOf(logSizes(backup).keySet());
+  }
+
+  /** Returns the listed sizes of a backup's log segments, oldest first. */
+  Map<Segment, Long> logSizes(Instant backup) throws IOException {
+    Map<Segment, Long> log = new LinkedHashMap<>();
+    for (Map.Entry<String, Long> object : store.sizes(logOf(backup)).entrySet()) {
+      if (object.getKey().matches("[0-9]{10}-" + TIME_SHAPE)) {
+        String[] parts = object.getKey().split("-", 2);
+        Instant until = TIME.parse(parts[1], Instant::from);
+        log.put(new Segment(Long.parseLong(parts[0]), until), object.getValue());
       }
     }
     return log;
@@ -229,6 +236,14 @@ public final class Repository implements AutoCloseable {
         .orElse(0);
   }
 
+  /** Returns the manifest of the latest backup if it is unfinished, or null otherwise. */
+  public @Nullable Manifest interrupted() throws IOException {
+    Instant time = timesIn(UNFINISHED).pollLast();
+    boolean isLatest = time != null && times().ceiling(time) == null;
+    ByteString content = isLatest ? intact(UNFINISHED + TIME.format(time)) : null;
+    return content == null ? null : Manifest.parseFrom(content);
+  }
+
   /** Begins a backup, and returns the names of the parts that need not be uploaded again. */
   public Set<String> begin(Instant time, Manifest manifest) throws IOException {
     requireHexadecimalTags(manifest);
@@ -261,17 +276,23 @@ public final class Repository implements AutoCloseable {
   }
 
   /**
-   * Fails if an object that a restore needs is missing or truncated. A part is read only if it is
-   * absent from the listing or has an unexpected size.
+   * Fails if an object that a restore needs is missing, truncated or offline. It is read only if it
+   * is absent from the listing or has an unexpected size.
    */
   public void requireComplete(Backup backup, Instant until) throws IOException {
-    var unused = backup.logUntil(until);
+    List<Segment> segments = backup.logUntil(until);
     leases.acquire(UUID.randomUUID().toString());
     try {
       Set<String> suspects = new TreeSet<>(partNames(backup.manifest()));
       suspects.removeAll(completeParts(backup.manifest()));
       for (String part : suspects) {
         get(FILES + part); // throws a descriptive error if the part is missing or corrupt
+      }
+      Map<Segment, Long> sizes = logSizes(backup.time());
+      for (Segment segment : segments) {
+        if (sizes.getOrDefault(segment, 0L) < HASH_BYTES) {
+          get(nameOf(backup.time(), segment));
+        }
       }
     } finally {
       leases.release();
@@ -298,7 +319,7 @@ public final class Repository implements AutoCloseable {
     for (String part : store.list(DAMAGED)) {
       if (intact(DAMAGED + part) != null
           && (intact(FILES + part) != null || store.get(FILES + part) == null)) {
-        store.delete(DAMAGED + part);
+        store.discard(DAMAGED + part);
       }
     }
   }
@@ -336,11 +357,11 @@ public final class Repository implements AutoCloseable {
     }
     clearDamageMarks();
     put(BACKUPS + TIME.format(time), manifest.toByteString());
-    store.delete(UNFINISHED + TIME.format(time));
+    store.discard(UNFINISHED + TIME.format(time));
   }
 
   /** Abandons an unfinished backup. Its parts stay until {@link #prune}. */
-  public void abandon(Instant time) throws IOException {
+  private void abandon(Instant time) throws IOException {
     if (!times().contains(time)) { // the writer may have failed after finishing the backup
       deleteLog(time);
     }
@@ -414,7 +435,8 @@ public final class Repository implements AutoCloseable {
       }
     }
     for (Instant time : unfinished) {
-      if (time.isBefore(earliest) && time.isBefore(finished.last())) {
+      boolean hasSuccessor = time.isBefore(finished.last()) || time.isBefore(unfinished.last());
+      if (time.isBefore(earliest) && hasSuccessor) {
         released.addAll(partsOfIntact(UNFINISHED + TIME.format(time)));
         abandon(time);
       } else {
@@ -435,6 +457,7 @@ public final class Repository implements AutoCloseable {
         store.delete(FILES + part);
       }
     }
+    clearDamageMarks();
     return old;
   }
 
@@ -473,13 +496,25 @@ public final class Repository implements AutoCloseable {
     try {
       store.put(name, content.concat(hash(name, content)).toByteArray());
     } catch (IOException e) {
-      throw new BackupException("cannot write to " + location + ": " + BackupException.text(e), e);
+      throw failure("write", name, e);
     }
+  }
+
+  private BackupException failure(String operation, String name, IOException cause) {
+    return cause instanceof BackupException described
+        ? described
+        : new BackupException(
+            "cannot %s %s in %s: %s".formatted(operation, name, location, cause), cause);
   }
 
   private ByteString get(String name) throws IOException {
     leases.renew();
-    byte[] object = store.get(name);
+    byte[] object;
+    try {
+      object = store.get(name);
+    } catch (IOException e) {
+      throw failure("read", name, e);
+    }
     if (object == null) {
       throw new BackupException.Damaged(name + " is missing from " + location);
     }

@@ -3,21 +3,33 @@ package org.raftbroker.backup;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.Semaphore;
 import org.raftbroker.backup.Backup.Segment;
 import org.raftbroker.backup.Repository.Part;
 import org.raftbroker.proto.backup.StoredFile;
 
 /** Reads backups in full, and reports missing or corrupt objects. Not thread-safe; blocks. */
 public final class Verifier {
+  /** A continuous backup has a small segment per second, so latency limits the verification. */
+  private static final int CONCURRENT_READS = 16;
+
+  /** The total size of the objects being read. Buffering needs up to four times as much heap. */
+  private static final int MAX_READ_BYTES = 24 << 20;
+
   private final Repository repository;
+  private final Semaphore readBytes = new Semaphore(MAX_READ_BYTES, true);
 
   // Caches each part's verification result, so that parts shared by several backups are read only
   // once.
-  private final Map<Part, Optional<String>> damageByPart = new HashMap<>();
+  private final Map<Part, Optional<String>> damageByPart = new ConcurrentHashMap<>();
 
   private interface Read {
     Object run() throws IOException;
@@ -43,23 +55,34 @@ public final class Verifier {
 
   /** Returns the integrity errors that prevent a restore to the given point in time. */
   public List<String> damage(Backup backup, Instant moment) throws IOException {
-    List<String> damage = new ArrayList<>();
-    for (StoredFile file : Backup.files(backup.manifest())) {
-      for (Part part : Part.of(file)) {
-        Optional<String> known = damageByPart.get(part);
-        Optional<String> found = known != null ? known : damage(() -> repository.get(part));
-        damageByPart.put(part, found);
-        found.ifPresent(damage::add);
+    ExecutorService threads = Executors.newFixedThreadPool(CONCURRENT_READS);
+    try {
+      List<Future<Optional<String>>> reads = new ArrayList<>();
+      for (StoredFile file : Backup.files(backup.manifest())) {
+        Part.of(file).forEach(part -> reads.add(threads.submit(() -> damage(part))));
       }
-    }
-    damage(() -> backup.logUntil(moment)).ifPresent(damage::add);
-    for (Segment segment : backup.log()) {
-      damage(() -> repository.get(backup.time(), segment)).ifPresent(damage::add);
-      if (!segment.until().isBefore(moment)) {
-        break;
+      reads.add(threads.submit(() -> damage(0, () -> backup.logUntil(moment))));
+      Map<Segment, Long> sizes = repository.logSizes(backup.time());
+      for (Segment segment : backup.log()) {
+        Read read = () -> repository.get(backup.time(), segment);
+        reads.add(threads.submit(() -> damage(sizes.getOrDefault(segment, 0L), read)));
+        if (!segment.until().isBefore(moment)) {
+          break;
+        }
       }
+      List<String> damage = new ArrayList<>();
+      for (Future<Optional<String>> read : reads) {
+        read.get().ifPresent(damage::add);
+      }
+      return damage;
+    } catch (ExecutionException e) {
+      throw e.getCause() instanceof IOException cause ? cause : new IOException(e);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new BackupException("the verification was interrupted", e);
+    } finally {
+      threads.shutdownNow();
     }
-    return damage;
   }
 
   /** Makes the next backup write the corrupt parts again instead of sharing them. */
@@ -71,12 +94,25 @@ public final class Verifier {
     }
   }
 
-  private static Optional<String> damage(Read read) throws IOException {
+  private Optional<String> damage(Part part) throws IOException, InterruptedException {
+    Optional<String> known = damageByPart.get(part);
+    Optional<String> found =
+        known != null ? known : damage(part.bytes(), () -> repository.get(part));
+    damageByPart.put(part, found);
+    return found;
+  }
+
+  private Optional<String> damage(long bytes, Read read) throws IOException, InterruptedException {
+    int permits =
+        bytes == ObjectStore.OFFLINE ? MAX_READ_BYTES : (int) Math.min(bytes, MAX_READ_BYTES);
+    readBytes.acquire(permits);
     try {
       var unused = read.run();
       return Optional.empty();
     } catch (BackupException.Damaged e) {
       return Optional.of(BackupException.text(e));
+    } finally {
+      readBytes.release(permits);
     }
   }
 }

@@ -105,6 +105,38 @@ final class RepositoryTest {
   }
 
   @Test
+  void onlyTheLatestInterruptedBackupIsResumed() throws IOException {
+    unfinished(10, 10, "a");
+    Manifest latest = unfinished(20, 20, "b");
+    assertThat(repository.interrupted()).isEqualTo(latest);
+
+    finished(30, 30, "c");
+
+    assertThat(repository.interrupted()).isNull();
+  }
+
+  @Test
+  void repeatedFailuresDoNotFillTheTarget() throws IOException {
+    finished(10, 10, "a");
+    unfinished(20, 20, "b", "c");
+    unfinished(30, 30, "c", "d");
+
+    assertThat(repository.prune(at(1_000))).isEmpty();
+
+    assertThat(names("files")).containsExactly("a.0", "c.0", "d.0");
+  }
+
+  @Test
+  void fileSystemErrorNamesOperationAndObject() throws IOException {
+    Files.createDirectories(directory.resolve("files/a.0"));
+    Part part = new Part("a.0", 0, 1);
+
+    assertThatThrownBy(() -> repository.get(part)).hasMessageContaining("read files/a.0");
+    assertThatThrownBy(() -> repository.put(part, ByteString.EMPTY))
+        .hasMessageContaining("write files/a.0");
+  }
+
+  @Test
   void reportsMissingManifestUntilBackupIsPruned() throws IOException {
     finished(10, 10, "a");
     finished(20, 20, "a");

@@ -8,7 +8,9 @@ import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import org.awaitility.Awaitility;
 import org.raftbroker.localservers.PortBlock;
 import org.raftbroker.systemtests.support.Program;
@@ -76,13 +78,30 @@ final class SeaweedFs implements AutoCloseable {
         .statusCode();
   }
 
+  int port() {
+    return ports.port(7);
+  }
+
   /** Returns a command prefix that gives a command access to the bucket. */
   List<String> commandPrefix() {
-    return List.of(
-        "env",
-        "AWS_ENDPOINT_URL=http://127.0.0.1:" + ports.port(7),
-        "AWS_ACCESS_KEY_ID=broker",
-        "AWS_SECRET_ACCESS_KEY=only-for-tests");
+    return commandPrefix(port());
+  }
+
+  /** Like {@link #commandPrefix()}, but for a proxy's port. */
+  static List<String> commandPrefix(int port) {
+    List<String> prefix = new ArrayList<>(List.of("env"));
+    environment(port).forEach((name, value) -> prefix.add(name + "=" + value));
+    return prefix;
+  }
+
+  static Map<String, String> environment(int port) {
+    return Map.of(
+        "AWS_ENDPOINT_URL",
+        "http://127.0.0.1:" + port,
+        "AWS_ACCESS_KEY_ID",
+        "broker",
+        "AWS_SECRET_ACCESS_KEY",
+        "only-for-tests");
   }
 
   @Override
