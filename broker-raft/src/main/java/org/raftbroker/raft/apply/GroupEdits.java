@@ -12,6 +12,7 @@ import org.raftbroker.group.Group;
 import org.raftbroker.group.Pending;
 import org.raftbroker.group.Progress;
 import org.raftbroker.group.Timers;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.storage.GroupChanges;
@@ -172,12 +173,15 @@ final class GroupEdits implements GroupView {
   void clearTimers(Group group, Subject subject, Cursor cursor) {
     Timers all = cursor.timers();
     if (all.failed() > 0) {
+      // Earlier levels also discard this entry's changes to lower IDs, which leaves stale reasons.
+      long firstId = view.level() >= FeatureLevel.RECOVERY ? all.firstId() : 0;
       reasons
           .keySet()
           .removeIf(
               key ->
                   key.epoch() == group.epoch()
                       && key.subject().equals(subject)
+                      && key.id() >= firstId
                       && key.id() <= all.lastId());
       deletedReasons.add(
           new GroupChanges.ReasonRange(group.epoch(), subject, all.firstId(), all.lastId()));

@@ -25,9 +25,6 @@ final class GroupModel {
 
     final BitSet resumed = new BitSet();
 
-    /** IDs below this one may have a stale failure reason, because of a defect in seeks. */
-    long staleReasonsBelowId;
-
     long stoppedBy;
     long head;
 
@@ -61,7 +58,6 @@ final class GroupModel {
 
   void seekAll() {
     subjects.values().forEach(subject -> seek(subject, 1));
-    subjects.values().forEach(subject -> subject.staleReasonsBelowId = 0);
   }
 
   /** Publishes a delayed message behind an unsettled message, and returns its ID. */
@@ -78,14 +74,7 @@ final class GroupModel {
     long id = step.id();
     String letter = step.subject() + "#" + id;
     switch (step.kind()) {
-      case SEEK -> {
-        if (subject.failures.keySet().stream()
-            .anyMatch(failed -> subject.timers.get(failed.intValue()))) {
-          subject.staleReasonsBelowId =
-              Math.max(subject.staleReasonsBelowId, subject.timers.nextSetBit(0));
-        }
-        seek(subject, id);
-      }
+      case SEEK -> seek(subject, id);
       case DROP, RESEND -> {
         if (attemptsByLetter.remove(letter) == null) {
           return 0;

@@ -20,6 +20,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
@@ -211,7 +212,7 @@ final class GroupRulesTest {
                     0);
         if (id <= expected.settled.length() + 8 || expected.reasons.containsKey(id)) {
           String reason = open == null ? "" : expected.reasons.getOrDefault(id, "");
-          boolean mayBeStale = reason.isEmpty() && id < expected.staleReasonsBelowId;
+          boolean mayBeStale = reason.isEmpty() && level == FeatureLevel.ISOLATION;
           if (!mayBeStale && !store().reader().lastFailure(group, subject, id).equals(reason)) {
             assertThat(store().reader().lastFailure(group, subject, id))
                 .as("%s#%s", subject, id)
@@ -260,12 +261,13 @@ final class GroupRulesTest {
   }
 
   /**
-   * Pins a defect of release 1.2: deleting the timers' failure reasons cancels the deletion of
-   * lower IDs' reasons. A fix requires a new feature level.
+   * Regression test: deleting the timers' failure reasons cancelled the deletion of lower IDs'
+   * reasons. Level 3 must keep that behaviour.
    */
-  @Test
-  void seekLeavesFailureReasonsBelowFirstTimerAtLevel3() {
-    level = FeatureLevel.ISOLATION;
+  @ParameterizedTest
+  @CsvSource({"3, open", "4, ''"})
+  void seekDeletesFailureReasonsBelowFirstTimerFromLevel4(int atLevel, String remaining) {
+    level = atLevel;
     Group group = group(LogGroupSettings.newBuilder().setUnordered(true));
     List<Step> failures =
         List.of(
@@ -276,7 +278,7 @@ final class GroupRulesTest {
 
     apply(new AdvanceGroup("g", group.epoch(), List.of(Step.of(Step.Kind.SEEK, ORDERS, 3))));
 
-    assertThat(store().reader().lastFailure(group, ORDERS, 1)).isEqualTo("open");
+    assertThat(store().reader().lastFailure(group, ORDERS, 1)).isEqualTo(remaining);
     assertThat(store().reader().lastFailure(group, ORDERS, 2)).isEmpty();
   }
 
