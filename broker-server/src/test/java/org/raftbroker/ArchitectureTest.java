@@ -91,6 +91,7 @@ final class ArchitectureTest {
           ours("storage"),
           LOGGING,
           "javax.net.ssl..",
+          PROTOBUF,
           "com.datastax.oss.driver.api..");
 
   @ArchTest

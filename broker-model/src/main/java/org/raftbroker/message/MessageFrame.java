@@ -118,6 +118,17 @@ public final class MessageFrame {
     return (int) crc.getValue();
   }
 
+  /** Returns the body without copying it. */
+  public static ByteBuffer body(byte[] frame) {
+    CodedInputStream in = CodedInputStream.newInstance(frame);
+    try {
+      int length = seek(in, MessageResponse.BODY_FIELD_NUMBER) ? in.readRawVarint32() : 0;
+      return ByteBuffer.wrap(frame, in.getTotalBytesRead(), length).slice();
+    } catch (IOException e) {
+      throw notAMessage(e);
+    }
+  }
+
   /** Returns the message's ID, or 0 if the message is not stored in the log. */
   public static long id(byte[] frame) {
     return int64(frame, MessageResponse.ID_FIELD_NUMBER);

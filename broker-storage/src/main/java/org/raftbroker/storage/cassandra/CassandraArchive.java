@@ -29,9 +29,9 @@ import org.raftbroker.time.Scheduler;
  *
  * <ul>
  *   <li>{@code messages}: one row per message, and one partition (at most 64 MiB) per 1,024 IDs of
- *       a subject; see {@link Buckets}
- *   <li>{@code large_frames}: frames of more than 64 KiB, in parts of at most 1 MiB; a partition is
- *       one message. The row in {@code messages} says how many parts there are
+ *       a subject; see {@link Buckets} and {@link MessageColumns}
+ *   <li>{@code large_frames}: messages of more than 64 KiB, in parts of at most 1 MiB; a partition
+ *       is one message. The row in {@code messages} says how many parts there are
  *   <li>{@code buckets} and {@code epochs}: which partitions of {@code messages} have rows
  *   <li>{@code owner}: the archive ID of the cluster
  *   <li>{@code checkpoints}: the log index up to which each shard was written
@@ -47,7 +47,7 @@ public final class CassandraArchive implements Archive {
   private final Requests requests;
   private final CommitLog commitLog;
   private final Connection connection;
-  private final Writes writes;
+  private final IndexRows index = new IndexRows();
   private final Reads reads;
   private final Removals removals;
 
@@ -57,11 +57,9 @@ public final class CassandraArchive implements Archive {
     this.owner = owner;
     DriverFailure failures = new DriverFailure(config);
     Outage outage = new Outage(config.where(), System::nanoTime);
-    IndexRows index = new IndexRows();
     this.commitLog = new CommitLog(index);
     this.connection = new Connection(config, commitLog, failures, outage, owner, scheduler);
     this.requests = new Requests(config, connection, failures, outage);
-    this.writes = new Writes(requests, index, 0);
     this.reads = new Reads(config, requests, new FrameSizes());
     this.removals = new Removals(requests, reads);
   }
@@ -185,13 +183,14 @@ public final class CassandraArchive implements Archive {
   @Override
   public CompletableFuture<Receipt> write(
       List<StoredMessage> messages, ToLongFunction<Subject> startIds, long nowMillis) {
+    Writes writes = new Writes(requests, index, 0, requests.level());
     return withReceipt(() -> writes.write(messages, startIds, nowMillis));
   }
 
   @Override
   public CompletableFuture<Receipt> rewrite(
       List<StoredMessage> messages, ToLongFunction<Subject> startIds, long nowMillis) {
-    Writes repairs = new Writes(requests, new IndexRows(), nowMillis * 1000);
+    Writes repairs = new Writes(requests, new IndexRows(), nowMillis * 1000, requests.level());
     return withReceipt(() -> repairs.write(messages, startIds, nowMillis));
   }
 

@@ -27,12 +27,32 @@ enum Cql {
           + " USING TIMESTAMP ? AND TTL ?"),
   INSERT_EPOCH("INSERT INTO %s.epochs (subject, epoch) VALUES (?, ?) USING TIMESTAMP ? AND TTL ?"),
 
-  SELECT_MESSAGE(
-      "SELECT id, frame, parts FROM %s.messages WHERE subject = ? AND bucket = ? AND id = ?"),
+  INSERT_COLUMNS(
+      FeatureLevel.RECOVERY,
+      "INSERT INTO %s.messages (subject, bucket, id, parts, "
+          + MessageColumns.NAMES
+          + ") VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?) USING TIMESTAMP :micros AND TTL :seconds"),
+  INSERT_BODY_PART(
+      FeatureLevel.RECOVERY,
+      "INSERT INTO %s.large_frames (subject, id, part, body) VALUES (?, ?, ?, ?)"
+          + " USING TIMESTAMP ? AND TTL ?"),
+  EXTEND_BUCKET(
+      FeatureLevel.RECOVERY,
+      "UPDATE %s.buckets USING TIMESTAMP ? AND TTL ? SET ttls = ttls + ?"
+          + " WHERE subject = ? AND epoch = ? AND bucket = ?"),
+  EXTEND_EPOCH(
+      FeatureLevel.RECOVERY,
+      "UPDATE %s.epochs USING TIMESTAMP ? AND TTL ? SET ttls = ttls + ?"
+          + " WHERE subject = ? AND epoch = ?"),
+
+  SELECT_MESSAGE("SELECT %2$s FROM %1$s.messages WHERE subject = ? AND bucket = ? AND id = ?"),
   SELECT_MESSAGES(
-      "SELECT id, frame, parts FROM %s.messages"
+      "SELECT %2$s FROM %1$s.messages"
           + " WHERE subject = ? AND bucket = ? AND id >= ? AND id <= ? LIMIT ?"),
   SELECT_PART("SELECT bytes FROM %s.large_frames WHERE subject = ? AND id = ? AND part = ?"),
+  SELECT_BODY_PART(
+      FeatureLevel.RECOVERY,
+      "SELECT body FROM %s.large_frames WHERE subject = ? AND id = ? AND part = ?"),
   SELECT_BUCKETS(
       "SELECT bucket FROM %s.buckets"
           + " WHERE subject = ? AND epoch = ? AND bucket >= ? AND bucket <= ? LIMIT ?"),
@@ -41,6 +61,8 @@ enum Cql {
   SELECT_PARTS("SELECT id, parts FROM %s.messages WHERE subject = ? AND bucket = ? AND id <= ?"),
 
   DELETE_PARTS("DELETE FROM %s.large_frames USING TIMESTAMP ? WHERE subject = ? AND id = ?"),
+  DELETE_MESSAGE(
+      "DELETE FROM %s.messages USING TIMESTAMP ? WHERE subject = ? AND bucket = ? AND id = ?"),
   DELETE_MESSAGES(
       "DELETE FROM %s.messages USING TIMESTAMP ? WHERE subject = ? AND bucket = ? AND id <= ?"),
   DELETE_BUCKET("DELETE FROM %s.messages USING TIMESTAMP ? WHERE subject = ? AND bucket = ?"),
@@ -77,9 +99,11 @@ enum Cql {
   /** Prepares the statements for the given feature level. Blocks. */
   static Map<Cql, PreparedStatement> prepare(CqlSession session, String keyspace, int level) {
     Map<Cql, PreparedStatement> prepared = new EnumMap<>(Cql.class);
+    String columns =
+        "id, frame, parts" + (level >= FeatureLevel.RECOVERY ? ", " + MessageColumns.NAMES : "");
     for (Cql cql : values()) {
       if (level >= cql.minLevel) {
-        prepared.put(cql, session.prepare(cql.text.formatted(keyspace)));
+        prepared.put(cql, session.prepare(cql.text.formatted(keyspace, columns)));
       }
     }
     return prepared;

@@ -18,8 +18,8 @@ final class Lifetime {
   private static final long LAST_END_MILLIS = Instant.parse("2038-01-18T03:14:06Z").toEpochMilli();
 
   /**
-   * The write timestamp of an index row that never expires. It is later than any message's
-   * expiration time.
+   * The expiry of an index row that never expires, and its write timestamp below feature level 4.
+   * It is later than any message's expiration time.
    */
   static final long NEVER_MICROS = Instant.parse("9999-12-31T00:00:00Z").toEpochMilli() * 1000;
 
@@ -42,6 +42,15 @@ final class Lifetime {
     long left = Math.max(0, expiresAtMillis - nowMillis);
     long seconds = (left + 999) / 1000 + 1;
     return seconds > MAX_TTL_SECONDS ? NO_TTL : (int) seconds;
+  }
+
+  /**
+   * Rounds a TTL up to about a power of two, so that an index row has at most 30 different TTLs.
+   */
+  static int roundUp(int ttlSeconds, long nowMillis) {
+    return ttlSeconds == NO_TTL
+        ? NO_TTL
+        : ttlSeconds(nowMillis + 2_000L * Integer.highestOneBit(ttlSeconds), nowMillis);
   }
 
   /** Returns the expiration time in microseconds, or {@link #NEVER_MICROS} for no expiration. */

@@ -2,6 +2,7 @@ package org.raftbroker.storage.cassandra;
 
 import com.datastax.oss.driver.api.core.cql.AsyncResultSet;
 import com.datastax.oss.driver.api.core.cql.Row;
+import com.datastax.oss.driver.api.core.data.ByteUtils;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -12,6 +13,7 @@ import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.Archive;
+import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.DamagedMessageException;
 import org.raftbroker.storage.MessageRange;
 
@@ -102,17 +104,53 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
             });
   }
 
-  /** Decodes the message in a row with the columns {@code id}, {@code frame} and {@code parts}. */
   private CompletableFuture<StoredMessage> message(Subject subject, Row row) {
-    long id = row.getLong(0);
+    CompletableFuture<StoredMessage> message =
+        frame(subject, row).thenApply(frame -> decode(subject, row.getLong(0), frame));
+    if (MessageColumns.areSelected(row)) {
+      return message;
+    }
+    // A row also looks damaged if its writer noticed feature level 4 before this node did.
+    return message.exceptionallyCompose(
+        failure ->
+            failure.getCause() instanceof DamagedMessageException
+                ? requests
+                    .detectMessageColumns()
+                    .thenCompose(found -> found ? readAgain(subject, row.getLong(0)) : message)
+                : message);
+  }
+
+  private CompletableFuture<StoredMessage> readAgain(Subject subject, long id) {
+    return requests
+        .send(READ, Cql.SELECT_MESSAGE, subject.name(), Buckets.bucket(id), id)
+        .thenCompose(
+            rows -> {
+              Row row = rows.one();
+              if (row == null || !MessageColumns.areSelected(row)) {
+                throw new ArchiveException(
+                    "keyspace %s of %s is being migrated; try again"
+                        .formatted(config.keyspace(), config.where()));
+              }
+              return message(subject, row);
+            });
+  }
+
+  /** Returns the frame of a row in either format; empty if the row has no content. */
+  private CompletableFuture<byte[]> frame(Subject subject, Row row) {
     ByteBuffer inline = row.getByteBuffer(1);
     if (inline != null) {
-      byte[] frame = new byte[inline.remaining()];
-      inline.get(frame);
-      return CompletableFuture.completedFuture(frame)
-          .thenApply(bytes -> decode(subject, id, bytes));
+      return CompletableFuture.completedFuture(ByteUtils.getArray(inline));
     }
-    return largeFrame(subject, id, row.getInt(2)).thenApply(frame -> decode(subject, id, frame));
+    if (!MessageColumns.arePresent(row)) {
+      return joinParts(Cql.SELECT_PART, subject, row.getLong(0), row.getInt(2));
+    }
+    if (row.getInt(2) > 0) {
+      return joinParts(Cql.SELECT_BODY_PART, subject, row.getLong(0), row.getInt(2))
+          .thenApply(body -> MessageColumns.frame(subject, row, ByteBuffer.wrap(body)));
+    }
+    ByteBuffer body = row.getByteBuffer("body");
+    return CompletableFuture.completedFuture(
+        body == null ? new byte[0] : MessageColumns.frame(subject, row, body));
   }
 
   private StoredMessage decode(Subject subject, long id, byte[] frame) {
@@ -131,13 +169,13 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
     return message;
   }
 
-  private CompletableFuture<byte[]> largeFrame(Subject subject, long id, int count) {
+  private CompletableFuture<byte[]> joinParts(Cql select, Subject subject, long id, int count) {
     List<CompletableFuture<ByteBuffer>> parts = new ArrayList<>();
     for (int i = 0; i < count; i++) {
       int part = i;
       parts.add(
           requests
-              .send(READ, Cql.SELECT_PART, subject.name(), id, part)
+              .send(READ, select, subject.name(), id, part)
               .thenApply(rows -> part(subject, id, part, rows)));
     }
     return CompletableFuture.allOf(parts.toArray(CompletableFuture[]::new))
@@ -224,14 +262,18 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
     }
 
     /**
-     * Records the sizes of inline frames. Large frames are stored separately and do not affect the
-     * response size.
+     * Records the sizes of inline messages. Large bodies are stored separately and do not affect
+     * the response size.
      */
     private void learnSizes(List<Row> page) {
       int largest = 0;
       for (Row row : page) {
-        ByteBuffer inline = row.getByteBuffer(1);
-        largest = Math.max(largest, inline == null ? 0 : inline.remaining());
+        int size = 0;
+        for (int column = 1; column < row.size() && row.isNull(2); column++) {
+          ByteBuffer value = row.getBytesUnsafe(column);
+          size += value == null ? 0 : value.remaining();
+        }
+        largest = Math.max(largest, size);
       }
       if (largest > 0) {
         sizes.read(subject, largest);

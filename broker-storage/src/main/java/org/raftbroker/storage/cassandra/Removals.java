@@ -2,10 +2,14 @@ package org.raftbroker.storage.cassandra;
 
 import com.datastax.oss.driver.api.core.cql.AsyncResultSet;
 import com.datastax.oss.driver.api.core.cql.Row;
+import com.datastax.oss.driver.api.core.servererrors.InvalidQueryException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.LongFunction;
+import java.util.function.Supplier;
 import org.raftbroker.message.Subject;
+import org.raftbroker.storage.ArchiveException;
 
 /**
  * Removes messages permanently, with one tombstone per partition. Reads begin after the removed
@@ -128,15 +132,49 @@ record Removals(Requests requests, Reads reads) {
       if (!indexed.contains(bucket) || !(isComplete || dropsIndex)) {
         return removed;
       }
-      // Delete with the highest timestamp that an index row can have. This is sufficient, because a
-      // deletion wins a timestamp tie.
-      long last = Lifetime.NEVER_MICROS;
+      String name = subject.name();
       long epoch = Buckets.epoch(bucket);
       if (dropsIndex && bucket == Buckets.bucket(toId)) {
-        removed = removed.thenCompose(done -> send(Cql.DELETE_EPOCHS, last, subject.name(), epoch));
+        removed =
+            removed.thenCompose(
+                done ->
+                    removeIndex(
+                        at -> send(Cql.DELETE_EPOCHS, at, name, epoch),
+                        () -> requests.send(REMOVAL, Cql.SELECT_EPOCH, name, 0L, epoch)));
       }
       return removed.thenCompose(
-          done -> send(Cql.DELETE_INDEX, last, subject.name(), epoch, bucket));
+          done ->
+              removeIndex(
+                  at -> send(Cql.DELETE_INDEX, at, name, epoch, bucket),
+                  () ->
+                      requests.send(REMOVAL, Cql.SELECT_BUCKETS, name, epoch, bucket, bucket, 1)));
+    }
+
+    /**
+     * Deletes index rows. Rows from before feature level 4 have future timestamps, and need a
+     * second deletion. If a Cassandra guardrail rejects its timestamp, the rows stay, which is
+     * harmless, because an indexed bucket may be empty.
+     */
+    private CompletableFuture<Void> removeIndex(
+        LongFunction<CompletableFuture<Void>> deleteAt,
+        Supplier<CompletableFuture<AsyncResultSet>> select) {
+      return deleteAt
+          .apply(micros)
+          .thenCompose(done -> select.get())
+          .thenCompose(
+              rows ->
+                  rows.one() == null
+                      ? CompletableFuture.completedFuture(null)
+                      : deleteAt
+                          .apply(Lifetime.NEVER_MICROS)
+                          .exceptionallyCompose(Removal::ignoreRejection));
+    }
+
+    private static CompletableFuture<Void> ignoreRejection(Throwable failure) {
+      return failure.getCause() instanceof ArchiveException e
+              && e.getCause() instanceof InvalidQueryException
+          ? CompletableFuture.completedFuture(null)
+          : CompletableFuture.failedFuture(failure);
     }
 
     private CompletableFuture<Void> send(Cql statement, Object... values) {

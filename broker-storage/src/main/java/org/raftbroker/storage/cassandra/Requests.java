@@ -58,6 +58,20 @@ final class Requests {
     return connection.version();
   }
 
+  /** Returns whether rows may have {@link MessageColumns}, and if so, updates {@link #level}. */
+  CompletableFuture<Boolean> detectMessageColumns() {
+    if (level() >= FeatureLevel.RECOVERY) {
+      return CompletableFuture.completedFuture(true);
+    }
+    return connection
+        .administer(Schema::mayHaveMessageColumns)
+        .thenCompose(
+            found ->
+                found
+                    ? connection.refresh().thenApply(done -> true)
+                    : CompletableFuture.completedFuture(false));
+  }
+
   /**
    * Sends one statement.
    *

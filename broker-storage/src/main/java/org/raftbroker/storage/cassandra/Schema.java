@@ -397,6 +397,11 @@ record Schema(CassandraConfig config, CqlSession session) {
         : recorded;
   }
 
+  /** Returns whether any node may have written rows in the format of feature level 4. Blocks. */
+  boolean mayHaveMessageColumns() {
+    return recordedVersion() >= FeatureLevel.RECOVERY || tablesWithMissingColumns().isEmpty();
+  }
+
   private int recordedVersion() {
     String cql = "SELECT version FROM " + in(VERSION_TABLE) + " WHERE name = ?";
     Row row = session.execute(cql, ROW_NAME).one();

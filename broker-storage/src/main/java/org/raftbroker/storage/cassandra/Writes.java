@@ -9,8 +9,10 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.ToLongFunction;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
@@ -24,16 +26,21 @@ import org.raftbroker.storage.cassandra.Connection.Connected;
  *
  * <p>A row's timestamp is the time at which its message was published. A message never changes, so
  * writing it again changes nothing. A deletion is timestamped with the time of the deletion, so it
- * wins over a stale leader that writes the messages again. An index row's timestamp is the time
- * until which it is needed, so the write with the longest lifetime wins.
+ * wins over a stale leader that writes the messages again.
+ *
+ * <p>An index row must outlive its messages, in whatever order they are written. From feature level
+ * 4, each write adds its TTL to a set, whose elements expire independently. Below that level, the
+ * row's timestamp is the time until which it is needed, so the longest lifetime wins.
  *
  * <p>Reads and removals go directly to the bucket in which they start. So from feature level 3 on,
  * a subject's first bucket has no index rows, and a subject with one message costs one write.
  *
  * @param minTimestampMicros the minimum write timestamp; positive only for a repair, which must
  *     override an accidental deletion
+ * @param level the feature level of the keyspace, which determines the format of all rows of a
+ *     write
  */
-record Writes(Requests requests, IndexRows index, long minTimestampMicros) {
+record Writes(Requests requests, IndexRows index, long minTimestampMicros, int level) {
   /**
    * Maximum number of rows per batch; batches of larger messages reach the byte limit first. On two
    * cores, batches of 200 rows of 256 bytes were written 1.1 to 1.5 times as fast as batches of 100
@@ -91,7 +98,7 @@ record Writes(Requests requests, IndexRows index, long minTimestampMicros) {
    */
   private List<Needed> missing(
       Map<Partition, List<StoredMessage>> byPartition, ToLongFunction<Subject> startIds) {
-    boolean indexesAll = !requests.omitsFirstBuckets();
+    boolean indexesAll = level < FeatureLevel.ISOLATION;
     Map<IndexRows.Key, Long> expiryByRow = new LinkedHashMap<>();
     byPartition.forEach(
         (partition, messages) -> {
@@ -128,11 +135,20 @@ record Writes(Requests requests, IndexRows index, long minTimestampMicros) {
         .thenRun(() -> rows.forEach(needed -> index.written(needed.row, needed.expiryMicros)));
   }
 
-  private static BoundStatement indexRow(Connected connected, Needed needed, long nowMillis) {
+  private BoundStatement indexRow(Connected connected, Needed needed, long nowMillis) {
     String subject = needed.row.subject().name();
     long number = needed.row.number();
     long expiry = needed.expiryMicros;
     int ttl = ttlWithSlack(Lifetime.expiresAtMillis(expiry), nowMillis);
+    if (hasColumns()) {
+      int rounded = Lifetime.roundUp(ttl, nowMillis);
+      Set<Integer> ttls = Set.of(rounded);
+      long micros = nowMillis * 1000;
+      return needed.row.isEpoch()
+          ? connected.bind(Cql.EXTEND_EPOCH, micros, rounded, ttls, subject, number)
+          : connected.bind(
+              Cql.EXTEND_BUCKET, micros, rounded, ttls, subject, Buckets.epoch(number), number);
+    }
     return needed.row.isEpoch()
         ? connected.bind(Cql.INSERT_EPOCH, subject, number, expiry, ttl)
         : connected.bind(Cql.INSERT_BUCKET, subject, Buckets.epoch(number), number, expiry, ttl);
@@ -144,14 +160,18 @@ record Writes(Requests requests, IndexRows index, long minTimestampMicros) {
         parts,
         (connected, part) -> {
           StoredMessage message = part.message;
-          int from = part.number * Buckets.PART_BYTES;
-          int length = Math.min(Buckets.PART_BYTES, message.frame().length - from);
+          ByteBuffer whole =
+              hasColumns() ? MessageFrame.body(message.frame()) : ByteBuffer.wrap(message.frame());
+          // Both formats have the same number of parts, because a message can be written in both
+          // during an upgrade. The last part of a body can therefore be empty.
+          int from = Math.min(part.number * Buckets.PART_BYTES, whole.limit());
+          int length = Math.min(Buckets.PART_BYTES, whole.limit() - from);
           return connected.bind(
-              Cql.INSERT_PART,
+              hasColumns() ? Cql.INSERT_BODY_PART : Cql.INSERT_PART,
               message.subject().name(),
               message.id(),
               part.number,
-              ByteBuffer.wrap(message.frame(), from, length),
+              whole.slice(from, length),
               timestampMicros(message),
               ttlWithSlack(EvictedRange.keptUntilMillis(message), nowMillis));
         });
@@ -165,7 +185,8 @@ record Writes(Requests requests, IndexRows index, long minTimestampMicros) {
       int from = 0;
       long bytes = 0;
       for (int i = 0; i < messages.size(); i++) {
-        long next = isLarge(messages.get(i)) ? 0 : messages.get(i).frame().length;
+        byte[] frame = messages.get(i).frame();
+        int next = frame.length - (isLarge(messages.get(i)) ? MessageFrame.body(frame).limit() : 0);
         if (i > from && (i - from == BATCH_ROWS || bytes + next > BATCH_BYTES)) {
           batches.add(messages.subList(from, i));
           from = i;
@@ -185,20 +206,32 @@ record Writes(Requests requests, IndexRows index, long minTimestampMicros) {
   private Statement<?> insert(Connected connected, List<StoredMessage> messages, long nowMillis) {
     List<BoundStatement> inserts = new ArrayList<>(messages.size());
     for (StoredMessage message : messages) {
-      boolean isLarge = isLarge(message);
-      inserts.add(
-          connected.bind(
-              isLarge ? Cql.INSERT_LARGE : Cql.INSERT_FRAME,
-              message.subject().name(),
-              Buckets.bucket(message.id()),
-              message.id(),
-              isLarge ? Buckets.parts(message.frame().length) : ByteBuffer.wrap(message.frame()),
-              timestampMicros(message),
-              Lifetime.ttlSeconds(EvictedRange.keptUntilMillis(message), nowMillis)));
+      String subject = message.subject().name();
+      long id = message.id();
+      long bucket = Buckets.bucket(id);
+      byte[] frame = message.frame();
+      long micros = timestampMicros(message);
+      int ttl = Lifetime.ttlSeconds(EvictedRange.keptUntilMillis(message), nowMillis);
+      if (minTimestampMicros > 0) { // the damage can be in a column that the insert leaves unset
+        inserts.add(connected.bind(Cql.DELETE_MESSAGE, micros - 1, subject, bucket, id));
+      }
+      if (hasColumns()) {
+        BoundStatement key = connected.bind(Cql.INSERT_COLUMNS, subject, bucket, id);
+        inserts.add(
+            MessageColumns.bind(key.setLong("micros", micros).setInt("seconds", ttl), frame));
+      } else {
+        Cql insert = isLarge(message) ? Cql.INSERT_LARGE : Cql.INSERT_FRAME;
+        Object value = isLarge(message) ? Buckets.parts(frame.length) : ByteBuffer.wrap(frame);
+        inserts.add(connected.bind(insert, subject, bucket, id, value, micros, ttl));
+      }
     }
     return inserts.size() == 1
         ? inserts.get(0)
         : BatchStatement.newInstance(BatchType.UNLOGGED).addAll(inserts);
+  }
+
+  private boolean hasColumns() {
+    return level >= FeatureLevel.RECOVERY;
   }
 
   private static boolean isLarge(StoredMessage message) {

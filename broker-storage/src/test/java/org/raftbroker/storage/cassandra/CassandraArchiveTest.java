@@ -1,6 +1,5 @@
 package org.raftbroker.storage.cassandra;
 
-import org.raftbroker.message.FeatureLevel;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.raftbroker.storage.cassandra.Messages.NEVER;
@@ -11,12 +10,14 @@ import com.datastax.oss.driver.api.core.CqlSession;
 import com.datastax.oss.driver.api.core.cql.Row;
 import com.google.protobuf.ByteString;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
@@ -26,6 +27,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.RandomMessages;
 import org.raftbroker.message.StoredMessage;
@@ -82,13 +84,19 @@ final class CassandraArchiveTest {
   }
 
   @Test
-  void preservesHeadersAndExpiry() {
+  void storesAllFieldsInReadableColumns() {
     Subject subject = new Subject("headers");
     long expires = System.currentTimeMillis() + 3_600_000;
     StoredMessage written =
         message(
             new NewMessage(
-                subject, ByteString.copyFromUtf8("body"), 0, Map.of("a", "1", "ä", "😀"), null),
+                subject,
+                ByteString.copyFromUtf8("body"),
+                0,
+                Map.of("a", "1", "ä", "😀"),
+                null,
+                NewMessage.ANY_HEAD,
+                500),
             7,
             1_000,
             expires);
@@ -98,6 +106,18 @@ final class CassandraArchiveTest {
     StoredMessage found = fetch(subject, 7);
     assertThat(found.frame()).isEqualTo(written.frame());
     assertThat(found.expiresAtMillis()).isEqualTo(expires);
+    Row row =
+        row(
+            "SELECT id, published_at, blobAsText(body), headers, deliver_at, frame FROM %s.messages"
+                + " WHERE subject = 'headers' AND bucket = 0");
+    assertThat(IntStream.range(0, row.size()).mapToObj(row::getObject))
+        .containsExactly(
+            7L,
+            Instant.ofEpochMilli(1_000),
+            "body",
+            Map.of("a", "1", "ä", "😀"),
+            Instant.ofEpochMilli(1_500),
+            null);
   }
 
   @Test
@@ -304,7 +324,11 @@ final class CassandraArchiveTest {
     try (CassandraArchive scripted =
         CassandraArchive.connect(server.config(), () -> owner, SystemScheduler.create("test", 1))) {
       // Skip GRANT statements, because the test server has no authorizer.
-      scripted.schema(FeatureLevel.supported()).lines().filter(line -> !line.startsWith("GRANT")).forEach(session::execute);
+      scripted
+          .schema(FeatureLevel.supported())
+          .lines()
+          .filter(line -> !line.startsWith("GRANT"))
+          .forEach(session::execute);
 
       assertThat(scripted.check()).hasSize(3).allMatch(StorageCheck::passed);
     }
@@ -390,9 +414,11 @@ final class CassandraArchiveTest {
   @ParameterizedTest
   @ValueSource(
       ints = {
+        0,
         Buckets.INLINE_BYTES - 100,
         Buckets.INLINE_BYTES + 100,
         Buckets.PART_BYTES - 30,
+        Buckets.PART_BYTES,
         Buckets.PART_BYTES + 100,
         LARGE
       })
@@ -428,24 +454,28 @@ final class CassandraArchiveTest {
   }
 
   /**
-   * Regression test: a row without a frame was served as an empty message, and could not be
+   * Regression test: a row without content was served as an empty message, and could not be
    * repaired.
    */
   @ParameterizedTest
-  @ValueSource(strings = {"null", "0xffff"})
-  void rowWithoutValidFrameIsCorrupt(String frame) {
-    Subject subject = new Subject("frame." + frame);
+  @ValueSource(
+      strings = {"body=null", "published_at=null", "headers=null", "frame=0xffff", "parts=1"})
+  void damagedRowIsReportedAndRepairable(String damage) {
+    Subject subject = new Subject("damage." + damage);
     write(messages(subject, 1, 3));
-
     session.execute(
-        "UPDATE %s.messages SET frame = %s WHERE subject = '%s' AND bucket = 0 AND id = 1"
-            .formatted(config.keyspace(), frame, subject));
+        "UPDATE %s.messages SET %s WHERE subject = '%s' AND bucket = 0 AND id = 1"
+            .formatted(config.keyspace(), damage, subject));
 
     assertThat(archive.message(subject, 1))
         .failsWithin(Duration.ofSeconds(20))
         .withThrowableThat()
         .withCauseInstanceOf(DamagedMessageException.class);
     assertSame(archive.readIntact(subject, 1, 3, ALL).join(), messages(subject, 2, 3), 3);
+
+    archive.rewrite(messages(subject, 1, 1), any -> 1, System.currentTimeMillis() + 1).join();
+
+    assertSame(read(subject, 1, 3, ALL), messages(subject, 1, 3), 3);
   }
 
   /**
@@ -566,15 +596,15 @@ final class CassandraArchiveTest {
         .join();
 
     assertThat(
-            row("SELECT TTL(frame) FROM %s.messages WHERE subject='ttl' AND bucket=0 AND id=1")
+            row("SELECT TTL(body) FROM %s.messages WHERE subject='ttl' AND bucket=0 AND id=1")
                 .getInt(0))
         .isBetween(80, 108);
     assertThat(
-            row("SELECT TTL(frame) FROM %s.messages WHERE subject='ttl' AND bucket=0 AND id=2")
+            row("SELECT TTL(body) FROM %s.messages WHERE subject='ttl' AND bucket=0 AND id=2")
                 .isNull(0))
         .isTrue();
     assertThat(
-            row("SELECT TTL(frame) FROM %s.messages WHERE subject='ttl' AND bucket=0 AND id=3")
+            row("SELECT TTL(body) FROM %s.messages WHERE subject='ttl' AND bucket=0 AND id=3")
                 .isNull(0))
         .isTrue();
     assertThat(
@@ -582,7 +612,7 @@ final class CassandraArchiveTest {
                 .getInt(0))
         .isBetween(180, 214);
     assertThat(
-            row("SELECT TTL(bytes) FROM %s.large_frames WHERE subject='ttl' AND id=4 AND part=0")
+            row("SELECT TTL(body) FROM %s.large_frames WHERE subject='ttl' AND id=4 AND part=0")
                 .getInt(0))
         .isBetween(182, 216);
   }
@@ -618,7 +648,7 @@ final class CassandraArchiveTest {
     }
 
     CompletableFuture<Void> past = new CompletableFuture<>();
-    past.completeOnTimeout(null, 6, TimeUnit.SECONDS).join(); // Cassandra's clock cannot be set
+    past.completeOnTimeout(null, 10, TimeUnit.SECONDS).join(); // Cassandra's clock cannot be set
 
     assertSame(read(subject, 1, 1_000_000_000, ALL), List.of(lasting), 1_000_000_000);
     assertSame(read(subject, 1, 2_000, ALL), List.of(lasting), 2_000);
@@ -717,7 +747,7 @@ final class CassandraArchiveTest {
     return session.execute(String.format(query, config.keyspace())).one();
   }
 
-  private static void assertSame(MessageRange run, List<StoredMessage> expected, long completeTo) {
+  static void assertSame(MessageRange run, List<StoredMessage> expected, long completeTo) {
     assertThat(run.messages().stream().map(StoredMessage::id))
         .containsExactlyElementsOf(expected.stream().map(StoredMessage::id).toList());
     for (int i = 0; i < expected.size(); i++) {

@@ -38,4 +38,11 @@ final class LifetimeTest {
     assertThat(Lifetime.expiryMicros(Long.MAX_VALUE / 2)).isEqualTo(Lifetime.expiryMicros(0));
     assertThat(Lifetime.expiresAtMillis(Lifetime.expiryMicros(NOW))).isEqualTo(NOW);
   }
+
+  @Test
+  void roundingNeverShortensATtlOrExceedsCassandrasLimit() {
+    assertThat(Lifetime.roundUp(64, NOW)).isEqualTo(Lifetime.roundUp(127, NOW)).isEqualTo(129);
+    assertThat(Lifetime.roundUp(300_000_000, NOW)).isEqualTo(Lifetime.NO_TTL);
+    assertThat(Lifetime.roundUp(Lifetime.NO_TTL, NOW)).isEqualTo(Lifetime.NO_TTL);
+  }
 }

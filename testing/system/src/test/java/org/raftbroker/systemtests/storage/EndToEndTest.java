@@ -1,6 +1,5 @@
 package org.raftbroker.systemtests.storage;
 
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.datastax.oss.driver.api.core.CqlSession;
@@ -67,20 +66,18 @@ class EndToEndTest {
       var fetch = FetchRequest.newBuilder().setSubject(SUBJECT).setId(1).build();
       assertThat(broker(cluster, follower).fetch(fetch).getBody().toStringUtf8())
           .isEqualTo("before");
-      assertThat(framesInCassandra(databases))
-          .satisfiesExactly(
-              frame -> assertThat(frame).contains("before"),
-              frame -> assertThat(frame).contains("after"));
+      assertThat(bodiesInCassandra(databases)).containsExactly("before", "after");
       assertThat(databases.catalogRow(SUBJECT)).containsEntry("last_id", 3L);
     }
   }
 
-  private static List<String> framesInCassandra(DatabaseTier databases) {
+  private static List<String> bodiesInCassandra(DatabaseTier databases) {
     try (CqlSession session = databases.session()) {
       return session
           .execute(
-              "SELECT frame FROM raftbroker.messages WHERE subject = ? AND bucket = 0", SUBJECT)
-          .map(row -> ISO_8859_1.decode(row.getByteBuffer(0)).toString())
+              "SELECT blobAsText(body) FROM raftbroker.messages WHERE subject = ? AND bucket = 0",
+              SUBJECT)
+          .map(row -> row.getString(0))
           .all();
     }
   }

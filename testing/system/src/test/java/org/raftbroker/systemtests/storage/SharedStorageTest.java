@@ -170,6 +170,20 @@ class SharedStorageTest {
         .isEqualTo("m5");
   }
 
+  @Test
+  void migratesCassandraAgainAfterItReturnsToAnOlderSchema() {
+    publishAll(cluster().client(1), "migrated", 1, 1);
+    awaitEvicted(cluster(), "migrated");
+    try (CqlSession session = databases().session()) {
+      session.execute("ALTER TABLE raftbroker.epochs DROP ttls");
+
+      Awaitility.await()
+          .atMost(TIMEOUT)
+          .ignoreExceptions()
+          .untilAsserted(() -> session.execute("SELECT ttls FROM raftbroker.epochs"));
+    }
+  }
+
   /** Regression test: rows lost by Cassandra counted as expired, so groups dropped their jobs. */
   @Test
   void aGroupWaitsForLostMessagesUntilAnOperatorSkipsThem() throws Exception {
