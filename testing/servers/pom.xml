@@ -44,6 +44,11 @@
       <artifactId>xz</artifactId>
     </dependency>
     <dependency>
+      <groupId>org.apache.cassandra</groupId>
+      <artifactId>java-driver-core</artifactId>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
       <!-- Adds nothing to the class path. Ensures that the server's libraries are copied before this module is
            built. -->
       <groupId>org.raftbroker</groupId>

@@ -97,7 +97,10 @@ class QuickstartTest {
 
   @Test
   void sharedStorageArchivesMessagesAndStopsWithTheNodes() throws Exception {
-    Shell.run("./quickstart --storage shared --detach");
+    assertThat(Shell.run("./quickstart --storage shared --detach"))
+        .contains("SELECT id, published_at, blobAsText(body)")
+        .containsPattern("id +\\| 1\npublished_at +\\| 2.+\nbody +\\| hello\n")
+        .containsPattern("name +\\| quickstart.demo\nlast_id +\\| 1\n");
 
     assertThat(ctl(1, "publish orders archived")).isEqualTo("1");
     FixedPorts.awaitArchived();
