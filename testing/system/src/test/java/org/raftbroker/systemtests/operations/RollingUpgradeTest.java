@@ -5,12 +5,17 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import com.datastax.oss.driver.api.core.CqlSession;
 import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.sql.Connection;
+import java.sql.DriverManager;
+import java.sql.Statement;
 import java.time.Duration;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Queue;
@@ -38,9 +43,12 @@ import org.raftbroker.systemtests.cluster.BrokerProcess;
 import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.DirectoryTree;
 import org.raftbroker.systemtests.cluster.LocalCluster;
+import org.raftbroker.systemtests.cluster.NodeClient;
 import org.raftbroker.systemtests.cluster.ServerProgram;
 import org.raftbroker.systemtests.load.Load;
 import org.raftbroker.systemtests.load.LoadPlan;
+import org.raftbroker.systemtests.original.BrokerGrpc;
+import org.raftbroker.systemtests.original.FetchRequest;
 import org.raftbroker.systemtests.support.DatabaseTier;
 import org.raftbroker.systemtests.support.FinalChecks;
 import org.raftbroker.systemtests.support.OwnCluster;
@@ -72,6 +80,7 @@ class RollingUpgradeTest {
   @RegisterExtension final OwnCluster own = new OwnCluster();
   @TempDir Path directory;
 
+  private final Map<FetchRequest, ByteString> evicted = new LinkedHashMap<>();
   private LocalCluster cluster;
   private Path old;
   private int oldLevel;
@@ -81,26 +90,68 @@ class RollingUpgradeTest {
   void upgradesAndRollsBackUnderLoadUntilFinalized(TestReporter reporter) throws Exception {
     startCluster(new ClusterSpec(3, 1, SMALL_LOG));
 
-    upgradeRollBackAndFinalize(reporter);
+    upgradeRollBackAndFinalize(reporter, () -> {});
   }
 
   @Test
   void upgradesAndRollsBackTwoShardsWithTheDatabaseTier(TestReporter reporter) throws Exception {
     try (DatabaseTier databases = DatabaseTier.start(directory)) {
       startCluster(new ClusterSpec(3, 2, SMALL_LOG + databases.settings()));
-      List<String> subjects = List.of(subjectIn(0, "evicted"), subjectIn(1, "evicted"));
-      try (BrokerClient client = BrokerClient.builder(address(1)).timeout(TIMEOUT).build()) {
-        for (String subject : subjects) {
-          client.publish(subject, ByteString.copyFromUtf8("archived")).join();
-          DatabaseTier.awaitEvicted(cluster, subject);
+
+      upgradeRollBackAndFinalize(reporter, this::evictMoreAndFetchAll);
+    }
+  }
+
+  @Test
+  void restoresBackupOfThePreviousReleaseWithEvictedMessages() throws Exception {
+    try (DatabaseTier databases = DatabaseTier.start(directory);
+        CqlSession session = databases.session()) {
+      ClusterSpec spec = new ClusterSpec(1, 2, databases.settings());
+      startCluster(spec);
+      brokerctl("groups create jobs --subjects 'evicted.>'");
+      evictMoreAndFetchAll();
+      Path backup = directory.resolve("backup");
+      Shell.run(
+          "%s --server %s backup create %s"
+              .formatted(old.resolveSibling("brokerctl"), address(1), backup));
+      cluster.killAll();
+      // Without metadata snapshots, the backup is the only source.
+      try (Connection catalog =
+              DriverManager.getConnection(databases.jdbcUrl(), "raftbroker", "raftbroker");
+          Statement sql = catalog.createStatement()) {
+        sql.execute("TRUNCATE raftbroker.snapshots, raftbroker.snapshot_pages");
+      }
+
+      cluster =
+          own.start(
+              spec.withSettings(databases.settings() + "restore: {from: '%s'}\n".formatted(backup)),
+              directory.resolve("restored"));
+
+      assertThat(brokerctl("groups describe jobs")).contains("backlog: " + evicted.size());
+      evictMoreAndFetchAll();
+      brokerctl("cluster finalize --yes");
+      evictMoreAndFetchAll();
+      assertThat(session.execute("SELECT body FROM raftbroker.messages").all())
+          .anyMatch(row -> !row.isNull(0));
+    }
+  }
+
+  /** Adds a small and a large evicted message to each shard, and reads all of them on all nodes. */
+  private void evictMoreAndFetchAll() {
+    try (BrokerClient client = BrokerClient.builder(address(1)).timeout(TIMEOUT).build()) {
+      for (int shard = 0; shard < cluster.shards(); shard++) {
+        String subject = subjectIn(shard, "evicted");
+        ByteString small = ByteString.copyFromUtf8("message " + evicted.size());
+        for (ByteString body : List.of(small, FILLER.concat(small))) {
+          int id = Math.toIntExact(client.publish(subject, body).join());
+          evicted.put(FetchRequest.newBuilder().setSubject(subject).setId(id).build(), body);
         }
+        DatabaseTier.awaitEvicted(cluster, subject);
       }
-
-      upgradeRollBackAndFinalize(reporter);
-
-      for (String subject : subjects) {
-        assertThat(brokerctl("fetch " + subject + " 1")).isEqualTo("archived");
-      }
+    }
+    for (NodeClient node : cluster.clients()) {
+      var broker = BrokerGrpc.newBlockingStub(node.channel()).withDeadlineAfter(TIMEOUT);
+      evicted.forEach((fetch, body) -> assertThat(broker.fetch(fetch).getBody()).isEqualTo(body));
     }
   }
 
@@ -119,8 +170,10 @@ class RollingUpgradeTest {
     return map.getVersion() > 0 && map.getLevel() == map.getTargetLevel();
   }
 
-  private void upgradeRollBackAndFinalize(TestReporter reporter) throws Exception {
+  private void upgradeRollBackAndFinalize(TestReporter reporter, Runnable inEachPhase)
+      throws Exception {
     Path next = ServerProgram.launcher();
+    inEachPhase.run();
     // These settings add more entry types to the log that both versions must read.
     brokerctl("tenants set shop --subjects 'orders.>' --max-stored 1GiB");
     brokerctl("retention set 'orders.>' --remove-settled --yes");
@@ -138,6 +191,7 @@ class RollingUpgradeTest {
             .hasMessageContaining("not supported by n2, n3");
       }
       replace(next, 2, 3);
+      inEachPhase.run();
       if (nextLevel > oldLevel) {
         await().atMost(TIMEOUT).until(() -> cluster.describeCluster(1).getFinalizeAtMillis() > 0);
         assertThat(brokerctl("cluster"))
@@ -146,6 +200,7 @@ class RollingUpgradeTest {
 
       replaceAfterTheLogIsGone(1, old, client);
       replace(old, 2, 3);
+      inEachPhase.run();
       assertThat(brokerctl("cluster"))
           .contains("feature level " + oldLevel)
           .doesNotContain("rollback");
@@ -161,6 +216,7 @@ class RollingUpgradeTest {
         start(3, old);
       }
       await().atMost(TIMEOUT).until(() -> cluster.describeCluster(3).getLevel() == nextLevel);
+      inEachPhase.run();
 
       load.awaitAcknowledged(100, TIMEOUT);
       FinalChecks.verify(load, reporter);
