@@ -81,7 +81,7 @@ final class TieredNode implements Waiter, Ownership, ArchiveObserver, AutoClosea
             history::mayWrite,
             snapshots::logMillis,
             () -> map().backupMillis(),
-            () -> Long.MAX_VALUE,
+            shard -> Long.MAX_VALUE,
             clock::millis,
             this,
             this);
