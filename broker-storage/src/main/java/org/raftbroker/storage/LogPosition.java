@@ -32,18 +32,26 @@ public record LogPosition(
   }
 
   /**
-   * Compares this position with a replica of its shard. This is Raft's log matching (section 5.3 of
-   * the Raft paper), with times instead of terms, because a log that was rolled back repeats its
-   * terms. Has no side effects.
+   * Compares this position with a replica. This is Raft's log matching (section 5.3 of the Raft
+   * paper), with times instead of terms, because a log that was rolled back repeats its terms. Has
+   * no side effects.
+   *
+   * @param number the replica's shard number. Positions of other shards count as contained, unless
+   *     they stem from a split that the log lacks
    */
-  public Relation relationTo(ShardReader log) {
+  public Relation relationTo(ShardReader log, int number, int firstShards) {
+    if (shard % Math.max(firstShards, log.split().range().modulus()) != number) {
+      return Relation.CONTAINED;
+    }
     // Read the backlog before the archived index, because entries move from one to the other.
     List<BacklogRange> entry = log.backlog(logIndex - 1, 1, 1);
     ArchiveState state = log.archive();
     if (incarnation != state.incarnation().number()) {
       return incarnation > state.incarnation().number() ? Relation.SUPERSEDED : Relation.CONTAINED;
     }
-    if (logIndex <= state.archivedIndex() || isSameEntry(entry, log)) {
+    if (shard == number
+        ? logIndex <= state.archivedIndex() || isSameEntry(entry, log)
+        : logIndex < 0) {
       return Relation.CONTAINED;
     }
     return precedes(log.lastTimeMillis()) ? Relation.DIVERGED : Relation.AHEAD;
@@ -52,7 +60,9 @@ public record LogPosition(
   private boolean isSameEntry(List<BacklogRange> entry, ShardReader log) {
     return !entry.isEmpty()
         && entry.get(0).logIndex() == logIndex
-        && !precedes(BacklogRange.firstPublishMillis(entry, log).orElse(0));
+        && !precedes(
+            BacklogRange.firstPublishMillis(entry, log)
+                .orElseGet(() -> log.backlogMillis(logIndex)));
   }
 
   private boolean precedes(long logMillis) {

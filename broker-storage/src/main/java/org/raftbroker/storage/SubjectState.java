@@ -240,18 +240,18 @@ public record SubjectState(
 
   /** Returns this imported state with a {@link Tier} in which only the given IDs are unchecked. */
   public SubjectState restored(
-      long uncheckedFromId, long uncheckedToId, long expiresByMillis, long expiringId) {
+      Catalog.ArchivedSubject row, long uncheckedFromId, long uncheckedToId, long expiresByMillis) {
     return removedUpTo(archived.id)
         .with(
             new Tier(
                 archived.id,
-                kept.removedId,
+                row.removedId(),
                 uncheckedFromId,
                 uncheckedToId,
                 expiresByMillis,
                 0,
                 Hold.NONE,
-                expiringId));
+                row.expiringId()));
   }
 
   /**

@@ -19,6 +19,9 @@ public interface TierReader extends SubjectReader {
    */
   List<BacklogRange> backlog(long afterIndex, long maxMessages, long maxBytes);
 
+  /** Returns the log time of a backlog entry; 0 if it is absent or predates feature level 4. */
+  long backlogMillis(long logIndex);
+
   /**
    * Returns a subject's evicted ranges in ID order, starting with the first range that ends at or
    * after {@code fromId}.

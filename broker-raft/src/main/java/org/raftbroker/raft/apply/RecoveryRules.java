@@ -171,8 +171,7 @@ public final class RecoveryRules {
             .toList();
     long expiresBy = ranges.stream().mapToLong(EvictedRange::expiresByMillis).max().orElse(0);
     evicted.put(row.subject(), ranges);
-    subjects.put(
-        row.subject(), state.restored(knownId + 1, uncheckedId, expiresBy, row.expiringId()));
+    subjects.put(row.subject(), state.restored(row, knownId + 1, uncheckedId, expiresBy));
   }
 
   /**

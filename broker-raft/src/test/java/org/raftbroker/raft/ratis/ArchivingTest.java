@@ -633,7 +633,8 @@ final class ArchivingTest {
               at -> {
                 assertThat(at.logIndex()).isEqualTo(log.archive().archivedIndex());
                 assertThat(at.timeMillis()).isPositive();
-                assertThat(at.relationTo(log)).isEqualTo(LogPosition.Relation.CONTAINED);
+                assertThat(at.relationTo(log, at.shard(), at.shard() + 1))
+                    .isEqualTo(LogPosition.Relation.CONTAINED);
               });
     } finally {
       stopArchivers();

@@ -128,8 +128,8 @@ public final class ClusterRecovery {
       if (config.usesDatabases()) {
         throw new BackupException(
             e.getMessage()
-                + "; the databases may have the newest data; to recover without them, set"
-                + " restore.fromDatabases to false");
+                + "; the databases may have the newest data; to discard it, set"
+                + " restore.fromDatabases to false (a restore from a backup still needs PostgreSQL)");
       }
       log.atWarn().addKeyValue("why", e.getMessage()).log("recovering without the databases");
       return List.of();
@@ -147,7 +147,7 @@ public final class ClusterRecovery {
   private void requireSameHistory(int shard, ShardRecovery source, ShardReader copy)
       throws BackupException {
     for (LogPosition position : positions(ClusterRecovery::inArchive)) {
-      if (position.shard() == shard && position.relationTo(copy) == LogPosition.Relation.DIVERGED) {
+      if (position.relationTo(copy, shard, disk.firstShards()) == LogPosition.Relation.DIVERGED) {
         throw new BackupException(
             ("%s continues a log of shard %s that was rolled back, and conflicts with Cassandra;"
                     + " restore empty nodes with restore.fromDatabases alone")

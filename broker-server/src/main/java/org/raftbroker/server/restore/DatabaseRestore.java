@@ -27,6 +27,7 @@ import org.raftbroker.proto.cluster.ShardRecovery;
 import org.raftbroker.proto.cluster.ShardRecovery.Source;
 import org.raftbroker.proto.log.LogMetadataPage;
 import org.raftbroker.proto.log.LogMetadataPage.SubjectRow;
+import org.raftbroker.proto.log.LogRecovery;
 import org.raftbroker.raft.apply.RecoveryRules;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.staging.StagedReplica;
@@ -137,7 +138,7 @@ record DatabaseRestore(Catalog catalog, ClusterMap firstMap) {
       long pointMillis =
           Math.max(snapshot.takenAtMillis(), plan.getShards(range.number()).getPointMillis());
       replica.write(rules -> rules.loadHeader(header, pointMillis));
-      adoptSubjects(incarnation, range, new SavedSubjects(header, in), replica);
+      adoptSubjects(incarnation, range, new SavedSubjects(header, in), plan.getDrill(), replica);
     }
     try (InputStream in = Files.newInputStream(file)) {
       for (int i = 0; i < snapshot.pages().size(); i++) {
@@ -168,11 +169,20 @@ record DatabaseRestore(Catalog catalog, ClusterMap firstMap) {
     header
         .getRetentionBuilder()
         .setRestoreFloor(Math.max(floor, header.getRetention().getRestoreFloor()));
+    // Only this restore determines whether the archive is incomplete.
+    header
+        .getRetentionBuilder()
+        .getRecoveriesBuilderList()
+        .forEach(LogRecovery.Builder::clearArchiveIncomplete);
     return header.build();
   }
 
   private void adoptSubjects(
-      Incarnation incarnation, HashRange range, SavedSubjects saved, StagedReplica replica)
+      Incarnation incarnation,
+      HashRange range,
+      SavedSubjects saved,
+      boolean isDrill,
+      StagedReplica replica)
       throws IOException {
     List<ArchivedSubject> page;
     String after = "";
@@ -197,7 +207,9 @@ record DatabaseRestore(Catalog catalog, ClusterMap firstMap) {
         after = row.subject().name();
       }
       replica.apply(Command.adoptSubjects(incarnation, adopted));
-      replica.write(rules -> rules.expectMessages(own, replica.reader()));
+      if (!isDrill) { // during a drill, the original cluster keeps deleting messages
+        replica.write(rules -> rules.expectMessages(own, replica.reader()));
+      }
     } while (page.size() == PAGE_SUBJECTS);
   }
 

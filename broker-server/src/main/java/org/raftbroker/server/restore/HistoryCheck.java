@@ -189,9 +189,13 @@ public final class HistoryCheck {
     // The barriers follow the reads, because a leader may have advanced the databases in between.
     List<ReplicatedShard> current = ReadBarriers.await(open, waiter);
     for (ReplicatedShard shard : current) {
-      positions.stream()
-          .filter(position -> position.shard() == shard.number())
-          .forEach(position -> adopt(explain(position, position.relationTo(shard.reader()))));
+      positions.forEach(
+          position ->
+              adopt(
+                  explain(
+                      position,
+                      position.relationTo(
+                          shard.reader(), shard.number(), shards.layout().first()))));
     }
     if (failed == null && fence.isEmpty()) {
       try {

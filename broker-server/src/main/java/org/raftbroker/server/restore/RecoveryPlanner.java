@@ -111,15 +111,20 @@ record RecoveryPlanner(
             "the databases retain only their latest state, of %s; remove restore.until or restore.fromDatabases"
                 .formatted(point));
       }
-      if (copies.size() > 1
-          && !config.acceptsLoss()
-          && (chosen.getSnapshotMillis() == 0 || hasUnknownGaps(best))) {
+      boolean lacksMetadata =
+          copies.stream()
+              .anyMatch(
+                  other ->
+                      !other.equals(best)
+                          && other.changedMillis()
+                              > chosen.getSnapshotMillis() + CATALOG_LAG_MILLIS);
+      if (copies.size() > 1 && !config.acceptsLoss() && (lacksMetadata || hasUnknownGaps(best))) {
         throw undecided(
             "the databases have the newest data of shard %s, but lack %s"
                 .formatted(
                     shard,
-                    chosen.getSnapshotMillis() == 0
-                        ? "its groups and policies"
+                    lacksMetadata
+                        ? "recent settlements, groups and policies"
                         : "some of its messages"));
       }
     }

@@ -182,6 +182,18 @@ final class RecoveryPlannerTest {
   }
 
   @Test
+  void theOperatorChoosesBetweenNewerMessagesAndMuchNewerMetadata() {
+    ShardRecovery stalled =
+        offers(Source.DATABASES, 6).get(0).toBuilder().setSnapshotMillis(HOUR).build();
+
+    assertThatThrownBy(
+            () ->
+                planner(List.of(List.of(stalled)))
+                    .forSurvivors(List.of(disk("a", 1, replica(0, "abc"))), "new"))
+        .hasMessageContaining("lack recent settlements");
+  }
+
+  @Test
   void anExplicitSkipRecoversAllShardsOfRestoredVolumes() throws IOException {
     var config = new RestoreConfig("", null, Optional.empty(), OptionalLong.of(7), false);
 

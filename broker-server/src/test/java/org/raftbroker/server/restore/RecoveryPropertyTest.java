@@ -3,6 +3,7 @@ package org.raftbroker.server.restore;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.raftbroker.server.restore.TieredNode.ARCHIVE_ID;
+import static org.raftbroker.server.restore.TieredNode.FIRST_MAP;
 import static org.raftbroker.server.restore.TieredNode.LAYOUT;
 
 import com.google.protobuf.ByteString;
@@ -28,8 +29,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
-import org.raftbroker.cluster.metadata.ClusterMap;
-import org.raftbroker.cluster.metadata.ClusterMember;
 import org.raftbroker.engine.TestShard;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Progress;
@@ -44,9 +43,7 @@ import org.raftbroker.proto.cluster.ShardRecovery;
 import org.raftbroker.proto.cluster.ShardRecovery.Source;
 import org.raftbroker.proto.log.LogGroupSettings;
 import org.raftbroker.raft.command.Command;
-import org.raftbroker.raft.health.DiskConfig;
 import org.raftbroker.raft.ratis.RatisLogFormat;
-import org.raftbroker.raft.replica.DataDirectory;
 import org.raftbroker.raft.staging.Survivor;
 import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.ShardReader;
@@ -76,13 +73,6 @@ final class RecoveryPropertyTest {
           0,
           Progress.NONE);
   private static final long STEP_MILLIS = 5_000;
-  private static final ClusterMap FIRST_MAP =
-      ClusterMap.of(
-          1,
-          2,
-          List.of(
-              new ClusterMember(
-                  org.raftbroker.proto.cluster.ClusterMember.newBuilder().setId("n1").build())));
 
   private enum Age {
     ABSENT,
@@ -380,7 +370,7 @@ final class RecoveryPropertyTest {
       }
       RecoveryPlan plan = recovery.planForEmptyNodes();
       restore(recovery, plan, inBackup, inCatalog);
-      if (isAutomatic && !from.isEmpty() && inBackup == now) {
+      if (isAutomatic && !from.isEmpty() && inBackup.equals(now)) {
         assertThat(history).as("the backup had everything").containsAll(now.history);
       }
       if (isAutomatic
@@ -392,7 +382,7 @@ final class RecoveryPropertyTest {
             .containsAll(moments.get(moments.size() - 1).history);
       }
       List<Message> lost = check();
-      if (isAutomatic && !from.isEmpty() && inCatalog == now) {
+      if (isAutomatic && !from.isEmpty() && inCatalog.equals(now)) {
         assertThat(lost)
             .as("lost, although the backup had them")
             .noneMatch(inBackup.onDisk::contains);
@@ -423,17 +413,7 @@ final class RecoveryPropertyTest {
         ClusterRecovery recovery, RecoveryPlan plan, Moment inBackup, Moment inCatalog)
         throws IOException {
       story.add(plan.getShards(0).getSource() + "+" + plan.getShards(1).getSource());
-      Path disk = newPath();
-      try (var data = DataDirectory.open(newPath(), "test", "n1", 2, true, DiskConfig.DEFAULT);
-          var stores = new RocksStores(StoreConfig.DEFAULT, 2)) {
-        var unused = recovery.stage(plan, data, stores);
-        for (int shard = 0; shard < 2; shard++) {
-          stores.restore(
-              new RatisLogFormat().latestSnapshot(data.staged(shard)),
-              disk.resolve(String.valueOf(shard)));
-        }
-      }
-      start(disk);
+      start(TieredNode.stage(recovery, plan, newPath()));
       node.setMap(node.map().withId("cluster-" + millis()));
       history = new ArrayList<>();
       for (Message message : published) {

@@ -17,11 +17,13 @@ import java.util.stream.Stream;
 import org.raftbroker.backup.Backup;
 import org.raftbroker.backup.Repository;
 import org.raftbroker.cluster.metadata.ClusterMap;
+import org.raftbroker.cluster.metadata.ClusterMember;
 import org.raftbroker.engine.TestShard;
 import org.raftbroker.message.Layout;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.backup.LogSegment;
 import org.raftbroker.proto.backup.Manifest;
+import org.raftbroker.proto.cluster.RecoveryPlan;
 import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.raft.archive.ArchiveConfig;
 import org.raftbroker.raft.archive.ArchiveContext;
@@ -30,7 +32,12 @@ import org.raftbroker.raft.archive.Ownership;
 import org.raftbroker.raft.archive.ShardTier;
 import org.raftbroker.raft.archive.Waiter;
 import org.raftbroker.raft.command.Command;
+import org.raftbroker.raft.health.DiskConfig;
+import org.raftbroker.raft.ratis.RatisLogFormat;
+import org.raftbroker.raft.replica.DataDirectory;
 import org.raftbroker.storage.LostRange;
+import org.raftbroker.storage.rocksdb.RocksStores;
+import org.raftbroker.storage.rocksdb.StoreConfig;
 import org.raftbroker.time.BackgroundTasks;
 
 /**
@@ -40,6 +47,13 @@ import org.raftbroker.time.BackgroundTasks;
 final class TieredNode implements Waiter, Ownership, ArchiveObserver, AutoCloseable {
   static final Layout LAYOUT = Layout.of(2);
   static final String ARCHIVE_ID = "archive";
+  static final ClusterMap FIRST_MAP =
+      ClusterMap.of(
+          1,
+          2,
+          List.of(
+              new ClusterMember(
+                  org.raftbroker.proto.cluster.ClusterMember.newBuilder().setId("n1").build())));
 
   final List<TestShard> shards;
   final HistoryCheck history;
@@ -87,6 +101,21 @@ final class TieredNode implements Waiter, Ownership, ArchiveObserver, AutoClosea
             this);
     var tasks = new BackgroundTasks(this::nanoTime);
     tiers = all.map(shard -> new ShardTier(shard, context, tasks));
+  }
+
+  /** Executes a plan on an empty disk, and returns the disk. */
+  static Path stage(ClusterRecovery recovery, RecoveryPlan plan, Path disk) throws IOException {
+    try (var data =
+            DataDirectory.open(disk.resolve("data"), "test", "n1", 2, true, DiskConfig.DEFAULT);
+        var stores = new RocksStores(StoreConfig.DEFAULT, 2)) {
+      var unused = recovery.stage(plan, data, stores);
+      for (int shard = 0; shard < 2; shard++) {
+        stores.restore(
+            new RatisLogFormat().latestSnapshot(data.staged(shard)),
+            disk.resolve(String.valueOf(shard)));
+      }
+    }
+    return disk;
   }
 
   TestShard of(Subject subject) {

@@ -462,6 +462,19 @@ abstract class RocksShardReader implements ShardReader {
   }
 
   @Override
+  public long backlogMillis(long logIndex) {
+    return read(
+        store -> {
+          Row row =
+              store.db.first(
+                  store.db.rows,
+                  Rows.numbers(Rows.BACKLOG, logIndex),
+                  Rows.after(Rows.BACKLOG, logIndex));
+          return row == null ? 0 : Rows.backlogMillis(row.value());
+        });
+  }
+
+  @Override
   public boolean hasRemovable(long nowMillis) {
     return read(
         store -> {

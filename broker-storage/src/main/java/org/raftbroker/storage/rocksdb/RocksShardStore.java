@@ -14,6 +14,7 @@ import java.util.concurrent.locks.StampedLock;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
@@ -284,7 +285,8 @@ public final class RocksShardStore implements AutoCloseable {
             Rows.value(run.toId()));
       }
       for (BacklogRange run : changes.backlog()) {
-        batch.put(Rows.backlogKey(run), Rows.backlogValue(run));
+        long logMillis = position.level() >= FeatureLevel.RECOVERY ? changes.timeMillis() : 0;
+        batch.put(Rows.backlogKey(run), Rows.backlogValue(run, logMillis));
       }
       VersionedMap replaced = changes.clusterMap();
       if (replaced != null) {

@@ -50,7 +50,7 @@ import org.raftbroker.storage.VersionedMap;
  * M number id                          message frame
  * R number fromId                      toId of a reserved range
  * X expiresAt number id                frame size of a message that expires, or 0 for an evicted range
- * B logIndex number fromId             toId, messages, bytes of an unarchived range; name of a forgotten subject
+ * B logIndex number fromId             time, toId, messages, bytes of an unarchived range; name of a forgotten subject
  * A number fromId                      toId, expiry window, skipped: an evicted range, stored only in the archive
  * a heldSince number                   (empty) the subject has unreadable messages in the archive
  * K number prefix                      idempotency keys that share a row: {@link KeyRow}; number 0: shared by all subjects
@@ -358,9 +358,11 @@ final class Rows {
     return numbers(BACKLOG, run.logIndex(), run.subjectNumber(), run.fromId());
   }
 
-  static byte[] backlogValue(BacklogRange run) {
+  /** Encodes a range. Unless it is 0, the log time comes first, marked by the sign bit. */
+  static byte[] backlogValue(BacklogRange run, long logMillis) {
     byte[] name = run.isForgotten() ? run.subject().utf8() : new byte[0];
-    return ByteBuffer.allocate(24 + name.length)
+    ByteBuffer out = ByteBuffer.allocate((logMillis == 0 ? 24 : 32) + name.length);
+    return (logMillis == 0 ? out : out.putLong(Long.MIN_VALUE | logMillis))
         .putLong(run.toId())
         .putLong(run.messages())
         .putLong(run.bytes())
@@ -368,8 +370,13 @@ final class Rows {
         .array();
   }
 
+  static long backlogMillis(byte[] value) {
+    long first = valueOf(value);
+    return first < -1 ? first & Long.MAX_VALUE : 0; // an empty range ends at -1
+  }
+
   static BacklogRange backlogRange(LongFunction<Subject> names, byte[] key, byte[] value) {
-    ByteBuffer in = ByteBuffer.wrap(value);
+    ByteBuffer in = ByteBuffer.wrap(value).position(backlogMillis(value) == 0 ? 0 : Long.BYTES);
     long toId = in.getLong();
     long messages = in.getLong();
     long bytes = in.getLong();

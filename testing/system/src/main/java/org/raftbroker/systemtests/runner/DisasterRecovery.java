@@ -163,6 +163,7 @@ final class DisasterRecovery {
         .join();
     if (hasDatabases) {
       testbed.brokers().awaitArchived();
+      testbed.databases().awaitMetadataSnapshots();
     }
     List<Integer> lost = holders.subList(1, holders.size());
     lost.forEach(testbed.brokers()::killAndErase);
@@ -196,8 +197,8 @@ final class DisasterRecovery {
 
   /**
    * Destroys all disks and recovers, twice. Embedded storage restores the same backup both times.
-   * The database tier recovers from the databases alone, except that the first recovery uses a
-   * backup if the plan has that operation.
+   * The database tier recovers from the databases, except that the first recovery uses a backup if
+   * the plan has that operation.
    */
   private void loseDisks() throws IOException, InterruptedException {
     boolean hasBackup = !hasDatabases || testbed.plan.operations.contains(Operation.BACKUP);
@@ -210,7 +211,11 @@ final class DisasterRecovery {
         testbed.databases().awaitMetadataSnapshots();
       }
       publishEvents("before loss " + i);
-      restore(fromDatabases ? "{fromDatabases: true}" : "{from: '%s'}".formatted(backups));
+      restore(
+          hasBackup
+              ? "{from: '%s', fromDatabases: %s}"
+                  .formatted(backups, fromDatabases ? "auto" : "false")
+              : "{fromDatabases: true}");
     }
   }
 

@@ -11,9 +11,6 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.sql.Connection;
-import java.sql.DriverManager;
-import java.sql.Statement;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -115,16 +112,12 @@ class RollingUpgradeTest {
           "%s --server %s backup create %s"
               .formatted(old.resolveSibling("brokerctl"), address(1), backup));
       cluster.killAll();
-      // Without metadata snapshots, the backup is the only source.
-      try (Connection catalog =
-              DriverManager.getConnection(databases.jdbcUrl(), "raftbroker", "raftbroker");
-          Statement sql = catalog.createStatement()) {
-        sql.execute("TRUNCATE raftbroker.snapshots, raftbroker.snapshot_pages");
-      }
 
       cluster =
           own.start(
-              spec.withSettings(databases.settings() + "restore: {from: '%s'}\n".formatted(backup)),
+              spec.withSettings(
+                  databases.settings()
+                      + "restore: {from: '%s', fromDatabases: false}\n".formatted(backup)),
               directory.resolve("restored"));
 
       assertThat(brokerctl("groups describe jobs")).contains("jobs.>");
