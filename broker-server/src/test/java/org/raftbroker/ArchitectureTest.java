@@ -102,6 +102,7 @@ final class ArchitectureTest {
   static final ArchRule postgres =
       mayDependOn(
           "storage.postgres",
+          ours("retention"),
           ours("storage"),
           LOGGING,
           "javax.sql..",
