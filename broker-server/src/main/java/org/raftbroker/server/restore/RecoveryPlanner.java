@@ -115,9 +115,7 @@ record RecoveryPlanner(
           copies.stream()
               .anyMatch(
                   other ->
-                      !other.equals(best)
-                          && other.changedMillis()
-                              > chosen.getSnapshotMillis() + CATALOG_LAG_MILLIS);
+                      !other.equals(best) && other.changedMillis() > chosen.getSnapshotMillis());
       if (copies.size() > 1 && !config.acceptsLoss() && (lacksMetadata || hasUnknownGaps(best))) {
         throw undecided(
             "the databases have the newest data of shard %s, but lack %s"

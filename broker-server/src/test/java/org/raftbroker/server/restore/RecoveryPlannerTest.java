@@ -182,9 +182,9 @@ final class RecoveryPlannerTest {
   }
 
   @Test
-  void theOperatorChoosesBetweenNewerMessagesAndMuchNewerMetadata() {
+  void theOperatorChoosesBetweenNewerMessagesAndNewerMetadata() {
     ShardRecovery stalled =
-        offers(Source.DATABASES, 6).get(0).toBuilder().setSnapshotMillis(HOUR).build();
+        offers(Source.DATABASES, 6).get(0).toBuilder().setSnapshotMillis(5 * HOUR - 1).build();
 
     assertThatThrownBy(
             () ->

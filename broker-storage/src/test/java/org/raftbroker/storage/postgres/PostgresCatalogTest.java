@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CyclicBarrier;
 import java.util.concurrent.ExecutorService;
@@ -23,6 +24,7 @@ import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
+import org.raftbroker.retention.Recovery;
 import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.Catalog;
@@ -299,6 +301,24 @@ final class PostgresCatalogTest {
     assertThatThrownBy(() -> record(6, List.of())).hasMessageContaining("has taken over shard 0");
     assertThatThrownBy(() -> catalog.record(ofSplitShard))
         .hasMessageContaining("has taken over shard 3");
+  }
+
+  @Test
+  void discardsOnlySnapshotsOfTheLostHistory() {
+    catalog.raiseLevel(FeatureLevel.supported());
+    catalog.open(0, new Incarnation(1, 1));
+    RecoveryTables tables = catalog.recoveryTables();
+    tables.putPage(HashRange.ALL, "page", new byte[1]);
+    tables.save(
+        new RecoveryTables.Snapshot(HashRange.ALL, 50, List.of("page")), new Incarnation(1, 1));
+
+    tables.discardSnapshots(HashRange.ALL, new Recovery(10, 11, 20, 0, Map.of(), false, false));
+    tables.discardSnapshots(HashRange.ALL, new Recovery(50, 51, 90, 0, Map.of(), false, false));
+    assertThat(tables.snapshots()).hasSize(1);
+
+    tables.discardSnapshots(HashRange.ALL, new Recovery(40, 41, 90, 0, Map.of(), false, false));
+    assertThat(tables.snapshots()).isEmpty();
+    assertThat(tables.pageHashes(HashRange.ALL)).isEmpty();
   }
 
   @Test
