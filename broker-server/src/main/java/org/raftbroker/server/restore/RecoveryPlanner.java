@@ -106,25 +106,7 @@ record RecoveryPlanner(
         best.recovery().toBuilder().setArchiveIncomplete(isIncomplete(best));
     Instant point = Instant.ofEpochMilli(chosen.getPointMillis());
     if (chosen.getSource() == Source.DATABASES) {
-      if (config.until() != null && point.isAfter(config.until())) {
-        throw new IOException(
-            "the databases retain only their latest state, of %s; remove restore.until or restore.fromDatabases"
-                .formatted(point));
-      }
-      boolean lacksMetadata =
-          copies.stream()
-              .anyMatch(
-                  other ->
-                      !other.equals(best) && other.changedMillis() > chosen.getSnapshotMillis());
-      if (copies.size() > 1 && !config.acceptsLoss() && (lacksMetadata || hasUnknownGaps(best))) {
-        throw undecided(
-            "the databases have the newest data of shard %s, but lack %s"
-                .formatted(
-                    shard,
-                    lacksMetadata
-                        ? "recent settlements, groups and policies"
-                        : "some of its messages"));
-      }
+      requireRestorable(shard, best, copies);
     }
     // The position of a shard that the plan lacks counts for the shard that it was split from.
     int modulus = new Layout(firstShards, shards).range(shard).modulus();
@@ -141,6 +123,33 @@ record RecoveryPlanner(
     }
     return chosen.setMinSkippedIds(
         config.skipIds().orElse(chosen.getSource() == Source.REPLICA ? REPLICA_SKIP : STORED_SKIP));
+  }
+
+  /** Fails if the databases, which have a shard's newest data, are not clearly its best source. */
+  private void requireRestorable(int shard, Copy databases, List<Copy> copies) throws IOException {
+    Instant point = Instant.ofEpochMilli(databases.recovery().getPointMillis());
+    if (config.until() != null && point.isAfter(config.until())) {
+      throw new IOException(
+          "the databases retain only their latest state, of %s; remove restore.until or restore.fromDatabases"
+              .formatted(point));
+    }
+    boolean lacksMetadata =
+        copies.stream()
+            .anyMatch(
+                other ->
+                    !other.equals(databases)
+                        && other.changedMillis() > databases.recovery().getSnapshotMillis());
+    if (copies.size() > 1
+        && !config.acceptsLoss()
+        && (lacksMetadata || hasUnknownGaps(databases))) {
+      throw undecided(
+          "the databases have the newest data of shard %s, but lack %s"
+              .formatted(
+                  shard,
+                  lacksMetadata
+                      ? "recent settlements, groups and policies"
+                      : "some of its messages"));
+    }
   }
 
   /** Returns an upper bound on the time of the newest data that a copy can restore. */

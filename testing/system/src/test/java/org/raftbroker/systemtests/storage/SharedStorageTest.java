@@ -24,6 +24,7 @@ import org.junit.jupiter.api.TestReporter;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.FetchRequest;
 import org.raftbroker.proto.LeasedMessage;
@@ -240,7 +241,7 @@ class SharedStorageTest {
       assertThat(load.givenUp()).isZero();
       FinalChecks.verify(load, reporter);
       assertThat(Shell.run(brokerctl(nodes, "storage check")))
-          .contains("keyspace enabled, version 3");
+          .contains("keyspace enabled, version " + FeatureLevel.supported());
     }
   }
 
