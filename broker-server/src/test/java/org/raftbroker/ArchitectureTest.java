@@ -810,7 +810,7 @@ final class ArchitectureTest {
   private static ArchRule onlyIn(String name, String library) {
     return noClasses()
         .that()
-        .resideOutsideOfPackage(ours(name))
+        .resideOutsideOfPackages(ours(name), ours("localservers")) // not part of the server
         .should()
         .dependOnClassesThat()
         .resideInAPackage(library);

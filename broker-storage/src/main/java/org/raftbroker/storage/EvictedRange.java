@@ -2,9 +2,10 @@ package org.raftbroker.storage;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.LongFunction;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
-import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogEvictedRange;
 
 /**
@@ -61,10 +62,10 @@ public record EvictedRange(
 
   /** Returns ranges that require a message for each of the given IDs that is not reserved. */
   public static List<EvictedRange> required(
-      SubjectReader reader, Subject subject, long fromId, long toId) {
+      long fromId, long toId, LongFunction<Changes.@Nullable ReservedRange> nextReserved) {
     List<EvictedRange> ranges = new ArrayList<>();
     for (long id = fromId; id <= toId; ) {
-      Changes.ReservedRange reserved = reader.nextReservedRange(subject, id);
+      Changes.ReservedRange reserved = nextReserved.apply(id);
       long endId = reserved == null ? toId : Math.min(toId, reserved.fromId() - 1);
       if (id <= endId) {
         ranges.add(new EvictedRange(id, endId, NEVER, NEVER, false));

@@ -29,7 +29,6 @@ import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.SplitState;
-import org.raftbroker.storage.SubjectReader;
 import org.raftbroker.storage.SubjectState;
 import org.raftbroker.storage.SubjectState.Gap;
 import org.raftbroker.storage.VersionedMap;
@@ -144,14 +143,12 @@ public final class RecoveryRules {
    *
    * @param saved each subject's row in the catalog, and its row in the metadata snapshot
    */
-  public Changes expectMessages(
-      Map<ArchivedSubject, LogMetadataPage.SubjectRow> saved, SubjectReader imported) {
-    saved.forEach((row, inSnapshot) -> expectMessages(row, inSnapshot, imported));
+  public Changes expectMessages(Map<ArchivedSubject, LogMetadataPage.SubjectRow> saved) {
+    saved.forEach(this::expectMessages);
     return changes();
   }
 
-  private void expectMessages(
-      ArchivedSubject row, LogMetadataPage.SubjectRow saved, SubjectReader imported) {
+  private void expectMessages(ArchivedSubject row, LogMetadataPage.SubjectRow saved) {
     SubjectState state = Objects.requireNonNull(view.subject(row.subject()));
     long knownId = Math.max(state.firstId() - 1, Math.min(saved.getKnownToId(), state.lastId()));
     long uncheckedId =
@@ -166,7 +163,10 @@ public final class RecoveryRules {
                         range ->
                             range.toId() >= state.firstId()
                                 && range.expiresByMillis() > timeMillis),
-                EvictedRange.required(imported, row.subject(), uncheckedId + 1, state.lastId())
+                EvictedRange.required(
+                    uncheckedId + 1,
+                    state.lastId(),
+                    id -> view.nextReservedRange(row.subject(), id))
                     .stream())
             .toList();
     long expiresBy = ranges.stream().mapToLong(EvictedRange::expiresByMillis).max().orElse(0);

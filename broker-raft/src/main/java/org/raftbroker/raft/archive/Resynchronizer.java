@@ -392,7 +392,9 @@ final class Resynchronizer {
       id = message.id() + 1;
     }
     if (isArchiveIncomplete()) {
-      ranges.addAll(EvictedRange.required(reader, query.subject(), id, response.completeTo()));
+      ranges.addAll(
+          EvictedRange.required(
+              id, response.completeTo(), from -> reader.nextReservedRange(query.subject(), from)));
     } else if (id <= response.completeTo()) {
       EvictedRange.unknown(id, response.completeTo()).appendTo(ranges);
     }

@@ -208,7 +208,7 @@ record DatabaseRestore(Catalog catalog, ClusterMap firstMap) {
       }
       replica.apply(Command.adoptSubjects(incarnation, adopted));
       if (!isDrill) { // during a drill, the original cluster keeps deleting messages
-        replica.write(rules -> rules.expectMessages(own, replica.reader()));
+        replica.write(rules -> rules.expectMessages(own));
       }
     } while (page.size() == PAGE_SUBJECTS);
   }
