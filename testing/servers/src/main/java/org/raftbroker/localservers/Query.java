@@ -88,7 +88,7 @@ public final class Query {
       if (row != null) {
         return row;
       }
-      Thread.sleep(POLL_MILLIS);
+      Thread.sleep(POLL_MILLIS); // archiving is asynchronous, and signals nothing
     }
     throw new TimeoutException(
         "no row within " + TIMEOUT.toSeconds() + " s; run \"bin/brokerctl storage check\"");
